@@ -13,6 +13,7 @@ package struct Backup: Hashable, Sendable, Codable {
     }
 
     static let format = 1
+    package static let maxCounter = 1 << 50
     /// Bytes; no database is so large, and sums of such numbers stay numbers.
     private static let largest: Int64 = 1 << 50
 
@@ -31,6 +32,11 @@ package struct Backup: Hashable, Sendable, Codable {
     package var clusterID: String
     /// When it was begun.
     package var time: Timestamp
+    /// Orders the backups of a timeline: one above the highest that its writer knew. Nil if an
+    /// earlier release took it.
+    package var counter: Int?
+    /// The last name among the timeline's backups without a counter, when this one was taken.
+    package var follows: String?
     package var cause: Cause
     /// The operator took it outside the schedule, for example after a restore. This is not a
     /// `Cause`, because earlier releases treat a manifest with an unknown cause as damaged.
@@ -153,6 +159,7 @@ package struct Backup: Hashable, Sendable, Codable {
         return format >= 1 && parts.allSatisfy { !$0.isEmpty && !$0.contains("/") && $0 != ".." }
             && self.manifestName == manifestName
             && (0...DeltaObject.mostRevisions).contains(revision)
+            && (0...Backup.maxCounter).contains(counter ?? 0)
             && origin?.isPlausible != false
             && [snapshot.size, object.size].allSatisfy((0...Backup.largest).contains)
     }

@@ -116,12 +116,14 @@ package struct BackupSeries {
         /// Passes over what has no seal and came after what has one.
         mutating func distrustUnsealed() {
             var first: [String: Backup] = [:]
-            for backup in backups where backup.keyID != nil {
-                first[backup.uid] = first[backup.uid] ?? backup
-            }
-            for backup in backups where backup.keyID == nil {
-                guard let sealed = first[backup.uid], sealed.time < backup.time else { continue }
-                unsealed.insert(backup.name)
+            for backup in backups {
+                if backup.keyID != nil {
+                    first[backup.uid] = first[backup.uid] ?? backup
+                } else if let sealed = first[backup.uid],
+                    sealed.counter != nil || backup.counter != nil || sealed.time != backup.time
+                {
+                    unsealed.insert(backup.name)
+                }
             }
             func isUntrusted(_ part: DeltaObject) -> Bool {
                 guard !part.isSealed, let id = TimelineID(part.lineage), let sealed = first[id.uid]
@@ -132,10 +134,9 @@ package struct BackupSeries {
             deltas.removeAll(where: isUntrusted)
         }
 
-        /// What the clusters were, the newest last. Those that a clock has dated into the future
-        /// are older than they say.
+        /// What the clusters were, the newest of each last.
         package var present: [Backup] {
-            trusted.filter { $0.cause != .safety }.withoutFuture(limit)
+            trusted.filter { $0.cause != .safety }.corrected(upTo: limit)
         }
 
         /// No backup can be of a later time, by any clock; nil where nobody knows one.
@@ -171,7 +172,9 @@ package struct BackupSeries {
                 && !others.contains { object.name.hasPrefix("\(folder)/\($0)-") }
         }
         let sizes = Dictionary(objects.map { ($0.name, $0.size) }) { first, _ in first }
-        let remembered = Dictionary(known.map { ($0.manifestName, $0) }) { first, _ in first }
+        // An earlier release drops the counters of the manifests that it remembers.
+        let counted = known.filter { $0.counter != nil }
+        let remembered = Dictionary(counted.map { ($0.manifestName, $0) }) { first, _ in first }
         contents.newest = objects.map(\.stored).max()
         contents.found = Timestamp(milliseconds: Int64(Date().timeIntervalSince1970 * 1000))
         var marked: Set<String> = []
@@ -247,7 +250,7 @@ package struct BackupSeries {
             guard let end = object.name.firstRange(of: ".db.zst") else { return false }
             return !manifests.contains("\(object.name[..<end.lowerBound]).json")
         }
-        contents.backups.sort { ($0.time, $0.name) < ($1.time, $1.name) }
+        contents.backups = contents.backups.inOrder()
         // A safety backup carries the epoch of the lineage that uploaded it, not of its own.
         for backup in contents.backups.reversed() where backup.cause != .safety {
             contents.epochs[backup.lineage] = contents.epochs[backup.lineage] ?? backup.epoch

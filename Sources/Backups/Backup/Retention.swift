@@ -42,8 +42,7 @@ package enum Retention {
         restoreTime: Timestamp? = nil,
         isContinuous: Bool = false
     ) -> [Verdict] {
-        let byTime = backups.sorted { ($0.time, $0.name) < ($1.time, $1.name) }
-        let ordered = byTime.withoutFuture(limit)
+        let ordered = backups.inOrder(upTo: limit)
         var contents = BackupSeries.Contents()
         contents.backups = ordered
         let present = (contents.backup("latest") ?? ordered.last)?.lineage
@@ -100,7 +99,9 @@ package enum Retention {
     ) -> ArraySlice<Backup> {
         let start = now.advanced(by: .zero - period)
         let first = backups.lastIndex { $0.time <= start } ?? 0
-        return backups[first...]
+        // A backup that was taken while the clock was behind must not cut the period short.
+        let inside = backups.firstIndex { start < $0.time && $0.time <= now } ?? backups.count
+        return backups[min(first, max(0, inside - 1))...]
     }
 
     /// Why the policy keeps backups, by their names.
@@ -146,13 +147,5 @@ extension [String] {
     fileprivate var uniqued: [String] {
         var seen: Set<String> = []
         return filter { seen.insert($0).inserted }
-    }
-}
-
-extension [Backup] {
-    /// Those that a clock has dated later than `limit` first: they are older than they say.
-    func withoutFuture(_ limit: Timestamp?) -> [Backup] {
-        guard let limit else { return self }
-        return filter { $0.time > limit } + filter { $0.time <= limit }
     }
 }

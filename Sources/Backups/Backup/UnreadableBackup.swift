@@ -1,3 +1,5 @@
+import ClusterAPI
+
 /// A backup that the store lists but does not return. Unlike a damaged one, it may be intact.
 package struct UnreadableBackup: Hashable, Sendable {
     package let name: String
@@ -9,15 +11,6 @@ package struct UnreadableBackup: Hashable, Sendable {
 
     package var problem: String {
         failure.map { "it cannot be read: \($0)" } ?? "it is in an archive storage class"
-    }
-}
-
-extension Backup {
-    /// Whether the backup called `name` may be newer than this one. Names are all that an
-    /// unreadable backup offers, and they give the start time only to the second.
-    package func mayPrecede(_ name: String) -> Bool {
-        let length = "full-20261122-101500".count
-        return self.name.prefix(length) <= name.prefix(length)
     }
 }
 
@@ -37,6 +30,11 @@ extension BackupSeries.Contents {
         let candidates = unreadable.filter { other in
             if deleted[other.name] != nil { return false }
             guard let chosen else { return true }
+            if chosen.counter != nil, let id = TimelineID(other.lineage), id.uid == chosen.uid,
+                id != chosen.timeline
+            {
+                return id.incarnation > chosen.incarnation
+            }
             guard let uid else { return chosen.mayPrecede(other.name) }
             // The cluster's own backups take precedence over those of others with its name.
             let isOwn = other.lineage.hasPrefix("\(uid)-")

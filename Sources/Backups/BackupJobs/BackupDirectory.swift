@@ -242,11 +242,9 @@ extension ClusterDirectory {
         seen.count = memory.backups.count
         // Where the clock was set back since, what came last has not the latest time.
         let limit = host.clocks.wallNow().advanced(by: .seconds(300))
-        func rank(_ backup: Backup) -> (Int, Int, Timestamp) {
-            (backup.incarnation, backup.time <= limit ? 1 : 0, backup.time)
-        }
-        let last = memory.backups.max { rank($0) < rank($1) }
-        let ofLife = memory.backups.filter { $0.incarnation == last?.incarnation }
+        let incarnation = memory.backups.map(\.incarnation).max()
+        let ofLife = memory.backups.filter { $0.incarnation == incarnation }
+        let last = ofLife.inOrder(upTo: limit).last
         seen.last = last.map(BackupObservation.Summary.init)
         seen.last?.generation = ofLife.compactMap(\.generation).max() ?? 0
         seen.requested = memory.requested ?? [:]

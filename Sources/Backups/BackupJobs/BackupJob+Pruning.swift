@@ -52,7 +52,7 @@ extension BackupJob {
             }
         }
         if !listings.isEmpty { contents = series.merge(listings, lost: contents.lost) }
-        memory.take(contents, end)
+        memory.take(contents, end, of: record)
         memory.survey(contents, of: record)
     }
 

@@ -14,7 +14,9 @@ extension BackupJob {
         _ record: ClusterRecord,
         _ fence: Fence,
         _ ring: KeyRing,
-        _ targets: inout WriteSet
+        _ contents: BackupSeries.Contents,
+        _ targets: inout WriteSet,
+        _ memory: inout BackupMemory
     ) async throws(OperatorError) -> [String: String] {
         let disk = directory.disk
         let folder = directory.path + "/safety"
@@ -25,7 +27,16 @@ extension BackupJob {
         var unsaved: [String: String] = [:]
         for name in names where name.hasSuffix(".json") {
             do throws(OperatorError) {
-                try await storeSafety(name, in: folder, record, fence, ring, &targets)
+                try await storeSafety(
+                    name,
+                    in: folder,
+                    record,
+                    fence,
+                    ring,
+                    contents,
+                    &targets,
+                    &memory
+                )
             } catch {
                 // Where the store fails it fails for all.
                 if error.code == .store { throw error }
@@ -41,7 +52,9 @@ extension BackupJob {
         _ record: ClusterRecord,
         _ fence: Fence,
         _ ring: KeyRing,
-        _ targets: inout WriteSet
+        _ contents: BackupSeries.Contents,
+        _ targets: inout WriteSet,
+        _ memory: inout BackupMemory
     ) async throws(OperatorError) {
         let disk = directory.disk
         let path = "\(folder)/\(name.dropLast(5)).db"
@@ -99,6 +112,8 @@ extension BackupJob {
             resource: record.accepted.toKeep.tree
         )
         manifest.leases = facts.leases
+        memory.number(&manifest, after: contents)
+        memory.count(manifest)
         try storing { () throws(StoreError) in
             try targets.write { copy, _ throws(StoreError) in
                 try copy.add(manifest, object, ring) { _ in }

@@ -109,13 +109,15 @@ package struct BackupJob: Sendable {
                 memory.pruneFailure = error.naming(store.series.store.place).description
             }
         }
-        let unsaved = try await storeSafety(record, fence, ring, &targets)
+        let unsaved = try await storeSafety(record, fence, ring, contents, &targets, &memory)
 
         let broken = try brokenOff(order, fence, ring)
         // This backup may not satisfy a later request from the delta log for a full backup.
         let need = broken == nil ? LogDirectory(of: directory).observation()?.need : nil
         let (backup, object) =
-            if let broken { broken } else { try await prepare(order, record, fence, ring) }
+            if let broken { broken } else {
+                try await prepare(order, record, fence, ring, contents, memory)
+            }
         defer { object.close() }
         // Reload the keys: verification must use those that a restore would find.
         let keys = try spec.keyRing()
@@ -181,10 +183,13 @@ package struct BackupJob: Sendable {
         _ order: Order,
         _ record: ClusterRecord,
         _ fence: Fence,
-        _ ring: KeyRing
+        _ ring: KeyRing,
+        _ contents: BackupSeries.Contents,
+        _ memory: BackupMemory
     ) async throws(OperatorError) -> (Backup, any DiskFile) {
         let begun = host.clocks.wallNow()
-        let name = Backup.name(at: begun, random: host.random())
+        let nameTime = Backup.nameTime(at: begun, after: Array(contents.names))
+        let name = Backup.name(at: nameTime, random: host.random())
         let members = host.members(cluster)
         let source = try await BackupSource.choose(of: record, members)
         try onDisk { () throws(DiskError) in
@@ -255,6 +260,7 @@ package struct BackupJob: Sendable {
             request: order.request,
             resource: record.accepted.toKeep.tree
         )
+        memory.number(&backup, after: contents)
         if order.isAutomatic { backup.isAutomatic = true }
         backup.origin = record.origin
         backup.leases = facts.leases

@@ -10,6 +10,8 @@ struct BackupMemory: Hashable, Codable {
     var succession: SuccessionObservation?
     /// Without their declarations; oldest first.
     var backups: [Backup] = []
+    /// The highest `Backup.counter` of each lineage, in any store so far.
+    var counters: [String: Int]?
     /// Those that an `EtcdBackup` asked for, by its name. A backup that is let go stays taken.
     var requested: [String: BackupObservation.Summary]?
     /// Those that the store has lost, until a user deletes them by name.
@@ -48,7 +50,13 @@ struct BackupMemory: Hashable, Codable {
     private static let log = "log"
 
     /// - Parameter last: The store should have this; nil if that is unknown.
-    mutating func take(_ contents: BackupSeries.Contents, _ last: StoredChange?) {
+    mutating func take(
+        _ all: BackupSeries.Contents,
+        _ last: StoredChange?,
+        of record: ClusterRecord
+    ) {
+        let contents = all.upTo(record.timeline)
+        for backup in contents.backups + contents.damaged { count(backup) }
         looked = host.clocks.wallNow()
         backups = contents.kept.suffix(BackupMemory.most).map(\.brief)
         // No state file may be larger than so many make it.
@@ -114,10 +122,25 @@ extension BackupMemory {
     mutating func add(_ backup: Backup) {
         backups.removeAll { $0.name == backup.name }
         backups.append(backup.brief)
+        count(backup)
         guard let request = backup.request else { return }
         var all = requested ?? [:]
         all[request] = all[request] ?? BackupObservation.Summary(backup)
         requested = all
+    }
+
+    /// Keeps a stored backup's counter from being used again.
+    mutating func count(_ backup: Backup) {
+        guard let counter = backup.counter else { return }
+        counters = (counters ?? [:]).merging([backup.lineage: counter]) { max($0, $1) }
+    }
+
+    /// Places a new backup after all that are known of its timeline.
+    func number(_ backup: inout Backup, after contents: BackupSeries.Contents) {
+        let lineage = backup.lineage
+        backup.counter = min((counters?[lineage] ?? 0) + 1, Backup.maxCounter)
+        let own = (known + contents.backups + contents.damaged).filter { $0.lineage == lineage }
+        backup.follows = own.compactMap { $0.counter == nil ? $0.name : $0.follows }.max()
     }
 
     var pruneWarning: String? {

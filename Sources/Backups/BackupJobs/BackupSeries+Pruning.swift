@@ -58,7 +58,7 @@ extension BackupSeries {
     /// Removes the cluster's backups that were marked as deleted a day ago.
     func purgeDeleted(of record: ClusterRecord, _ contents: inout Contents) throws(StoreError) {
         try keepRestored(by: record, in: &contents)
-        let gone = try purge(contents, at: contents.now)
+        let gone = try purge(contents.upTo(record.timeline), at: contents.now)
         contents.backups.removeAll { gone.contains($0.name) }
         contents.unreadable.removeAll { gone.contains($0.name) }
         for name in gone { contents.problems[name] = nil }
@@ -113,7 +113,7 @@ extension BackupSeries.Contents {
         let spec = record.accepted.spec.backup
         let restore = record.restores?.last
         return Retention.verdicts(
-            on: backups,
+            on: backups.filter { $0.uid != record.uid || $0.incarnation <= record.incarnation },
             store == 0 ? spec.retention : spec.secondary.retention,
             at: now,
             upTo: limit,

@@ -42,7 +42,7 @@ package struct Backlog: Hashable, Sendable {
         }
         segments.sort { $0.first < $1.first }
         let missingNames = Set(missing.map(\.name))
-        let bases = (target.kept + missing).sorted { ($0.time, $0.name) > ($1.time, $1.name) }
+        let bases = (target.kept + missing).inOrder().reversed()
         for base in bases {
             if missingNames.contains(base.name) { items.append(.backup(base)) }
             func follows(_ segment: DeltaObject) -> Bool {

@@ -57,12 +57,11 @@ extension BackupSeries.Contents {
     }
 
     /// The names of all backups that have a manifest, usable or not, and of lost ones.
-    var names: Set<String> { Set((backups + damaged).map(\.name)).union(problems.keys) }
+    package var names: Set<String> { Set((backups + damaged).map(\.name)).union(problems.keys) }
 
     fileprivate mutating func mergeBackups(of all: [Self]) {
         var usable: Set<String> = []
-        backups = all.flatMap(\.backups).filter { usable.insert($0.name).inserted }
-        backups.sort { ($0.time, $0.name) < ($1.time, $1.name) }
+        backups = all.flatMap(\.backups).filter { usable.insert($0.name).inserted }.inOrder()
         var seen = usable
         damaged = all.flatMap(\.damaged).filter { seen.insert($0.name).inserted }
         seen = usable

@@ -18,7 +18,7 @@ extension BackupMemory {
         let places = spec.stores.map { $0.place ?? "" }
         let before = stores ?? [StoreMemory(seen: StoreObservation(place: store), fence: fence)]
         if before.map(\.seen.place) == places { return self }
-        var next = BackupMemory(store: places[0], requested: requested)
+        var next = BackupMemory(store: places[0], counters: counters, requested: requested)
         let staying = before.filter { places.contains($0.seen.place) }
         if places.count > 1 {
             next.stores = places.map { place in
@@ -47,7 +47,8 @@ extension BackupMemory {
             guard var seen = stores?[index].seen else { continue }
             switch listing {
             case .failure(let error): seen.failure = error.description
-            case .success(let own):
+            case .success(let all):
+                let own = all.upTo(record.timeline)
                 seen.failure = nil
                 seen.count = own.kept.count
                 seen.last = (own.backup("latest") ?? own.kept.last).map(

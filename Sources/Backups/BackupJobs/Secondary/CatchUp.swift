@@ -59,10 +59,10 @@ struct CatchUp {
             do throws(StoreError) {
                 try copy(item, to: index)
                 guard case .backup(let backup) = item else { continue }
+                guard backup.incarnation <= record.incarnation else { continue }
                 seen.count += 1
-                if seen.last.map({ (backup.incarnation, backup.time) > ($0.incarnation, $0.time) })
-                    ?? true
-                {
+                let names = [backup.name, seen.last?.name]
+                if contents.backups.last(where: { names.contains($0.name) })?.name == backup.name {
                     seen.last = BackupObservation.Summary(backup)
                 }
             } catch {
