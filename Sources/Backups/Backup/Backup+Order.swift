@@ -87,7 +87,8 @@ extension BackupSeries.Contents {
         own.damaged.removeAll { later.contains($0.lineage) }
         own.lost.removeAll { later.contains($0.lineage) }
         own.unreadable.removeAll { later.contains($0.lineage) }
-        own.deltas.removeAll { later.contains($0.lineage) }
+        own.deltas.extract { later.contains($0.lineage) }
+        own.omitted = omitted.filter { !later.contains($0.key) }
         own.damagedDeltas.removeAll { later.contains($0.lineage) }
         own.unfinished.removeAll { object in later.contains { object.name.contains("/\($0)/") } }
         own.origins = origins.filter { !later.contains($0.key.description) }

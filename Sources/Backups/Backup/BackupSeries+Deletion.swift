@@ -59,19 +59,9 @@ extension BackupSeries {
         for object in contents.unfinished where object.stored < limit {
             _ = remove(inOrder: [object.name])
         }
-        // Parts of the log that no backup is before lead nowhere.
-        let left = contents.backups.filter { !gone.contains($0.name) }
-        let oldest = Dictionary(left.map { ($0.lineage, $0.revision) }, uniquingKeysWith: min)
-        let unbacked = Set(contents.originsInUse.map(\.timeline.description))
-        func isSpent(_ part: DeltaObject) -> Bool {
-            part.time < limit && part.last <= oldest[part.lineage] ?? .max
-                && !unbacked.contains(part.lineage)
-        }
         if contents.problems.isEmpty {
-            let damaged = contents.damagedDeltas.filter(isSpent)
-            let parts = (contents.deltas.filter(isSpent) + damaged).map(name(of:))
             do throws(StoreError) {
-                try store.remove(parts + damaged.map(damageName(of:)))
+                try purgeLogs(contents, without: gone, before: limit)
             } catch {
                 failures.append(error)
             }
@@ -80,6 +70,41 @@ extension BackupSeries {
         try? store.abandonUploads(folder, before: limit)
         if let failure = failures.first { throw failure }
         return gone
+    }
+
+    /// Removes the segments that no remaining backup precedes.
+    private func purgeLogs(_ contents: Contents, without gone: [String], before limit: Timestamp)
+        throws(StoreError)
+    {
+        let left = contents.backups.filter { !gone.contains($0.name) }
+        let oldest = Dictionary(left.map { ($0.lineage, $0.revision) }, uniquingKeysWith: min)
+        let unbacked = Set(contents.originsInUse.map(\.timeline.description))
+        func isUseless(_ part: DeltaObject) -> Bool {
+            part.last <= oldest[part.lineage] ?? .max && !unbacked.contains(part.lineage)
+        }
+        func isSpent(_ part: DeltaObject) -> Bool { part.time < limit && isUseless(part) }
+        for (lineage, omitted) in contents.omitted.sorted(by: { $0.key < $1.key })
+        where isUseless(omitted.oldest) {
+            let request = ListRequest("\(folder)/\(lineage)", startingWith: "delta-")
+            try store.scan(request) { page throws(StoreError) in
+                var names: [String] = []
+                var continues = true
+                for object in page {
+                    let own = object.name.dropLast(object.name.hasSuffix(".damaged") ? 8 : 0)
+                    guard let part = DeltaObject(name: String(own), size: 0) else { continue }
+                    continues = isUseless(part) && part.first < omitted.before
+                    if continues, isSpent(part) { names.append(object.name) }
+                }
+                try store.remove(names)
+                return continues
+            }
+        }
+        // A week of segments expires at once, and their names would take much memory.
+        for start in stride(from: 0, to: contents.deltas.count, by: 1000) {
+            try store.remove(contents.deltas[start...].prefix(1000).filter(isSpent).map(name(of:)))
+        }
+        let damaged = contents.damagedDeltas.filter(isSpent)
+        try store.remove(damaged.map(name(of:)) + damaged.map(damageName(of:)))
     }
 
     /// Without the permission to delete, every further attempt would only delay the backup.
@@ -93,7 +118,8 @@ extension BackupSeries {
                 "cannot delete \(name): a newer etcd-operator may be able to use it"
             )
         }
-        let parts = try store.list(folder).map(\.name).filter { part in
+        let inventory = try Inventory(of: self, skipsLogs: true) { _ in false }
+        let parts = inventory.objects.map(\.name).filter { part in
             part.split(separator: "/").last?.hasPrefix("\(name).") == true
         }
         for part in parts { try store.remove(part) }

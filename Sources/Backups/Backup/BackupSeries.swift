@@ -62,8 +62,10 @@ package struct BackupSeries {
         package var deltas: [DeltaObject] = []
         /// Segments that were found damaged or are archived. A restore cannot use them.
         package var damagedDeltas: [DeltaObject] = []
-        /// The `path` of each archived segment.
-        package var archivedDeltas: Set<String> = []
+        /// Those that are archived, in order.
+        var archivedDeltas: [DeltaObject] = []
+        /// What `recentContents` has left out, by lineage.
+        package var omitted: [String: Omission] = [:]
         /// Why segments cannot be read, by their location (`SegmentCheck`).
         package var unreadableDeltas: [String: String] = [:]
         /// With two stores, the listing of each, the primary first.
@@ -130,8 +132,8 @@ package struct BackupSeries {
                 else { return false }
                 return (sealed.incarnation, sealed.revision) < (id.incarnation, part.first)
             }
-            unsealedDeltas += deltas.filter(isUntrusted)
-            deltas.removeAll(where: isUntrusted)
+            let untrusted = deltas.extract(where: isUntrusted)
+            unsealedDeltas += untrusted
         }
 
         /// What the clusters were, the newest of each last.
@@ -157,25 +159,53 @@ package struct BackupSeries {
         without others: [String] = [],
         checking segments: SegmentCheck = SegmentCheck(reads: false)
     ) throws(StoreError) -> Contents {
+        try list(known: known, of: uid, without: others, checking: segments, isRecent: false)
+    }
+
+    /// As `contents`, in a few requests however long the logs are. It may omit segments that end
+    /// before their timeline's newest usable backup, unless a timeline without backups needs them.
+    package func recentContents(
+        known: [Backup] = [],
+        of uid: String? = nil,
+        checking segments: SegmentCheck = SegmentCheck(reads: false)
+    ) throws(StoreError) -> Contents {
+        try list(known: known, of: uid, without: [], checking: segments, isRecent: true)
+    }
+
+    private func list(
+        known: [Backup],
+        of uid: String?,
+        without others: [String],
+        checking segments: SegmentCheck,
+        isRecent: Bool
+    ) throws(StoreError) -> Contents {
         if secondary != nil {
             // A manifest that was read from one store proves nothing about the other's copy.
             let expected = known.filter { uid == nil || $0.uid == uid }
             return try listBoth(known: expected) { copy throws(StoreError) in
-                try copy.contents(of: uid, without: others, checking: segments)
+                try copy.list(
+                    known: [],
+                    of: uid,
+                    without: others,
+                    checking: segments,
+                    isRecent: isRecent
+                )
             }
         }
         var contents = Contents()
-        let all = try store.list(folder)
         let start = uid.map { "\(folder)/\($0)-" } ?? folder
-        let objects = all.filter { object in
-            object.name.hasPrefix(start)
-                && !others.contains { object.name.hasPrefix("\(folder)/\($0)-") }
+        let excluded = others.map { "\(folder)/\($0)-" }
+        func isWanted(_ name: String) -> Bool {
+            name.hasPrefix(start) && !excluded.contains { name.hasPrefix($0) }
         }
+        var inventory = try Inventory(of: self, skipsLogs: isRecent, isWanted: isWanted)
+        let all = inventory.objects.sorted { $0.name < $1.name }
+        let objects = all.filter { isWanted($0.name) }
         let sizes = Dictionary(objects.map { ($0.name, $0.size) }) { first, _ in first }
         // An earlier release drops the counters of the manifests that it remembers.
         let counted = known.filter { $0.counter != nil }
         let remembered = Dictionary(counted.map { ($0.manifestName, $0) }) { first, _ in first }
-        contents.newest = objects.map(\.stored).max()
+        (contents.newest, contents.lineages) = (inventory.newest, inventory.lineages)
         contents.found = Timestamp(milliseconds: Int64(Date().timeIntervalSince1970 * 1000))
         var marked: Set<String> = []
         let archived = Set(objects.filter(\.isArchived).map(\.name))
@@ -196,12 +226,6 @@ package struct BackupSeries {
                 marked.insert(String(last.dropLast(8)))
             } else if last.hasPrefix("epoch-"), let epoch = Int32(last.dropFirst(6)).map(Int.init) {
                 contents.epochs[lineage] = max(epoch, contents.epochs[lineage] ?? 0)
-            } else if let part = DeltaObject(name: object.name, size: object.size) {
-                contents.deltas.append(part)
-                if object.isArchived {
-                    marked.insert(part.fileName)
-                    contents.archivedDeltas.insert(part.path)
-                }
             } else if last.hasSuffix(".json") {
                 let name = String(last.dropLast(5))
                 if objectNames(of: name, lineage).contains(where: { archived.contains($0) }) {
@@ -232,8 +256,6 @@ package struct BackupSeries {
         }
         contents.damaged = contents.backups.filter { marked.contains($0.name) }
         contents.backups.removeAll { marked.contains($0.name) }
-        contents.damagedDeltas = contents.deltas.filter { marked.contains($0.fileName) }
-        contents.deltas.removeAll { marked.contains($0.fileName) }
         for backup in contents.damaged where contents.deleted[backup.name] == nil {
             contents.problems[backup.name] = "its data is damaged"
         }
@@ -262,6 +284,9 @@ package struct BackupSeries {
         }
         contents.markers = Set(all.map(\.name).filter { $0.hasPrefix(markersFolder + "/") })
         try readOrigins(among: all, into: &contents) { (uid ?? $0) == $0 && !others.contains($0) }
+        // First for the backups, which decide how much of each log is needed.
+        if hasKey { contents.distrustUnsealed() }
+        try inventory.moveSegments(to: &contents)
         if hasKey { contents.distrustUnsealed() }
         try segments.apply(to: &contents, of: self)
         return contents

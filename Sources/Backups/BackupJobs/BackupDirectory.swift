@@ -164,7 +164,7 @@ extension ClusterDirectory {
         let spec = try resource()?.spec.backup ?? ClusterSpec.Backup()
         if spec.store.isThere {
             let series = try BackupSeries(of: name, spec)
-            let contents = try storing { () throws(StoreError) in try series.contents() }
+            let contents = try storing { () throws(StoreError) in try series.recentContents() }
             let stored = contents.kept.last { $0.cause == .safety && $0.time == restore.begun }
             if let stored {
                 place.backup = stored.name

@@ -18,7 +18,7 @@ extension BackupJob {
         let check = SegmentCheck(known: memory.unreadableSegments, reads: false)
         var contents: BackupSeries.Contents
         do throws(StoreError) {
-            contents = try series.contents(known: memory.known, of: record.uid, checking: check)
+            contents = try memory.list(series, of: record, checking: check)
         } catch {
             memory.pruneFailure = error.description
             return

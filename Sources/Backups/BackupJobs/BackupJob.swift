@@ -84,7 +84,9 @@ package struct BackupJob: Sendable {
         let spec = record.accepted.spec.backup
         let ring = try spec.keyRing()
         tell("listing backups in \(spec.stores.compactMap(\.place).joined(separator: " and "))")
-        let (series, contents) = try list(record, &memory, isEmptied: order.seizes)
+        var contents: BackupSeries.Contents
+        let series: BackupSeries
+        (series, contents) = try list(record, &memory, isEmptied: order.seizes)
         // The request was already fulfilled, but the local record of that was lost.
         if let request = order.request,
             let taken = contents.backups.first(where: { $0.request == request })
@@ -109,6 +111,8 @@ package struct BackupJob: Sendable {
                 memory.pruneFailure = error.naming(store.series.store.place).description
             }
         }
+        // Packing the snapshot needs the memory.
+        (contents.deltas, contents.listings) = ([], [])
         let unsaved = try await storeSafety(record, fence, ring, contents, &targets, &memory)
 
         let broken = try brokenOff(order, fence, ring)

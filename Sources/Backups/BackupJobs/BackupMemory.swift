@@ -19,6 +19,8 @@ struct BackupMemory: Hashable, Codable {
     var problems: [String: String] = [:]
     var tried: Timestamp?
     var looked: Timestamp?
+    /// When the delta logs were last listed from their start.
+    var listedAll: Timestamp?
     var failures = 0
     var failure: String?
     /// As `BackupObservation.lacksSpace`.
@@ -58,6 +60,7 @@ struct BackupMemory: Hashable, Codable {
         let contents = all.upTo(record.timeline)
         for backup in contents.backups + contents.damaged { count(backup) }
         looked = host.clocks.wallNow()
+        if all.omitted.isEmpty { listedAll = looked }
         backups = contents.kept.suffix(BackupMemory.most).map(\.brief)
         // No state file may be larger than so many make it.
         let room = BackupMemory.most - backups.count
@@ -73,8 +76,6 @@ struct BackupMemory: Hashable, Codable {
             problems.merge(contents.problems) { $1 }
         }
         unreadableSegments = contents.unreadableDeltas.isEmpty ? nil : contents.unreadableDeltas
-        // A store that returns may fill a gap in the other.
-        if stores != nil { firstLost = nil }
         let archived = contents.unreadable.filter(\.isArchived).map(\.name)
         for name in archived { problems[name] = nil }
         archiveWarning = archived.max().map { newest in
@@ -90,11 +91,41 @@ struct BackupMemory: Hashable, Codable {
 }
 
 extension BackupMemory {
+    /// Lists the cluster's backups and the log after the newest. The older segments are listed
+    /// once a day, and while something may be wrong with them.
+    func list(_ series: BackupSeries, of record: ClusterRecord, checking check: SegmentCheck)
+        throws(StoreError) -> BackupSeries.Contents
+    {
+        let age = listedAll.map { host.clocks.wallNow().since($0) }
+        if let age, age >= .zero, age < .seconds(86_400), loss == nil, unreadableSegments == nil {
+            let recent = try series.recentContents(known: known, of: record.uid, checking: check)
+            if recent.omitted.isEmpty || !mayHaveOldBacklog(recent, record) { return recent }
+        }
+        return try series.contents(known: known, of: record.uid, checking: check)
+    }
+
+    /// Whether one of two stores may lack segments that `recent` omits.
+    private func mayHaveOldBacklog(_ recent: BackupSeries.Contents, _ record: ClusterRecord) -> Bool
+    {
+        guard let stores, let looked, areStoresDistinct != false else { return false }
+        return stores.indices.contains { index in
+            guard let backlog = recent.backlog(of: index, record) else { return false }
+            let seen = stores[index].seen
+            // A younger backlog was a segment that arrived between the two listings.
+            let wasBehind = looked.since(seen.behindSince ?? looked) > .seconds(30)
+            return backlog.hasBackups || wasBehind || seen.isFilling == true || seen.failure != nil
+        }
+    }
+
     /// Looks for what the store has lost of the log.
     private mutating func findGaps(in contents: BackupSeries.Contents, uploaded: StoredChange?) {
-        closedGap = nil
-        let newest = contents.kept.max { $0.incarnation < $1.incarnation }
-        guard let lineage = newest?.lineage else { return }
+        let lineage = contents.kept.max { $0.incarnation < $1.incarnation }?.lineage
+        // Otherwise, what is known of the log's start stands.
+        let isWhole = lineage.flatMap { contents.omitted[$0] } == nil
+        if isWhole { closedGap = nil }
+        // A store that returns may fill a gap in the other.
+        if isWhole, stores != nil { firstLost = nil }
+        guard let lineage else { return }
         let gaps = contents.gaps(in: lineage, uploaded: uploaded?.lastRevision(in: lineage))
         if let gap = gaps.last {
             firstLost = max(firstLost ?? 0, gap.revisions.lowerBound)
@@ -109,8 +140,8 @@ extension BackupMemory {
                 closedGap = gap.description
             }
         }
-        let parts = contents.deltas.filter { $0.lineage == lineage }
-        if let first = parts.sorted(by: { $0.last < $1.last }).firstAfterHole {
+        let parts = contents.segments(of: lineage)
+        if let first = parts.firstAfterHole, isWhole || first != parts.first?.first {
             firstLost = max(firstLost ?? 0, first - 1)
         }
     }

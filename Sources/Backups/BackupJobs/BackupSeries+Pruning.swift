@@ -70,9 +70,11 @@ extension BackupSeries {
         for record: ClusterRecord,
         at now: Timestamp
     ) throws(StoreError) {
-        var former = try contents(of: uid)
+        var former = try recentContents(of: uid)
         // A user may still put a missing manifest back.
-        if !former.unfinished.isEmpty { (former.deltas, former.damagedDeltas) = ([], []) }
+        if !former.unfinished.isEmpty {
+            (former.deltas, former.damagedDeltas, former.omitted) = ([], [], [:])
+        }
         former.unfinished = []
         if let name = record.backupToGoBackTo(at: now) { former.deleted[name] = nil }
         _ = try purge(former, at: now)

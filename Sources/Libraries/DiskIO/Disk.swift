@@ -9,6 +9,9 @@ package protocol Disk: Sendable {
     /// The names in a directory, sorted by their bytes.
     func list(_ directory: String) throws(DiskError) -> [String]
 
+    /// The names in a directory, in any order, without holding all of them in memory.
+    func forEachName(in directory: String, _ body: (String) -> Void) throws(DiskError)
+
     /// What is at the path, following symbolic links; nil when nothing is there.
     func status(_ path: String) throws(DiskError) -> FileStatus?
 
@@ -129,6 +132,10 @@ extension DiskFile {
 }
 
 extension Disk {
+    package func forEachName(in directory: String, _ body: (String) -> Void) throws(DiskError) {
+        for name in try list(directory) { body(name) }
+    }
+
     /// Opens with mode 0600 for a file that is made.
     package func open(_ path: String, _ mode: OpenMode) throws(DiskError) -> any DiskFile {
         try open(path, mode, permissions: 0o600)

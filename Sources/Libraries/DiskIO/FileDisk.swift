@@ -23,11 +23,16 @@ package struct FileDisk: Disk {
     }
 
     package func list(_ directory: String) throws(DiskError) -> [String] {
+        var names: [String] = []
+        try forEachName(in: directory) { names.append($0) }
+        return names.sorted { $0.utf8.lexicographicallyPrecedes($1.utf8) }
+    }
+
+    package func forEachName(in directory: String, _ body: (String) -> Void) throws(DiskError) {
         guard let stream = unsafe opendir(directory) else {
             throw DiskError(errno: errno, "list", directory)
         }
         defer { unsafe closedir(stream) }
-        var names: [String] = []
         while true {
             errno = 0
             guard let entry = unsafe readdir(stream) else { break }
@@ -35,11 +40,10 @@ package struct FileDisk: Disk {
                 unsafe String(decoding: bytes.prefix { $0 != 0 }, as: UTF8.self)
             }
             if name != "." && name != ".." {
-                names.append(name)
+                body(name)
             }
         }
         guard errno == 0 else { throw DiskError(errno: errno, "list", directory) }
-        return names.sorted { $0.utf8.lexicographicallyPrecedes($1.utf8) }
     }
 
     package func status(_ path: String) throws(DiskError) -> FileStatus? {

@@ -28,8 +28,8 @@ extension BackupSeries.Contents {
     package func gap(after reached: Int64, in lineage: String, uploaded: Int64?) -> DeltaGap? {
         let lastSaved = max(segmentEnds(in: lineage).max() ?? 0, uploaded ?? 0)
         guard lastSaved > reached else { return nil }
-        let later = deltas.filter { $0.lineage == lineage && $0.first > reached + 1 }
-        let resumes = later.map(\.first).min() ?? (lastSaved + 1)
+        let later = segments(of: lineage).first { $0.first > reached + 1 }
+        let resumes = later?.first ?? (lastSaved + 1)
         return DeltaGap(revisions: (reached + 1)...(resumes - 1), lastSaved: lastSaved)
     }
 
@@ -47,6 +47,7 @@ extension BackupSeries.Contents {
         var gaps: [DeltaGap] = []
         var reached: Int64 = 0
         for (base, next) in zip(fulls, fulls.dropFirst()) where reached < next.revision {
+            if let omitted = omitted[lineage], base.revision + 1 < omitted.before { continue }
             // Without any segment between two backups, the log was disabled or has been pruned.
             guard ends.contains(where: { base.revision < $0 && $0 <= next.revision }) else {
                 continue
@@ -65,13 +66,10 @@ extension BackupSeries.Contents {
         return gaps
     }
 
-    private func replayEnd(from backup: Backup) -> Int64 {
-        deltas(after: backup).last?.last ?? backup.revision
-    }
-
     /// The last revision of each segment, damaged or not.
     private func segmentEnds(in lineage: String) -> [Int64] {
-        (deltas + damagedDeltas).filter { $0.lineage == lineage }.map(\.last)
+        segments(of: lineage).map(\.last)
+            + damagedDeltas.filter { $0.lineage == lineage }.map(\.last)
     }
 }
 

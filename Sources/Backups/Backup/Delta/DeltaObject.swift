@@ -12,19 +12,26 @@ import SwiftProtobuf
 /// time is that of its last `Moment`, in milliseconds since 1970. The hash is the first 8 bytes of
 /// its content's SHA-256, the previous one that of the part before; 0: the log begins there. So a
 /// look at the names finds every hole, and no part passes for another.
+///
+/// It takes 64 bytes, because a listing may hold hundreds of thousands.
 package struct DeltaObject: Hashable, Sendable {
     /// One life of the cluster (`Backup.lineage`).
     package let lineage: String
     package let first: Int64
     package let last: Int64
-    /// When the last one was surely there.
-    package let time: Timestamp
-    /// 16 hexadecimal digits, as the next.
-    package let hash: String
-    package let previous: String
+    private let milliseconds: Int64
+    let digest: UInt64
+    let previousDigest: UInt64
+    private let byteCount: UInt32
     package private(set) var isSealed: Bool
+
+    /// When the last one was surely there.
+    package var time: Timestamp { Timestamp(milliseconds: milliseconds) }
+    /// 16 hexadecimal digits, as the next.
+    package var hash: String { paddedHexadecimal(digest) }
+    package var previous: String { paddedHexadecimal(previousDigest) }
     /// Bytes in the store.
-    package let size: Int64
+    package var size: Int64 { Int64(byteCount) }
 
     /// More than any cluster ever has. What names a later one was not written by one of ours, and
     /// the revisions after it would come to an end.
@@ -46,36 +53,58 @@ package struct DeltaObject: Hashable, Sendable {
         self.lineage = lineage
         first = delta.first
         last = delta.last
-        time = Timestamp(milliseconds: delta.moments.last?.ended ?? 0)
-        hash = DeltaObject.hash(of: content)
-        self.previous = previous
+        milliseconds = delta.moments.last?.ended ?? 0
+        digest = DeltaObject.digest(of: content)
+        guard let before = UInt64(previous, radix: 16) else {
+            fatalError("\(previous) is not the hash of a segment")
+        }
+        previousDigest = before
         self.isSealed = isSealed
-        size = 0
+        byteCount = 0
     }
 
     /// Nil for an object that is no part of a log.
     ///
-    /// - Parameter name: All of it, from the namespace on.
-    package init?(name: String, size: Int64) {
-        let parts = name.split(separator: "/").map(String.init)
-        guard parts.count == 4, parts[3].hasPrefix("delta-") else { return nil }
-        isSealed = parts[3].hasSuffix(".zst.sealed")
-        guard isSealed || parts[3].hasSuffix(".zst") else { return nil }
-        let words = parts[3].prefix { $0 != "." }.split(separator: "-").map(String.init)
+    /// - Parameters:
+    ///   - name: All of it, from the namespace on.
+    ///   - neighbor: Shares its lineage's memory, if that is the same.
+    package init?(name: String, size: Int64, beside neighbor: DeltaObject? = nil) {
+        let parts = name.utf8.split(separator: UInt8(ascii: "/"))
+        guard parts.count == 4, parts[3].starts(with: "delta-".utf8) else { return nil }
+        isSealed = name.hasSuffix(".zst.sealed")
+        guard isSealed || name.hasSuffix(".zst") else { return nil }
+        let stem = parts[3].prefix { $0 != UInt8(ascii: ".") }
+        let words = stem.split(separator: UInt8(ascii: "-")).map { Substring($0) }
         guard words.count == 6, let first = Int64(words[1]), let last = Int64(words[2]),
             let time = Int64(words[3]), 0 < first, first <= last,
             last <= DeltaObject.mostRevisions, time >= 0,
-            words[4].count == 16, words[5].count == 16
+            words[4].utf8.count == 16, let own = UInt64(words[4], radix: 16),
+            words[5].utf8.count == 16, let before = UInt64(words[5], radix: 16)
         else { return nil }
-        (self.first, self.last, self.size) = (first, last, size)
-        (lineage, hash, previous) = (parts[2], words[4], words[5])
-        self.time = Timestamp(milliseconds: time)
+        (self.first, self.last, byteCount) = (first, last, UInt32(clamping: size))
+        (milliseconds, digest, previousDigest) = (time, own, before)
+        let folder = String(decoding: parts[2], as: UTF8.self)
+        if let neighbor, neighbor.lineage == folder {
+            lineage = neighbor.lineage
+        } else {
+            lineage = folder
+        }
+    }
+
+    /// Orders by lineage and revisions. Neither of two copies of a segment precedes the other.
+    func precedes(_ other: DeltaObject) -> Bool {
+        if lineage != other.lineage { return lineage < other.lineage }
+        return rank < other.rank
+    }
+
+    private var rank: (Int64, Int64, Int64, UInt64, UInt64, Int) {
+        (first, last, milliseconds, digest, previousDigest, isSealed ? 1 : 0)
     }
 
     /// Its name below the folder of its lineage.
     package var fileName: String {
         Self.prefix(startingAt: first)
-            + "\(Self.digits(last))-\(time.milliseconds)-\(hash)-\(previous)"
+            + "\(Self.digits(last))-\(milliseconds)-\(hash)-\(previous)"
             + ".zst\(isSealed ? ".sealed" : "")"
     }
 
@@ -89,13 +118,8 @@ package struct DeltaObject: Hashable, Sendable {
         return String(repeating: "0", count: 19 - text.count) + text
     }
 
-    /// The part before it is among those with these hashes, or there was none.
-    package func follows(_ hashes: Set<String>) -> Bool {
-        previous == DeltaObject.none || hashes.contains(previous)
-    }
-
-    static func hash(of content: [UInt8]) -> String {
-        hexadecimal(SHA256.hash(data: content).prefix(8))
+    static func digest(of content: [UInt8]) -> UInt64 {
+        SHA256.hash(data: content).prefix(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
     }
 
     /// Compresses its content, and seals it if there is a key.
@@ -129,20 +153,6 @@ package struct DeltaObject: Hashable, Sendable {
     }
 }
 
-extension [DeltaObject] {
-    /// The first revision after the last hole between them, or of all where there is none. They are
-    /// in the order of revisions.
-    package var firstAfterHole: Int64? {
-        guard var begin = first?.first else { return nil }
-        let hashes = Set(map(\.hash))
-        for (part, next) in zip(self, dropFirst())
-        where next.first > part.last + 1 || !next.follows(hashes) {
-            begin = next.first
-        }
-        return begin
-    }
-}
-
 extension BackupSeries.Contents {
     /// The parts of the log that bring a backup forward, in order and without a hole. One that was
     /// written after another than the store has tells of another history, and ends it as well.
@@ -158,25 +168,7 @@ extension BackupSeries.Contents {
         -> [DeltaObject]
     {
         var chain: [DeltaObject] = []
-        var reached = start
-        let own = deltas.filter { $0.lineage == lineage && $0.last > reached }
-            .sorted { ($0.first, $0.last) < ($1.first, $1.last) }
-        let known = Set(own.map(\.hash))
-        var position = 0
-        while reached < target {
-            // Two operators may have written at a time: each tells of the same revisions.
-            var best: DeltaObject?
-            while position < own.count, own[position].first <= reached + 1 {
-                let part = own[position]
-                position += 1
-                // What was before the backup may be gone.
-                let follows = part.first <= start + 1 || part.follows(known)
-                if follows, part.last > (best?.last ?? reached) { best = part }
-            }
-            guard let best else { break }
-            chain.append(best)
-            reached = best.last
-        }
+        segments(of: lineage).replay(after: start, upTo: target) { chain.appendToLog($0) }
         return chain
     }
 
@@ -186,7 +178,7 @@ extension BackupSeries.Contents {
     package func end(of lineage: String) -> Int64? {
         let own = backups.filter { $0.lineage == lineage }
         guard let newest = own.max(by: { $0.revision < $1.revision }) else { return nil }
-        return deltas(after: newest).last?.last ?? newest.revision
+        return replayEnd(from: newest)
     }
 
     /// The newest backup that a revision can be reached from, and what brings it there; nil where
@@ -300,7 +292,7 @@ extension BackupSeries {
                 throw StoreError(.damaged, "the decompressed data is larger than expected")
             }
         }
-        guard decompressor.isComplete, DeltaObject.hash(of: content) == part.hash else {
+        guard decompressor.isComplete, DeltaObject.digest(of: content) == part.digest else {
             throw StoreError(.damaged, "the content does not match its checksum")
         }
         return content

@@ -25,7 +25,7 @@ package struct SegmentCheck: Sendable {
         func location(_ segment: DeltaObject) -> String {
             "\(series.store.place)/\(series.name(of: segment))"
         }
-        var candidates = contents.deltas.filter { known[location($0)] != nil }
+        var candidates = contents.deltas.filter { !known.isEmpty && known[location($0)] != nil }
         if reads, let latest = contents.backup("latest") {
             let needed = contents.deltas(after: latest).filter { known[location($0)] == nil }
             candidates += needed.suffix(Self.sampleSize)
@@ -39,7 +39,7 @@ package struct SegmentCheck: Sendable {
             contents.damagedDeltas.append(segment)
             found.insert(segment)
         }
-        contents.deltas.removeAll(where: found.contains)
+        contents.deltas.extract { found.contains($0) }
     }
 
     private func problem(

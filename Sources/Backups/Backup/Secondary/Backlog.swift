@@ -4,7 +4,7 @@ package import ClusterAPI
 /// and nothing that the receiving store's retention would remove again.
 package struct Backlog: Hashable, Sendable {
     package enum Item: Hashable, Sendable {
-        case backup(Backup)
+        indirect case backup(Backup)
         case segment(DeltaObject)
 
         package var time: Timestamp {
@@ -18,6 +18,10 @@ package struct Backlog: Hashable, Sendable {
     /// In the order of copying: the newest backup, the segments after it, the backup before it, and
     /// so on. The latest state is thus the first to become restorable.
     package private(set) var items: [Item] = []
+    /// The time of the oldest segment that is left for a later backlog, to bound the memory.
+    private var deferredSince: Timestamp?
+
+    private static let maxItems = 20_000
 
     /// - Parameter retention: Applies the retention of `target` to a list of backups.
     package init(
@@ -34,27 +38,38 @@ package struct Backlog: Hashable, Sendable {
         let missing = offered.filter {
             !expired.contains($0.name) || target.problems[$0.name] != nil
         }
-        let sizes = Dictionary(target.deltas.map { ($0.path, $0.size) }) { first, _ in first }
-        var segments = source.deltas.filter { segment in
+        let (stored, candidates) = (target.deltas.inOrder, source.deltas.inOrder)
+        func isMissing(_ segment: DeltaObject) -> Bool {
             // A crash can leave a truncated segment in a directory store.
-            segment.size > sizes[segment.path] ?? -1
-                && !target.archivedDeltas.contains(segment.path)
+            segment.size > (stored.counterpart(of: segment)?.size ?? -1)
+                && target.archivedDeltas.counterpart(of: segment) == nil
+                && segment.first >= (target.omitted[segment.lineage]?.before ?? 0)
         }
-        segments.sort { $0.first < $1.first }
+        var covered: [String: Int64] = [:]
         let missingNames = Set(missing.map(\.name))
         let bases = (target.kept + missing).inOrder().reversed()
         for base in bases {
             if missingNames.contains(base.name) { items.append(.backup(base)) }
-            func follows(_ segment: DeltaObject) -> Bool {
-                segment.last > base.revision && segment.lineage == base.lineage
+            let end = covered[base.lineage] ?? .max
+            covered[base.lineage] = min(end, base.revision)
+            for segment in candidates where base.revision < segment.last && segment.last <= end {
+                guard segment.lineage == base.lineage, isMissing(segment) else { continue }
+                if items.count < Self.maxItems {
+                    items.append(.segment(segment))
+                } else {
+                    deferredSince = min(deferredSince ?? segment.time, segment.time)
+                }
             }
-            items += segments.filter(follows).map(Item.segment)
-            segments.removeAll(where: follows)
         }
     }
 
     package var hasBackups: Bool { items.contains { if case .backup = $0 { true } else { false } } }
 
     /// The time of the oldest item; nil if the store is up to date.
-    package var since: Timestamp? { items.map(\.time).min() }
+    package var since: Timestamp? { since(left: items) }
+
+    /// As `since`, once all items but these are copied.
+    package func since(left: [Item]) -> Timestamp? {
+        [left.map(\.time).min(), deferredSince].compactMap(\.self).min()
+    }
 }

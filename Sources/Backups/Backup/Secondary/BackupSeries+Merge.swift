@@ -27,16 +27,19 @@ extension BackupSeries {
         merged.found = all.compactMap(\.found).max()
         merged.report(lost: lost)
         if hasKey { merged.distrustUnsealed() }
-        let trusted = Set(merged.deltas.map(\.path))
         merged.listings = listings.map { listing in
             listing.map { [merged] contents in
                 var own = contents
                 own.report(lost: merged.lost)
                 own.unsealed = merged.unsealed
                 own.origins = merged.origins
-                own.deltas.removeAll { !trusted.contains($0.path) }
+                own.deltas.extract { merged.deltas.counterpart(of: $0) == nil }
                 return own
             }
+        }
+        // What one store has of a part that the other has omitted would show false gaps.
+        for (lineage, omitted) in merged.omitted {
+            merged.deltas.extract { $0.first < omitted.before && $0.lineage == lineage }
         }
         return merged
     }
@@ -75,10 +78,14 @@ extension BackupSeries.Contents {
     }
 
     fileprivate mutating func mergeSegments(of all: [Self]) {
-        var seen: Set<String> = []
-        deltas = all.flatMap(\.deltas).filter { seen.insert($0.path).inserted }
-        deltas.sort { ($0.lineage, $0.first, $0.last) < ($1.lineage, $1.first, $1.last) }
-        damagedDeltas = all.flatMap(\.damagedDeltas).filter { seen.insert($0.path).inserted }
+        for own in all {
+            deltas = deltas.union(own.deltas.inOrder)
+            omitted.merge(own.omitted) { $0.before > $1.before ? $0 : $1 }
+        }
+        let usable = deltas
+        damagedDeltas = all.flatMap(\.damagedDeltas).inOrder.filter {
+            usable.counterpart(of: $0) == nil
+        }
         for own in all { unreadableDeltas.merge(own.unreadableDeltas) { first, _ in first } }
     }
 

@@ -9,6 +9,7 @@ import PlainText
 /// Every upload carries its MD5, which the service checks before it stores the blob or block.
 package final class AzureStore: ObjectStore {
     private static let apiVersion = "2021-12-02"
+    private static let startFromVersion = "2026-02-06"
     private static let maxBlockCount: Int64 = 50_000
 
     private let spec: ClusterSpec.Backup.Azure
@@ -17,6 +18,7 @@ package final class AzureStore: ObjectStore {
     private let connection: StoreConnection<AzureFailure>
     private let now: () -> Timestamp
     private let blockSize: Int64
+    private var acceptsStartFrom = true
 
     package var place: String { connection.place }
 
@@ -59,32 +61,40 @@ package final class AzureStore: ObjectStore {
         try list(folder, startingWith: "")
     }
 
-    package func list(
-        _ folder: String,
-        startingWith start: String
-    ) throws(StoreError) -> [StoredObject] {
+    package func page(_ wanted: ListRequest) throws(StoreError) -> ObjectPage {
+        // A proxy's web page must not pass for an empty container.
+        guard let page = XMLTree(try listing(wanted).body),
+            page.name == "EnumerationResults", let blobs = page.child("Blobs")
+        else { throw StoreError(.damaged, "\(place): the response is not a blob listing") }
         var found: [StoredObject] = []
-        var marker = ""
-        while true {
-            var query: Fields = [
-                ("comp", "list"), ("prefix", prefix.key("\(folder)/\(start)")),
-                ("restype", "container"),
-            ]
-            if !marker.isEmpty { query.append((name: "marker", value: marker)) }
-            // A proxy's web page must not pass for an empty container.
-            guard let page = XMLTree(try send(.get, nil, query).body),
-                page.name == "EnumerationResults", let blobs = page.child("Blobs")
-            else { throw StoreError(.damaged, "\(place): the response is not a blob listing") }
-            for blob in blobs.children where blob.name == "Blob" {
-                if let object = try object(from: blob) { found.append(object) }
-            }
-            let next = page["NextMarker"] ?? ""
-            if next.isEmpty { return found.sorted { $0.name < $1.name } }
-            guard next != marker else {
-                throw StoreError(.damaged, "\(place): the blob listing is incomplete")
-            }
-            marker = next
+        for blob in blobs.children where blob.name == "Blob" {
+            if let object = try object(from: blob) { found.append(object) }
         }
+        let next = page["NextMarker"] ?? ""
+        guard next != wanted.token else {
+            throw StoreError(.damaged, "\(place): the blob listing is incomplete")
+        }
+        return ObjectPage(found, next: next.isEmpty ? nil : next)
+    }
+
+    private func listing(_ wanted: ListRequest) throws(StoreError) -> HTTPResponse {
+        // The default of 5,000 blobs a page would take too much of the work Pod's memory.
+        var query: Fields = [
+            ("comp", "list"), ("maxresults", "1000"), ("prefix", prefix.key(wanted.prefix)),
+            ("restype", "container"),
+        ]
+        if let token = wanted.token { query.append((name: "marker", value: token)) }
+        if let after = wanted.after, acceptsStartFrom {
+            let start: Fields = [("startFrom", prefix.key(after))]
+            let response = try connection.response { () throws(StoreError) in
+                try request(.get, nil, query + start, version: AzureStore.startFromVersion)
+            }
+            if response.isSuccess { return response }
+            if AzureFailure(response).isTransient { throw connection.failure(response, nil) }
+            // An older service refuses the version. Any other error comes again below.
+            acceptsStartFrom = response.status != 400
+        }
+        return try send(.get, nil, query)
     }
 
     /// Nil for a directory, which accounts with a hierarchical namespace list too.
@@ -219,7 +229,8 @@ package final class AzureStore: ObjectStore {
         _ name: String?,
         _ query: Fields = [],
         _ body: UploadBody? = nil,
-        _ headers: Fields = []
+        _ headers: Fields = [],
+        version: String? = nil
     ) throws(StoreError) -> HTTPRequest {
         let path = try self.path(of: name)
         let known = try credentials.current()
@@ -228,7 +239,7 @@ package final class AzureStore: ObjectStore {
         let url = withoutTrailingSlashes(endpoint) + path + queryString(query)
         var request = HTTPRequest(method, url, headers: headers)
         request.headers.append((name: "x-ms-date", value: now().httpDate))
-        request.headers.append((name: "x-ms-version", value: AzureStore.apiVersion))
+        request.headers.append((name: "x-ms-version", value: version ?? AzureStore.apiVersion))
         if let body {
             request.body = body.content
             request.headers.append((name: "Content-MD5", value: body.md5))
@@ -239,7 +250,10 @@ package final class AzureStore: ObjectStore {
         case .key(let key):
             let authorization = key.authorization(of: request, query: query)
             request.headers.append((name: "Authorization", value: authorization))
-        case .sas(let token): request.url += (query.isEmpty ? "?" : "&") + token
+        case .sas(let token):
+            request.url += (query.isEmpty ? "?" : "&") + token
+            // Otherwise the version that the token was signed with applies.
+            if let version { request.url += "&api-version=\(version)" }
         case .token(let token): request.headers.append(("Authorization", "Bearer \(token)"))
         }
         return request

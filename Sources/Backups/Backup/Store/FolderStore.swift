@@ -5,15 +5,20 @@ package import DiskIO
 package struct FolderStore: ObjectStore {
     package let place: String
     private let disk: any Disk
+    /// Each page reads the directory again.
+    private let pageSize: Int
 
     /// What is being written; a crash may leave it, and the next who writes removes it.
     private static let partial = ".part"
 
     /// - Parameter path: Absolute. The folder is made where it is missing, but not the one above
     ///   it: that would be the place of a disk that is not mounted.
-    package init(_ path: String, on disk: any Disk = FileDisk()) throws(StoreError) {
+    package init(_ path: String, on disk: any Disk = FileDisk(), pageSize: Int = 10_000)
+        throws(StoreError)
+    {
         place = path.count > 1 && path.hasSuffix("/") ? String(path.dropLast()) : path
         self.disk = disk
+        self.pageSize = pageSize
         do throws(DiskError) {
             if try disk.status(place) != nil { return }
             let parent = Path.parent(of: place)
@@ -39,42 +44,71 @@ package struct FolderStore: ObjectStore {
         try list(folder, startingWith: "")
     }
 
-    package func list(
-        _ folder: String,
-        startingWith start: String
-    ) throws(StoreError) -> [StoredObject] {
-        try onDisk { () throws(DiskError) in try objects(in: folder, startingWith: start) }
-    }
-
-    package func list(
-        _ folder: String,
-        startingWith start: String,
-        after: String
-    ) throws(StoreError) -> [StoredObject] {
-        try onDisk { () throws(DiskError) in
-            try objects(in: folder, startingWith: start, after: after)
-        }
-    }
-
-    private func objects(in folder: String, startingWith start: String = "", after: String = "")
-        throws(DiskError)
-        -> [StoredObject]
-    {
-        guard try disk.status(path(folder)) != nil else { return [] }
+    package func page(_ request: ListRequest) throws(StoreError) -> ObjectPage {
+        func relative(_ name: String) -> String { String(name.dropFirst(request.folder.count + 1)) }
+        let (start, after) = (
+            relative(request.prefix), relative(request.token ?? request.after ?? "")
+        )
         var found: [StoredObject] = []
-        for entry in try disk.list(path(folder))
-        where entry.hasPrefix(start) && entry > after && !entry.hasSuffix(FolderStore.partial) {
-            let name = "\(folder)/\(entry)"
-            // Somebody may have removed it since.
-            guard let status = try disk.status(path(name)) else { continue }
-            if status.isDirectory {
-                found += try objects(in: name)
-            } else {
-                let stored = Timestamp(seconds: status.modified / 1_000_000_000)
-                found.append(StoredObject(name: name, size: status.size, stored: stored))
-            }
+        try onDisk { () throws(DiskError) in
+            try collect(in: request.folder, startingWith: start, after: after, into: &found)
         }
-        return found
+        return ObjectPage(found, next: found.count < pageSize ? nil : found.last?.name)
+    }
+
+    /// Adds objects in order until the page is full. `after` is a path below the folder.
+    private func collect(
+        in folder: String,
+        startingWith start: String = "",
+        after: String = "",
+        into found: inout [StoredObject]
+    ) throws(DiskError) {
+        guard try disk.status(path(folder)) != nil else { return }
+        let parts = after.split(separator: "/", maxSplits: 1).map { String($0) }
+        var last = parts.first ?? ""
+        if parts.count == 2 { try collect(in: "\(folder)/\(last)", after: parts[1], into: &found) }
+        while found.count < pageSize {
+            let entries = try nextEntries(in: folder, startingWith: start, after: last)
+            for entry in entries where found.count < pageSize {
+                last = entry
+                let name = "\(folder)/\(entry)"
+                // It may have been removed since.
+                guard let status = try disk.status(path(name)) else { continue }
+                if status.isDirectory {
+                    try collect(in: name, into: &found)
+                } else {
+                    let stored = Timestamp(seconds: status.modified / 1_000_000_000)
+                    found.append(StoredObject(name: name, size: status.size, stored: stored))
+                }
+            }
+            if entries.count < pageSize { return }
+        }
+    }
+
+    /// At most a page of names, in order. All names of a long log would not fit in memory.
+    private func nextEntries(in folder: String, startingWith start: String, after: String)
+        throws(DiskError) -> [String]
+    {
+        var entries: [String] = []
+        var bound: String?
+        try disk.forEachName(in: path(folder)) { entry in
+            guard entry > after, entry <= (bound ?? entry), entry.hasPrefix(start),
+                !entry.hasSuffix(FolderStore.partial)
+            else { return }
+            entries.append(entry)
+            guard entries.count == 2 * pageSize else { return }
+            entries.sort()
+            entries.removeLast(pageSize)
+            bound = entries.last
+        }
+        return Array(entries.sorted().prefix(pageSize))
+    }
+
+    /// The names in a directory without those of segments, which are neither partial nor folders.
+    private func entriesBesideLog(in directory: String) throws(DiskError) -> [String] {
+        var entries: [String] = []
+        try disk.forEachName(in: directory) { if !$0.hasPrefix("delta-0") { entries.append($0) } }
+        return entries
     }
 
     package func store(
@@ -87,7 +121,8 @@ package struct FolderStore: ObjectStore {
             let folder = Path.parent(of: partial)
             try createDirectory(folder)
             // One writes here at a time: what others have left may be what fills the disk.
-            for entry in try disk.list(folder) where entry.hasSuffix(FolderStore.partial) {
+            for entry in try entriesBesideLog(in: folder) where entry.hasSuffix(FolderStore.partial)
+            {
                 try disk.remove("\(folder)/\(entry)")
             }
             do throws(DiskError) {
@@ -127,7 +162,7 @@ package struct FolderStore: ObjectStore {
 
     private func removePartials(in folder: String, before limit: Timestamp) throws(DiskError) {
         guard try disk.status(path(folder)) != nil else { return }
-        for entry in try disk.list(path(folder)) {
+        for entry in try entriesBesideLog(in: path(folder)) {
             let name = "\(folder)/\(entry)"
             guard let status = try disk.status(path(name)) else { continue }
             if status.isDirectory {

@@ -69,54 +69,35 @@ package final class GCSStore: ObjectStore {
         try list(folder, startingWith: "")
     }
 
-    package func list(
-        _ folder: String,
-        startingWith start: String
-    ) throws(StoreError) -> [StoredObject] {
-        try list(folder, start, from: nil)
-    }
-
-    package func list(
-        _ folder: String,
-        startingWith start: String,
-        after: String
-    ) throws(StoreError) -> [StoredObject] {
-        let name = "\(folder)/\(after)"
-        return try list(folder, start, from: name).filter { $0.name > name }
-    }
-
-    private func list(_ folder: String, _ start: String, from first: String?) throws(StoreError)
-        -> [StoredObject]
-    {
-        var found: [StoredObject] = []
-        var token: String?
-        while true {
-            var query: Fields = [
-                ("fields", "kind,nextPageToken,items(name,size,timeCreated)"),
-                ("prefix", prefix.key("\(folder)/\(start)")),
-            ]
-            if let first { query.append((name: "startOffset", value: prefix.key(first))) }
-            if let token { query.append((name: "pageToken", value: token)) }
-            let response = try connection.response { () throws(StoreError) in
-                try request(.get, "/storage/v1/b/\(bucket)/o\(queryString(query))")
-            }
-            guard response.isSuccess else { throw connection.failure(response, nil) }
-            // A proxy's response must not pass for an empty bucket.
-            guard let page = try? JSONDecoder().decode(Page.self, from: Data(response.body)),
-                page.kind == "storage#objects"
-            else { throw StoreError(.damaged, "\(place): the response is not a bucket listing") }
-            // Google's console makes objects that end with a slash, to show empty folders.
-            for item in page.items ?? [] where !item.name.hasSuffix("/") {
-                found.append(try object(from: item))
-            }
-            guard let next = page.nextPageToken, !next.isEmpty else {
-                return found.sorted { $0.name < $1.name }
-            }
-            guard next != token else {
-                throw StoreError(.damaged, "\(place): the bucket listing is incomplete")
-            }
-            token = next
+    package func page(_ wanted: ListRequest) throws(StoreError) -> ObjectPage {
+        var query: Fields = [
+            ("fields", "kind,nextPageToken,items(name,size,timeCreated)"),
+            ("prefix", prefix.key(wanted.prefix)),
+        ]
+        if let after = wanted.after {
+            query.append((name: "startOffset", value: prefix.key(after)))
         }
+        if let token = wanted.token { query.append((name: "pageToken", value: token)) }
+        let response = try connection.response { () throws(StoreError) in
+            try request(.get, "/storage/v1/b/\(bucket)/o\(queryString(query))")
+        }
+        guard response.isSuccess else { throw connection.failure(response, nil) }
+        // A proxy's response must not pass for an empty bucket.
+        guard let page = try? JSONDecoder().decode(Page.self, from: Data(response.body)),
+            page.kind == "storage#objects"
+        else { throw StoreError(.damaged, "\(place): the response is not a bucket listing") }
+        var found: [StoredObject] = []
+        // Google's console makes objects that end with a slash, to show empty folders.
+        for item in page.items ?? [] where !item.name.hasSuffix("/") {
+            found.append(try object(from: item))
+        }
+        guard let next = page.nextPageToken, !next.isEmpty else {
+            return ObjectPage(found, next: nil)
+        }
+        guard next != wanted.token else {
+            throw StoreError(.damaged, "\(place): the bucket listing is incomplete")
+        }
+        return ObjectPage(found, next: next)
     }
 
     private func object(from item: Resource) throws(StoreError) -> StoredObject {

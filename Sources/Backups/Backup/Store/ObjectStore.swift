@@ -12,15 +12,8 @@ package protocol ObjectStore {
     /// Every object below a folder, in order of names.
     func list(_ folder: String) throws(StoreError) -> [StoredObject]
 
-    /// The objects below a folder whose names begin with a prefix there, in order of names.
-    func list(_ folder: String, startingWith prefix: String) throws(StoreError) -> [StoredObject]
-
-    /// As `list(_:startingWith:)`, without the names up to `after`. Most stores skip those cheaply.
-    func list(
-        _ folder: String,
-        startingWith prefix: String,
-        after: String
-    ) throws(StoreError) -> [StoredObject]
+    /// The next part of a listing, for one request. The default returns all of `list` at once.
+    func page(_ request: ListRequest) throws(StoreError) -> ObjectPage
 
     /// Stores all of a file; nobody sees a part of it under this name.
     ///
@@ -118,21 +111,6 @@ package struct StoreError: Error, Hashable, Sendable, CustomStringConvertible {
 }
 
 extension ObjectStore {
-    package func list(
-        _ folder: String,
-        startingWith prefix: String
-    ) throws(StoreError) -> [StoredObject] {
-        try list(folder).filter { $0.name.hasPrefix("\(folder)/\(prefix)") }
-    }
-
-    package func list(
-        _ folder: String,
-        startingWith prefix: String,
-        after: String
-    ) throws(StoreError) -> [StoredObject] {
-        try list(folder, startingWith: prefix).filter { $0.name > "\(folder)/\(after)" }
-    }
-
     package func remove(_ names: [String]) throws(StoreError) {
         for name in names { try remove(name) }
     }

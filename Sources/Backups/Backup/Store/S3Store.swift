@@ -56,54 +56,36 @@ package final class S3Store: ObjectStore {
         try list(folder, startingWith: "")
     }
 
-    package func list(
-        _ folder: String,
-        startingWith start: String
-    ) throws(StoreError) -> [StoredObject] {
-        try list(startingWith: "\(folder)/\(start)")
+    package func page(_ wanted: ListRequest) throws(StoreError) -> ObjectPage {
+        try page(startingWith: wanted.prefix, after: wanted.after, token: wanted.token)
     }
 
-    package func list(
-        _ folder: String,
-        startingWith start: String,
-        after: String
-    ) throws(StoreError) -> [StoredObject] {
-        let name = "\(folder)/\(after)"
-        // Some services ignore `start-after`.
-        return try list(startingWith: "\(folder)/\(start)", after: name).filter { $0.name > name }
-    }
-
-    private func list(startingWith prefix: String, after: String? = nil) throws(StoreError)
-        -> [StoredObject]
+    private func page(startingWith prefix: String, after: String?, token: String?)
+        throws(StoreError) -> ObjectPage
     {
-        var found: [StoredObject] = []
-        var token: String?
-        while true {
-            var query: Fields = [("list-type", "2"), ("prefix", client.prefix.key(prefix))]
-            if let token {
-                query.append((name: "continuation-token", value: token))
-            } else if let after {
-                query.append((name: "start-after", value: client.prefix.key(after)))
-            }
-            var page = try listing(in: try client.send(.get, nil, query))
-            if page.children.contains(where: S3Store.isArchived) {
-                // S3 reports restored copies only on request, and other services may reject it.
-                let headers: Fields = [
-                    ("x-amz-optional-object-attributes", "RestoreStatus")
-                ]
-                let response = try client.response(.get, nil, query, S3Body([]), headers)
-                if response.isSuccess { page = try listing(in: response) }
-            }
-            for entry in page.children where entry.name == "Contents" {
-                found.append(try object(from: entry))
-            }
-            guard page["IsTruncated"] == "true" else { return found.sorted { $0.name < $1.name } }
-            // Objects missing from a listing would be treated as deleted.
-            guard let next = page["NextContinuationToken"], next != token else {
-                throw StoreError(.damaged, "\(place): the bucket listing is incomplete")
-            }
-            token = next
+        var query: Fields = [("list-type", "2"), ("prefix", client.prefix.key(prefix))]
+        if let token {
+            query.append((name: "continuation-token", value: token))
+        } else if let after {
+            query.append((name: "start-after", value: client.prefix.key(after)))
         }
+        var page = try listing(in: try client.send(.get, nil, query))
+        if page.children.contains(where: S3Store.isArchived) {
+            // S3 reports restored copies only on request, and other services may reject it.
+            let headers: Fields = [("x-amz-optional-object-attributes", "RestoreStatus")]
+            let response = try client.response(.get, nil, query, S3Body([]), headers)
+            if response.isSuccess { page = try listing(in: response) }
+        }
+        var found: [StoredObject] = []
+        for entry in page.children where entry.name == "Contents" {
+            found.append(try object(from: entry))
+        }
+        guard page["IsTruncated"] == "true" else { return ObjectPage(found, next: nil) }
+        // Objects missing from a listing would be treated as deleted.
+        guard let next = page["NextContinuationToken"], next != token else {
+            throw StoreError(.damaged, "\(place): the bucket listing is incomplete")
+        }
+        return ObjectPage(found, next: next)
     }
 
     private func listing(in response: HTTPResponse) throws(StoreError) -> XMLTree {
@@ -207,8 +189,10 @@ package final class S3Store: ObjectStore {
     /// If `s3:ListBucket` is limited to a prefix, some services return 403 for a missing key.
     /// False if the listing fails too, so that the caller reports the original error.
     private func isAbsentFromListing(_ name: String) -> Bool {
-        guard let objects = try? list(startingWith: name) else { return false }
-        return !objects.contains { $0.name == name }
+        guard let found = try? page(startingWith: name, after: nil, token: nil) else {
+            return false
+        }
+        return found.next == nil && !found.objects.contains { $0.name == name }
     }
 
     // MARK: - Removing

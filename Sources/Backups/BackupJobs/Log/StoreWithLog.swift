@@ -18,6 +18,12 @@ struct StoreWithLog: ObjectStore {
     var place: String { store.place }
 
     func list(_ folder: String) throws(StoreError) -> [StoredObject] {
+        try list(folder, startingWith: "")
+    }
+
+    /// The first page has all that waits, and a later one may repeat some of it.
+    func page(_ request: ListRequest) throws(StoreError) -> ObjectPage {
+        guard request.token == nil else { return try store.page(request) }
         // First what waits: whoever sends it removes it only then.
         let waiting = try onDisk { () throws(DiskError) in try log.waiting() }
         let own = waiting.map { part in
@@ -28,8 +34,10 @@ struct StoreWithLog: ObjectStore {
             )
         }
         let names = Set(own.map(\.name))
-        let stored = try store.list(folder).filter { !names.contains($0.name) }
-        return (stored + own.filter { $0.name.hasPrefix(folder) }).sorted { $0.name < $1.name }
+        var found = try store.page(request)
+        found.objects.removeAll { names.contains($0.name) }
+        found.objects += own.filter { request.includes($0.name) }
+        return found
     }
 
     func read(_ name: String, _ receive: ([UInt8]) -> Bool) throws(StoreError) {

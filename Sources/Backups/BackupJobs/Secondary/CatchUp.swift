@@ -70,8 +70,8 @@ struct CatchUp {
                 failures.append(error)
             }
         }
-        seen.behindSince = left.map(\.time).min()
-        if left.isEmpty { seen.isFilling = nil }
+        seen.behindSince = backlog.since(left: left)
+        if seen.behindSince == nil { seen.isFilling = nil }
         seen.failure = failures.first.map { "cannot copy from the other store: \($0)" }
         memory.stores?[index].seen = seen
     }

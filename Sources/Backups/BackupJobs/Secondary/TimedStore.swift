@@ -35,20 +35,8 @@ package final class TimedStore: ObjectStore, @unchecked Sendable {  // `queue` g
         try call { store, _ throws(StoreError) in try store.list(folder) }
     }
 
-    package func list(_ folder: String, startingWith prefix: String) throws(StoreError)
-        -> [StoredObject]
-    {
-        try call { store, _ throws(StoreError) in try store.list(folder, startingWith: prefix) }
-    }
-
-    package func list(
-        _ folder: String,
-        startingWith prefix: String,
-        after: String
-    ) throws(StoreError) -> [StoredObject] {
-        try call { store, _ throws(StoreError) in
-            try store.list(folder, startingWith: prefix, after: after)
-        }
+    package func page(_ request: ListRequest) throws(StoreError) -> ObjectPage {
+        try call { store, _ throws(StoreError) in try store.page(request) }
     }
 
     package func store(

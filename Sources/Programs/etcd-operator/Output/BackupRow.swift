@@ -49,7 +49,7 @@ struct BackupRow: Printable {
 
     private static func stored(of cluster: EtcdCluster) throws(OperatorError) -> [Backup] {
         let series = try BackupSeries(of: cluster.name, cluster.spec.backup)
-        let contents = try storing { () throws(StoreError) in try series.contents() }
+        let contents = try storing { () throws(StoreError) in try series.recentContents() }
         warn(of: contents.outage)
         for (name, problem) in contents.problems.sorted(by: { $0.key < $1.key }) {
             Terminal.standardError.write("warning: backup \(name) is unusable: \(problem)\n")
