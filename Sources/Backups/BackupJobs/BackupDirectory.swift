@@ -18,6 +18,7 @@ import SystemClock
 ///     log/          the delta log on its way (`LogDirectory`)
 ///     safety/       what restores replaced, until the store has it
 ///     drill/        restores that are made only to see whether there could be one (`DrillJob`)
+///     credentials/  the stores' temporary credentials, except in a work Pod
 ///     rewind/       working copies and results of `RewindJob`
 package struct BackupDirectory: Sendable {
     package let path: String
@@ -29,6 +30,11 @@ package struct BackupDirectory: Sendable {
     }
 
     var spool: String { path + "/spool" }
+
+    /// The entry of a job's environment that lets it share temporary credentials with the next.
+    package func credentialCacheSetting(at directory: String?) -> String {
+        "\(SavedCredentials.directoryVariable)=\(directory ?? path + "/credentials")"
+    }
 
     /// A memory that cannot be read is none: the store knows everything.
     func memory() -> BackupMemory {

@@ -19,7 +19,8 @@ package final class WorkDaemon: Sendable {
             cluster: root.cluster(identity.cluster),
             stateDirectory: root.root,
             memberBinary: programs.embeddedPath,
-            events: events
+            events: events,
+            credentialCache: WorkMounts.copiesPath + "-credentials"
         )
         agent = WorkAgent(identity, volume: root, work: work, clocks: .machine, logger: logger)
         let scratch = WorkMounts.scratchPath(on: root.root)

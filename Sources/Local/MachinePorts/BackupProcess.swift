@@ -13,6 +13,8 @@ package struct BackupProcess: BackupWork {
     let stateDirectory: String
     let memberBinary: String
     let events: FileEvents
+    /// Where jobs keep temporary credentials; nil for the cluster's directory.
+    private let credentialCache: String?
     private let fetching = Fetching()
 
     private final class Fetching: Sendable {
@@ -23,12 +25,14 @@ package struct BackupProcess: BackupWork {
         cluster: ClusterDirectory,
         stateDirectory: String,
         memberBinary: String,
-        events: FileEvents
+        events: FileEvents,
+        credentialCache: String? = nil
     ) {
         self.cluster = cluster
         self.stateDirectory = stateDirectory
         self.memberBinary = memberBinary
         self.events = events
+        self.credentialCache = credentialCache
     }
 
     package func cancelFetch() async {
@@ -84,7 +88,7 @@ package struct BackupProcess: BackupWork {
         _ = try await ToolRunner(events: events, niceness: niceness).run(
             "/proc/self/exe",
             arguments,
-            environment: wholeEnvironment(),
+            environment: wholeEnvironment() + [folder.credentialCacheSetting(at: credentialCache)],
             log: "\(folder.path)/\(command).log",
             begun: begun
         )

@@ -3,7 +3,7 @@ import FoundationEssentials
 import HTTPClient
 
 /// An OAuth 2.0 access token of Microsoft Entra ID or Google.
-struct AccessToken {
+struct AccessToken: Codable {
     let value: String
     let expiry: Timestamp
 

@@ -41,7 +41,7 @@ final class AzureCredentials {
         self.disk = disk
         self.variable = ignoringBlanks(variable)
         self.now = now
-        cache = CredentialCache(now: now)
+        cache = CredentialCache(on: disk, variable: variable, now: now)
     }
 
     func current() throws(StoreError) -> Known {
@@ -162,10 +162,13 @@ final class AzureCredentials {
         var authority = variable("AZURE_AUTHORITY_HOST") ?? "login.microsoftonline.com"
         if !authority.contains("://") { authority = "https://\(authority)" }
         let url = "\(withoutTrailingSlashes(authority))/\(percentEncoded(tenant))/oauth2/v2.0/token"
-        return try AccessToken(
-            from: HTTPRequest(posting: form, to: url),
-            at: now(),
-            remedy: "check the federated credential of the identity \(client)"
-        )
+        return try cache.saved.current(of: [url, client, path], expiry: { $0.expiry }) {
+            () throws(StoreError) -> AccessToken in
+            try AccessToken(
+                from: HTTPRequest(posting: form, to: url),
+                at: now(),
+                remedy: "check the federated credential of the identity \(client)"
+            )
+        }
     }
 }

@@ -4,16 +4,20 @@ import PlainText
 
 /// Keeps a store's credentials until shortly before they expire, or until the store rejects them.
 final class CredentialCache<Value> {
-    private static var renewalMargin: Duration { .seconds(300) }
     private static var renewalRetryInterval: Duration { .seconds(30) }
 
+    /// Sources of temporary credentials fetch them through this.
+    let saved: SavedCredentials
     private let now: () -> Timestamp
     private(set) var value: Value?
     private var expiry: Timestamp?
     /// When to replace `value`; nil: only after `expire`.
     private var renewalTime: Timestamp?
 
-    init(now: @escaping () -> Timestamp) { self.now = now }
+    init(on disk: any Disk, variable: (String) -> String?, now: @escaping () -> Timestamp) {
+        saved = SavedCredentials(on: disk, variable: variable, now: now)
+        self.now = now
+    }
 
     func current(
         find: () throws(StoreError) -> (value: Value, expiry: Timestamp?)
@@ -24,7 +28,7 @@ final class CredentialCache<Value> {
         do throws(StoreError) {
             let found = try find()
             (value, expiry) = (found.value, found.expiry)
-            renewalTime = expiry?.advanced(by: .zero - Self.renewalMargin)
+            renewalTime = expiry?.advanced(by: .zero - SavedCredentials.renewalMargin)
             return found.value
         } catch {
             // A failed renewal matters only once the old credentials have expired.
@@ -37,6 +41,7 @@ final class CredentialCache<Value> {
     /// Makes the next call of `current` look the credentials up again. False if there are none.
     func expire() -> Bool {
         renewalTime = Timestamp(seconds: 0)
+        saved.discard()
         return value != nil
     }
 }

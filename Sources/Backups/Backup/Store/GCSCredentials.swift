@@ -63,7 +63,7 @@ final class GCSCredentials {
         self.disk = disk
         self.variable = ignoringBlanks(variable)
         self.now = now
-        cache = CredentialCache(now: now)
+        cache = CredentialCache(on: disk, variable: variable, now: now)
     }
 
     func accessToken() throws(StoreError) -> String {
@@ -77,11 +77,22 @@ final class GCSCredentials {
 
     private func find() throws(StoreError) -> AccessToken {
         guard let path = file ?? variable("GOOGLE_APPLICATION_CREDENTIALS") else {
-            return try fromMetadataServer()
+            let identity: [String?] = ["gce", variable("GCE_METADATA_HOST")]
+            return try cache.saved.current(of: identity, expiry: { $0.expiry }) {
+                () throws(StoreError) -> AccessToken in
+                try fromMetadataServer()
+            }
         }
         let setting =
             file == nil ? "GOOGLE_APPLICATION_CREDENTIALS" : "the store's gcs.credentialsFile"
         let text = try disk.credentials(at: path, remedy: "check \(setting)")
+        return try cache.saved.current(of: [text], expiry: { $0.expiry }) {
+            () throws(StoreError) -> AccessToken in
+            try fromFile(text, path)
+        }
+    }
+
+    private func fromFile(_ text: String, _ path: String) throws(StoreError) -> AccessToken {
         switch try decode(FileType.self, text, path).type {
         case "service_account":
             return try token(for: try decode(ServiceAccount.self, text, path), path)

@@ -7,7 +7,7 @@ package import DiskIO
 /// keys in the environment, a web identity, the shared files, the container, the instance. A source
 /// that is configured but unusable is an error, because the next one would be another identity.
 package final class S3Credentials {
-    package struct Known: Hashable, Sendable {
+    package struct Known: Hashable, Sendable, Codable {
         package let accessKey: String
         package let secretKey: String
         package let token: String?
@@ -50,7 +50,7 @@ package final class S3Credentials {
         profileName = profile == "" ? nil : profile
         self.disk = disk
         self.variable = nonEmpty
-        cache = CredentialCache(now: now)
+        cache = CredentialCache(on: disk, variable: variable, now: now)
         services = CredentialServices(variable: nonEmpty)
     }
 
@@ -78,7 +78,7 @@ package final class S3Credentials {
         if profileName == nil, let found = try fromEnvironment(region: region) { return found }
         if let found = try fromSharedFiles(region: region) { return found }
         if let found = try fromContainer() { return found }
-        if let found = try services.instanceCredentials() { return found }
+        if let found = try fromInstance() { return found }
         if cache.value?.expiry != nil {
             throw StoreError(
                 .unavailable,
@@ -120,7 +120,7 @@ package final class S3Credentials {
             let path = variable("AWS_WEB_IDENTITY_TOKEN_FILE")
         else { return nil }
         let token = try disk.credentials(at: path, remedy: "check AWS_WEB_IDENTITY_TOKEN_FILE")
-        return try services.assumeRole(role, webIdentityToken: token, region: region)
+        return try assume(role, token: token, from: path, region: region)
     }
 
     /// Returns nil only if no profile was chosen and the default one configures no credentials.
@@ -142,7 +142,7 @@ package final class S3Credentials {
             // Keys beside a role are only for assuming that role.
             if let path = profile.settings["web_identity_token_file"] {
                 let token = try disk.credentials(at: path, remedy: "check web_identity_token_file")
-                return try services.assumeRole(role, webIdentityToken: token, region: region)
+                return try assume(role, token: token, from: path, region: region)
             }
         } else if let keys = profile.keys {
             return keys
@@ -161,7 +161,41 @@ package final class S3Credentials {
                 remedy: "check AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"
             )
         }
-        return try services.containerCredentials(at: endpoint, token: token)
+        let source = variable("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE") ?? token
+        return try saved(for: ["container", endpoint.url, source]) { () throws(StoreError) in
+            try services.containerCredentials(at: endpoint, token: token)
+        }
+    }
+
+    private func fromInstance() throws(StoreError) -> Known? {
+        let identity: [String?] = [
+            "instance", variable("AWS_EC2_METADATA_SERVICE_ENDPOINT"),
+            variable("AWS_EC2_METADATA_DISABLED"),
+        ]
+        return try saved(for: identity) { () throws(StoreError) in
+            try services.instanceCredentials()
+        }
+    }
+
+    private func assume(_ role: String, token: String, from path: String, region: String)
+        throws(StoreError) -> Known?
+    {
+        let identity: [String?] = [
+            role, path, region, variable("AWS_ENDPOINT_URL_STS"), variable("AWS_ROLE_SESSION_NAME"),
+        ]
+        return try saved(for: identity) { () throws(StoreError) in
+            try services.assumeRole(role, webIdentityToken: token, region: region)
+        }
+    }
+
+    private func saved(for identity: [String?], fetch: () throws(StoreError) -> Known?)
+        throws(StoreError) -> Known?
+    {
+        try cache.saved.current(
+            of: identity,
+            expiry: { (known: Known?) in known?.expiry },
+            fetch: fetch
+        )
     }
 
     // MARK: - Files
