@@ -6,12 +6,15 @@ import Planning
 extension BackupSeries {
     /// The timeline that `latest` refers to; nil if the store has none.
     ///
-    /// - Parameter uid: This cluster's timelines come first; nil if the cluster is unknown here.
+    /// - Parameters:
+    ///   - uid: This cluster's timelines come first; nil if the cluster is unknown here.
+    ///   - uploaded: `ClusterDirectory.lastUpload`.
     /// - Returns: Also what another timeline has that this one lacks.
     package func timeline(
         for wanted: ClusterSpec.Restore,
         in contents: Contents,
-        of uid: String?
+        of uid: String?,
+        uploaded: StoredChange? = nil
     ) throws(OperatorError) -> (chosen: Timeline?, caveat: String?) {
         let all = contents.timelines
         if let name = wanted.timeline {
@@ -26,16 +29,9 @@ extension BackupSeries {
         }
         let choice = TimelineChoice(uid.map { .cluster($0) } ?? .name, among: all)
         guard let newest = try timeline(of: choice) else { return (nil, nil) }
-        // A time or revision may lie in an earlier timeline of the same cluster.
-        let own = all.filter { $0.id.uid == newest.id.uid && $0.isRestorable }
-        if let time = wanted.time {
-            return (own.last { $0.began <= time } ?? newest, choice.problem)
-        }
-        if let revision = wanted.revision, newest.backups.isEmpty {
-            let holder = own.last { $0.origin?.firstRevision ?? 0 <= revision }
-            return (holder ?? newest, choice.problem)
-        }
-        return (newest, choice.problem)
+        let line = newest.line(among: all).filter(\.isRestorable)
+        let holder = line.first { !$0.begins(after: wanted, uploaded) }
+        return (holder ?? line.last ?? newest, choice.problem)
     }
 
     /// Throws if only a user can choose.

@@ -39,14 +39,22 @@ package struct PastSnapshot {
         uploaded: StoredChange?
     ) throws(OperatorError) {
         var contents = listed
-        contents.add(timelinesOf: try known?.record())
+        let record = try known?.record()
+        contents.add(timelinesOf: record)
         try series.checkReadable(moment.wanted, in: contents, of: uid)
         let name = moment.wanted.backup ?? ""
         let choice =
             name == "latest"
-            ? try series.timeline(for: moment.wanted, in: contents, of: uid)
+            ? try series.timeline(for: moment.wanted, in: contents, of: uid, uploaded: uploaded)
             : (chosen: nil, caveat: nil)
-        let logTime = { [contents] (lineage: String) in known?.logTime(of: lineage, in: contents) }
+        if moment.wanted.timeline == nil, let timeline = choice.chosen,
+            timeline.begins(after: moment.wanted, uploaded), let origin = timeline.origin,
+            origin.cause == .promotion, let record,
+            let earlier = try Self.find(moment, before: origin, record)
+        {
+            self = earlier
+            return
+        }
         if let timeline = choice.chosen, timeline.backups.isEmpty, let origin = timeline.origin {
             let wanted = try moment.restore(from: origin.firstRevision)
             var limit = Int64.max
@@ -56,7 +64,7 @@ package struct PastSnapshot {
                     of: "\(timeline.id)",
                     in: contents,
                     spec,
-                    logTime
+                    uploaded
                 ).1
             }
             try self.init(from: origin, upTo: limit, in: contents, series, spec)
@@ -73,13 +81,37 @@ package struct PastSnapshot {
                 in: contents,
                 series,
                 spec,
-                uploaded: uploaded,
-                known: logTime
+                uploaded: uploaded
             )
             self.init(named, target, in: contents, series, spec)
             self.wanted = wanted
         }
         caveat = choice.caveat
+    }
+
+    /// Looks in the stores of a promoted cluster's source. Nil if the origin names no source.
+    private static func find(
+        _ moment: PointInTime,
+        before promotion: TimelineOrigin,
+        _ record: ClusterRecord
+    ) throws(OperatorError) -> PastSnapshot? {
+        guard let parent = promotion.parent else { return nil }
+        let spec = record.accepted.spec.standbySource ?? record.accepted.spec.backup
+        var standby = ClusterSpec.Standby()
+        standby.cluster = parent.cluster
+        let series = try BackupSeries(of: standby.source(in: record.namespace), spec)
+        var listed = try storing { () throws(StoreError) in try series.contents() }
+        let uid = parent.timeline.uid
+        guard listed.timelines.contains(where: { $0.id.uid == uid && $0.isRestorable }) else {
+            throw OperatorError(
+                listed.outage == nil ? .notFound : .store,
+                "that point precedes the promotion at \(promotion.began), and \(series.place) has "
+                    + "no backup of the earlier timeline \(parent.timeline)\(listed.outageNote)",
+                remedy: "name the store of \(parent.cluster) in spec.standby, with promote: true"
+            )
+        }
+        listed.origins[promotion.timeline] = promotion
+        return try PastSnapshot(at: moment, in: listed, series, spec, uid: uid, nil, uploaded: nil)
     }
 
     init(

@@ -245,7 +245,9 @@ struct RestoreSearch {
         let uid = record?.uid
         try series.checkReadable(wanted, in: contents, of: uid)
         let timeline =
-            name == "latest" ? try series.timeline(for: wanted, in: contents, of: uid).chosen : nil
+            name == "latest"
+            ? try series.timeline(for: wanted, in: contents, of: uid, uploaded: uploaded).chosen
+            : nil
         guard let id = timeline?.id ?? contents.backups.first(where: { $0.name == name })?.timeline
         else {
             let why = contents.problems[name].map { "cannot be used: \($0)" } ?? "not found"
@@ -335,7 +337,13 @@ struct RestoreSearch {
         let source: RestoreSource
         if let parent = origin.parent {
             var (owner, spec) = try storeOf(parent.cluster)
-            if origin.cause == .promotion { spec = record.accepted.spec.standbySource ?? spec }
+            // A restore may have gone back to before the promotion.
+            let isOfSource = contents.origins.values.contains { other in
+                other.cause == .promotion && other.parent?.timeline.uid == parent.timeline.uid
+            }
+            if isOfSource, parent.timeline.uid != record.uid {
+                spec = record.accepted.spec.standbySource ?? spec
+            }
             let series = try BackupSeries(of: owner, spec)
             let listed = try storing { () throws(StoreError) in try series.contents() }
             guard let first = listed.route(to: parent) else { return nil }

@@ -168,7 +168,7 @@ package enum ClusterMetrics {
         ) {
             one($0.status.backup?.secondary?.time?.seconds)
         },
-        Metric("recoverable_from_revision", "Oldest revision that can be restored.") {
+        Metric("recoverable_from_revision", "First revision of the restorable range.") {
             one($0.status.backup?.recoverable?.from.revision)
         },
         Metric("recoverable_to_revision", "Latest revision that can be restored.") {

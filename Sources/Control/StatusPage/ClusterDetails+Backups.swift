@@ -9,7 +9,7 @@ extension ClusterDetails {
 
     /// The first and last state that can be restored.
     private func window(_ backup: BackupStatus) -> HTML {
-        guard let window = backup.recoverable else {
+        guard let window = backup.recoverable?.inWholeSeconds else {
             return "<p class=\"figure\">Nothing to restore</p>"
         }
         // Without a delta log, the states between full backups cannot be restored.
@@ -22,7 +22,7 @@ extension ClusterDetails {
     }
 
     private func end(_ point: BackupStatus.Recoverable.Point) -> HTML {
-        "<span>revision \(point.revision)<small>\(Format.exact(point.time))</small></span>"
+        "<span>revision \(point.revision)<small>\(point.time.description)</small></span>"
     }
 
     private func rows(_ backup: BackupStatus) -> [HTML] {

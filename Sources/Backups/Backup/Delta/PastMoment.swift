@@ -1,13 +1,10 @@
 package import ClusterAPI
-import EtcdProto
+package import EtcdProto
 
 /// What is known of the revision that a cluster was at, at a certain time (safety rule 24).
 package struct PastMoment: Hashable, Sendable {
     /// A read, and when it had ended by the clock of the machine that the operator ran on.
-    package struct Read: Hashable, Sendable {
-        package let revision: Int64
-        package let time: Timestamp
-    }
+    package typealias Read = SampledSpan.Sample
 
     /// The last of which it is known that its revision was there at that time.
     package let before: Read
@@ -17,120 +14,185 @@ package struct PastMoment: Hashable, Sendable {
 }
 
 extension BackupSeries {
-    /// Two reads that are further apart leave too much open: a revision has to be named instead.
-    package static let longestDoubt = Duration.seconds(60)
-
-    /// Finds the revision that a life of the cluster was at.
+    /// Finds the revision that a timeline was at.
     ///
-    /// - Parameter known: All that there was at this time is in the log, though nothing may have
-    ///   changed since its last part.
+    /// - Parameter known: Reads by the delta log's writer. An idle cluster stores no segments, so
+    ///   the store may lack them.
     package func moment(
         at time: Timestamp,
         of lineage: String,
         in contents: Contents,
         _ ring: KeyRing,
-        known: Timestamp? = nil
+        known: [PastMoment.Read] = []
     ) throws(StoreError) -> PastMoment {
+        let fulls = contents.trusted.filter { $0.lineage == lineage }
+        if let full = fulls.last(where: { $0.time == time }) { return PastMoment(full) }
         let parts = contents.deltas.filter { $0.lineage == lineage }.sorted { $0.last < $1.last }
-        guard let part = BackupSeries.part(at: time, in: parts) else {
-            return try rest(at: time, of: lineage, after: parts.last, in: contents, known)
+        let reads = known + contents.reads(of: lineage)
+        var refusal: StoreError?
+        for index in BackupSeries.positions(of: time, among: parts) {
+            do throws(StoreError) {
+                let found =
+                    if index < parts.count {
+                        try moment(at: time, in: parts[index], among: parts, reads, ring)
+                    } else {
+                        try moment(at: time, after: parts.last, reads, known: known, fulls)
+                    }
+                // The last read may be a moment older than the oldest backup.
+                let revision = found.before.revision
+                guard let full = fulls.first(where: { $0.time <= time && $0.revision > revision }),
+                    contents.base(for: revision, in: lineage) == nil
+                else { return found }
+                return PastMoment(full)
+            } catch {
+                guard error.kind == .notFound else { throw error }
+                refusal = refusal ?? error
+            }
         }
-        let delta = try delta(part, ring)
-        let limit = time.milliseconds
-        guard delta.moments.allSatisfy({ $0.ended >= 0 }) else {
+        // Commands print a backup's time in whole seconds.
+        if let full = fulls.first(where: { $0.time.seconds == time.seconds }) {
+            return PastMoment(full)
+        }
+        throw refusal ?? endOfLog(parts.last)
+    }
+
+    /// The indexes of the segments that span a time; `parts.count` stands for after all of them. If
+    /// a clock was set there may be several, and the shortest, which is most exact, comes first.
+    ///
+    /// - Parameter parts: In the order of revisions.
+    private static func positions(of time: Timestamp, among parts: [DeltaObject]) -> [Int] {
+        func end(_ index: Int) -> Timestamp { index < parts.count ? parts[index].time : time }
+        func span(_ index: Int) -> Duration {
+            index == 0 ? .seconds(1 << 40) : end(index).since(end(index - 1))
+        }
+        let spanning = (0...parts.count).filter { (index: Int) in
+            end(index) >= time && (index == 0 || end(index - 1) < time)
+        }
+        return spanning.sorted { span($0) < span($1) }
+    }
+
+    private func moment(
+        at time: Timestamp,
+        in part: DeltaObject,
+        among parts: [DeltaObject],
+        _ reads: [PastMoment.Read],
+        _ ring: KeyRing
+    ) throws(StoreError) -> PastMoment {
+        let moments = try delta(part, ring).moments
+        guard moments.allSatisfy({ $0.ended >= 0 }) else {
             throw StoreError(.damaged, "segment \(part.fileName) has invalid timestamps")
         }
-        // Where the clock was set back a time has come twice: the last time counts.
-        let last = delta.moments.lastIndex { $0.ended <= limit }
-        let rest = delta.moments[(last.map { $0 + 1 } ?? 0)...]
-        let after = rest.first
-        // Whoever began to look anew does not know what was before: the part before does.
+        // If the clock was set back a time has come twice, and the last counts. The status names
+        // the end of the log by the time at which its read began.
+        let limit = time.milliseconds
+        let last = moments.lastIndex { $0.ended <= limit || $0.begun == limit }
+        let rest = moments.dropFirst(last.map { $0 + 1 } ?? 0).map { PastMoment.Read($0) }
         let previous = parts.last { $0.last < part.first && $0.time <= time }
+        var before = last.map { PastMoment.Read(moments[$0]) } ?? previous?.end
         let hasPredecessor = parts.contains { $0.first < part.first && $0.last >= part.first - 1 }
-        if last == nil, !hasPredecessor, let previous {
-            // The last revision before the gap may be far older than the one at that time.
-            let missing = (previous.last + 1)...(part.first - 1)
-            throw StoreError(.notFound, DeltaGap.describe(missing))
+        let followsGap = last == nil && !hasPredecessor
+        if let after = rest.first,
+            followsGap || before.map({ SampledSpan.mapsTimes(from: $0, to: after) }) != true
+        {
+            // The writer was not reading then, but a backup may have been taken.
+            let others = reads.filter { $0.revision <= after.revision }
+            before = (others + [before].compactMap(\.self)).newest(by: time) ?? before
         }
-        let before =
-            last.map { PastMoment.Read(delta.moments[$0]) }
-            ?? previous.map { PastMoment.Read(revision: $0.last, time: $0.time) }
         guard let before else {
-            let since = Timestamp(milliseconds: after?.ended ?? 0)
+            let since = rest.first?.time ?? part.time
             throw StoreError(.notFound, "the delta log of \(cluster) starts at \(since)")
         }
-        if after?.revision == before.revision {
-            // Nothing changed from one look to the other: it was there at that time as well.
-            let next =
-                rest.first { $0.revision > before.revision }.map(PastMoment.Read.init)
-                ?? parts.first { $0.first > before.revision }
-                .map { PastMoment.Read(revision: $0.last, time: $0.time) }
-            return PastMoment(before: .init(revision: before.revision, time: time), after: next)
+        if followsGap, before.revision < part.first - 1 {
+            // The last revision before the gap may be far older than the one at that time.
+            throw StoreError(.notFound, DeltaGap.describe((before.revision + 1)...(part.first - 1)))
         }
-        let found = PastMoment(before: before, after: after.map(PastMoment.Read.init))
-        if let after = found.after, after.revision > found.before.revision,
-            after.time.since(found.before.time) > BackupSeries.longestDoubt
-        {
+        guard rest.first?.revision == before.revision else {
+            return try PastMoment(at: time, between: before, and: rest.first)
+        }
+        // Nothing changed between the two reads.
+        let next =
+            rest.first { $0.revision > before.revision }
+            ?? parts.first { $0.first > before.revision }?.end
+        return PastMoment(before: .init(revision: before.revision, time: time), after: next)
+    }
+
+    /// For a time after the last segment.
+    private func moment(
+        at time: Timestamp,
+        after last: DeltaObject?,
+        _ reads: [PastMoment.Read],
+        known: [PastMoment.Read],
+        _ fulls: [Backup]
+    ) throws(StoreError) -> PastMoment {
+        guard let before = (reads + [last?.end].compactMap(\.self)).newest(by: time) else {
+            throw endOfLog(last)
+        }
+        if reads.contains(where: { $0.time >= time && $0.revision == before.revision }) {
+            return PastMoment(before: .init(revision: before.revision, time: time), after: nil)
+        }
+        // A writer that has just started may be catching up with a full backup.
+        let after = known.first { read in
+            read.time >= time && read.revision > before.revision
+                && fulls.contains { $0.revision >= read.revision }
+        }
+        guard let after else { throw endOfLog(last) }
+        return try PastMoment(at: time, between: before, and: after)
+    }
+
+    private func endOfLog(_ last: DeltaObject?) -> StoreError {
+        let what = last.map { "ends at \($0.time), at revision \($0.last)" } ?? "is empty"
+        return StoreError(.notFound, "the delta log of \(cluster) \(what)")
+    }
+}
+
+extension BackupSeries.Contents {
+    /// What backups and origins say of a timeline's revisions. A backup counts from its start.
+    fileprivate func reads(of lineage: String) -> [PastMoment.Read] {
+        var reads = trusted.filter { $0.lineage == lineage && $0.isAstray != true }
+            .map { PastMoment.Read(revision: $0.revision, time: $0.time) }
+        for origin in origins.values {
+            if origin.timeline.description == lineage, origin.firstRevision > 0 {
+                reads.append(.init(revision: origin.firstRevision, time: origin.began))
+            }
+            // These begin with all that was left of their parent.
+            if origin.cause == .promotion || origin.cause == .recovery, let parent = origin.parent,
+                parent.timeline.description == lineage, parent.revision == end(of: lineage)
+            {
+                reads.append(.init(revision: parent.revision, time: origin.began))
+            }
+        }
+        return reads
+    }
+}
+
+extension PastMoment {
+    fileprivate init(_ backup: Backup) {
+        self.init(before: Read(revision: backup.revision, time: backup.time), after: nil)
+    }
+
+    /// Throws if the reads leave too much open.
+    fileprivate init(at time: Timestamp, between before: Read, and after: Read?) throws(StoreError)
+    {
+        if let after, before.time < time, !SampledSpan.mapsTimes(from: before, to: after) {
             throw StoreError(
-                .other,
-                "the delta log has no timestamps between \(found.before.time) "
-                    + "(revision \(found.before.revision)) "
-                    + "and \(after.time) (revision \(after.revision))",
+                .notFound,
+                "the delta log has no timestamps between \(before.time) (revision "
+                    + "\(before.revision)) and \(after.time) (revision \(after.revision))",
                 remedy: "specify a revision instead"
             )
         }
-        return found
+        self.init(before: before, after: after)
     }
+}
 
-    /// The part that tells of a time; nil: it is after all of them. Where a clock was set the time
-    /// may have come in several, and the one that tells of the shortest time is the most exact.
-    ///
-    /// - Parameter parts: In the order of revisions.
-    private static func part(at time: Timestamp, in parts: [DeltaObject]) -> DeltaObject? {
-        func span(_ index: Int) -> Duration {
-            index == 0 ? .seconds(1 << 40) : parts[index].time.since(parts[index - 1].time)
-        }
-        let telling = parts.indices.filter { index in
-            parts[index].time >= time && (index == 0 || parts[index - 1].time < time)
-        }
-        guard let best = telling.min(by: { span($0) < span($1) }), let last = parts.last else {
-            return nil
-        }
-        let isAfterAll = last.time < time && time.since(last.time) < span(best)
-        return isAfterAll ? nil : parts[best]
+extension [PastMoment.Read] {
+    fileprivate func newest(by time: Timestamp) -> PastMoment.Read? {
+        filter { $0.time <= time }.max { ($0.revision, $0.time) < ($1.revision, $1.time) }
     }
+}
 
-    /// The same where nothing has changed since what was saved last: a part of the log, or a full
-    /// backup that it has begun anew with.
-    private func rest(
-        at time: Timestamp,
-        of lineage: String,
-        after last: DeltaObject?,
-        in contents: Contents,
-        _ known: Timestamp?
-    ) throws(StoreError) -> PastMoment {
-        guard let known, known >= time else {
-            let what =
-                last.map { "ends at \($0.time), at revision \($0.last)" }
-                ?? "is empty"
-            throw StoreError(.notFound, "the delta log of \(cluster) \(what)")
-        }
-        var newest = last.map { PastMoment.Read(revision: $0.last, time: $0.time) }
-        for full in contents.kept where full.lineage == lineage && full.time <= known {
-            guard full.revision > newest?.revision ?? 0 else { continue }
-            // It has the time of its beginning, and its last revisions may be younger.
-            let surely = full.time.advanced(by: BackupSeries.longestDoubt)
-            newest = PastMoment.Read(revision: full.revision, time: surely)
-        }
-        guard let newest, newest.time <= time else {
-            throw StoreError(
-                .notFound,
-                "the delta log of \(cluster) does not cover \(time)",
-                remedy: "specify a revision or a backup instead"
-            )
-        }
-        return PastMoment(before: .init(revision: newest.revision, time: time), after: nil)
-    }
+extension DeltaObject {
+    fileprivate var end: PastMoment.Read { .init(revision: last, time: time) }
 }
 
 extension BackupSeries {
@@ -155,7 +217,7 @@ extension BackupSeries {
 }
 
 extension PastMoment.Read {
-    fileprivate init(_ moment: Moment) {
+    package init(_ moment: Moment) {
         self.init(revision: moment.revision, time: Timestamp(milliseconds: moment.ended))
     }
 }

@@ -103,6 +103,10 @@ struct LogDirectory: Sendable {
 package struct StoredChange: Sendable {
     let lineage: String
     let revision: Int64
+    /// The writer's reads that no segment may have, because nothing had changed.
+    var reads: [PastMoment.Read] = []
+
+    func reads(in lineage: String) -> [PastMoment.Read] { lineage == self.lineage ? reads : [] }
 
     /// The revision, if the change belongs to this lineage.
     package func lastRevision(in lineage: String) -> Int64? {
@@ -117,6 +121,11 @@ extension ClusterDirectory {
         guard let log = LogDirectory(of: backups).observation(), log.isAstray != true,
             let store = log.store, store == spec.place, let known = try? record()
         else { return nil }
-        return StoredChange(lineage: "\(known.uid)-\(log.incarnation)", revision: log.revision)
+        var reads: [PastMoment.Read] = log.sampled.map { [$0.first, $0.last] } ?? []
+        if let time = log.time {
+            reads.append(.init(revision: log.read?.revision ?? log.revision, time: time))
+        }
+        let lineage = "\(known.uid)-\(log.incarnation)"
+        return StoredChange(lineage: lineage, revision: log.revision, reads: reads)
     }
 }

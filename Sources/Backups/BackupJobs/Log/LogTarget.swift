@@ -22,15 +22,13 @@ package struct LogTarget: Sendable {
     /// - Parameters:
     ///   - backup: The one that is named with it: it tells which of the cluster's lives is meant.
     ///   - uploaded: `ClusterDirectory.lastUpload`, from before `contents` was listed.
-    ///   - known: All that there was at this time, in the life of that lineage, is in the log.
     package init?(
         _ wanted: ClusterSpec.Restore,
         near backup: Backup,
         in contents: BackupSeries.Contents,
         _ series: BackupSeries,
         _ spec: ClusterSpec.Backup,
-        uploaded: StoredChange?,
-        known: (_ lineage: String) -> Timestamp?
+        uploaded: StoredChange?
     ) throws(OperatorError) {
         guard wanted.time != nil || wanted.revision != nil else {
             guard wanted.backup == "latest" else { return nil }
@@ -45,7 +43,7 @@ package struct LogTarget: Sendable {
             of: lineage,
             in: contents,
             spec,
-            known
+            uploaded
         )
         // To whoever makes the snapshot 0 means all that there is.
         guard revision > 0, let (base, deltas) = contents.base(for: revision, in: lineage) else {
@@ -165,26 +163,28 @@ extension BackupSeries.Contents {
 extension BackupSeries {
     /// The revision that is asked for, by itself or by a time.
     ///
-    /// - Parameter known: See `LogTarget.init`.
+    /// - Parameter uploaded: See `LogTarget.init`.
     func revision(
         for wanted: ClusterSpec.Restore,
         of lineage: String,
         in contents: Contents,
         _ spec: ClusterSpec.Backup,
-        _ known: (_ lineage: String) -> Timestamp?
+        _ uploaded: StoredChange?
     ) throws(OperatorError) -> (PastMoment?, Int64) {
         guard let time = wanted.time else { return (nil, wanted.revision ?? 0) }
         let ring = try spec.keyRing()
+        let known = uploaded?.reads(in: lineage) ?? []
         do throws(OperatorError) {
             let found = try storing { () throws(StoreError) in
-                try moment(at: time, of: lineage, in: contents, ring, known: known(lineage))
+                try moment(at: time, of: lineage, in: contents, ring, known: known)
             }
             return (found, found.before.revision)
         } catch {
             guard error.code == .notFound else { throw error }
+            let ahead = time > host.clocks.wallNow() ? ", which is in the future" : ""
             throw OperatorError(
                 .notFound,
-                "cannot determine the revision of \(cluster) at \(time): \(error.what)",
+                "cannot determine the revision of \(cluster) at \(time)\(ahead): \(error.what)",
                 at: place,
                 remedy: "restorable: \(contents.reach(of: lineage))"
             )

@@ -125,9 +125,11 @@ package struct ClusterDescription {
             inner.pair("Latest", newest),
         ]
         if let recoverable = backup.recoverable {
-            // Of what was before the log there are the backups only.
+            // A pause of the delta log's writer limits the times, but not the revisions.
             let first = backup.log?.first ?? 0
-            let isPartial = first > recoverable.from.revision
+            let isPartial =
+                first > 0 && first < recoverable.from.revision && backup.log?.message == nil
+                && backup.log?.revision == recoverable.to.revision
             let every = isPartial ? "; every revision from \(first) onward" : ""
             lines.append(inner.pair("Restorable", "\(recoverable)\(every)"))
         }

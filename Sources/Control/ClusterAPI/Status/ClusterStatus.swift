@@ -169,7 +169,7 @@ package struct BackupStatus: Hashable, Sendable, Codable {
         }
     }
 
-    /// The first and the last state of one of a cluster's lives that can be gone back to.
+    /// A range of one timeline in which every revision and every time can be restored.
     package struct Recoverable: Hashable, Sendable, Codable {
         package struct Point: Hashable, Sendable, Codable {
             package var revision: Int64
@@ -196,9 +196,16 @@ package struct BackupStatus: Hashable, Sendable, Codable {
             to.time = max(to.time, time ?? to.time)
         }
 
-        /// The same with a log, unless that begins anew and its backup is still to come.
-        package mutating func extend(with log: Log) {
-            if log.first <= to.revision { extend(to: log.revision, log.time) }
+        /// Rounded inwards, so that the times can still be restored. Unchanged if the range holds
+        /// no whole second.
+        package var inWholeSeconds: Recoverable {
+            var rounded = self
+            rounded.from.time = Timestamp(seconds: from.time.seconds)
+            if rounded.from.time < from.time {
+                rounded.from.time = rounded.from.time.advanced(by: .seconds(1))
+            }
+            rounded.to.time = Timestamp(seconds: to.time.seconds)
+            return rounded.from.time <= rounded.to.time ? rounded : self
         }
     }
 
@@ -211,10 +218,9 @@ package struct BackupStatus: Hashable, Sendable, Codable {
 extension BackupStatus.Recoverable: CustomStringConvertible {
     /// `revision 7 (2026-11-22T10:15:00Z) to 120 (2026-11-22T11:30:00Z)`
     package var description: String {
-        func text(_ point: Point) -> String {
-            "\(point.revision) (\(Timestamp(seconds: point.time.seconds)))"
-        }
-        return "revision \(text(from))\(from == to ? "" : " to \(text(to))")"
+        func text(_ point: Point) -> String { "\(point.revision) (\(point.time))" }
+        let shown = inWholeSeconds
+        return "revision \(text(shown.from))\(from == to ? "" : " to \(text(shown.to))")"
     }
 }
 

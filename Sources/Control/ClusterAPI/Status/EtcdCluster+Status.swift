@@ -152,7 +152,12 @@ extension EtcdCluster {
         .text("message", "Why the last backup attempt failed."),
         .object("secondary", secondaryStatus, "Status of the secondary backup store."),
         .object("log", logStatus, "Status of the delta log written by continuous backup."),
-        .object("recoverable", recoverableStatus, "Range of points in time that can be restored."),
+        .object(
+            "recoverable",
+            recoverableStatus,
+            "Newest range in which every time and revision can be restored. Without continuous "
+                + "backup, it is the latest backup. Older backups can be restored too."
+        ),
         .object("drill", drillStatus, "Result of the last restore drill."),
     ]
 
@@ -181,13 +186,13 @@ extension EtcdCluster {
     ]
 
     private static let recoverableStatus: [StatusField] = [
-        .object("from", earliestPointStatus, "Earliest restorable point."),
-        .object("to", latestPointStatus, "Latest restorable point."),
+        .object("from", earliestPointStatus, "Start of the range."),
+        .object("to", latestPointStatus, "End of the range."),
     ]
 
     private static let earliestPointStatus: [StatusField] = [
-        .integer("revision", "Earliest restorable revision."),
-        .time("time", "Time at which the earliest restorable revision was saved."),
+        .integer("revision", "First revision of the range."),
+        .time("time", "First time of the range."),
     ]
 
     private static let latestPointStatus: [StatusField] = [

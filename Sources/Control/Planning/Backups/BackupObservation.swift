@@ -39,7 +39,7 @@ package struct BackupObservation: Hashable, Sendable, Codable {
     package var count = 0
     /// The newest that the store had whole.
     package var last: Summary?
-    /// The oldest of the same life.
+    /// The oldest of the same timeline that the delta log continues without a gap.
     package var oldest: Summary?
     /// Those that an `EtcdBackup` asked for, by its name; also when they are gone by now.
     package var requested: [String: Summary] = [:]
@@ -131,16 +131,6 @@ extension BackupObservation {
             logNeeds == nil || logNeeds == logLoss
         else { return nil }
         return max(log.revision, log.saved ?? 0)
-    }
-
-    /// What full backups alone bring back.
-    var recoverable: BackupStatus.Recoverable? {
-        guard let last else { return nil }
-        let first = oldest ?? last
-        return BackupStatus.Recoverable(
-            from: .init(revision: first.revision, time: first.time),
-            to: .init(revision: last.revision, time: last.time)
-        )
     }
 
     /// Why the delta log needs a new full backup; nil if it does not.

@@ -19,6 +19,8 @@ package struct LogObservation: Hashable, Sendable, Codable {
     package var time: Timestamp?
     /// The read of the cluster that this is known by; nil in files of before it was kept.
     package var read: Read?
+    /// Nil before the writer's first read, and if the writer is of an earlier release.
+    package var sampled: SampledSpan?
     /// Why the store does not have what is waiting for it.
     package var failure: String?
     /// etcd's count of changes of users and roles.

@@ -65,10 +65,7 @@ extension Observation {
                 message: log.failure ?? backups.logNeeds ?? gap
             )
         }
-        status.recoverable = backups.recoverable
-        if let log = status.log, backups.log?.incarnation == backups.last?.incarnation {
-            status.recoverable?.extend(with: log)
-        }
+        status.recoverable = backups.recoverable(isContinuous: spec.backup.continuous.isEnabled)
         status.drill = drillStatus
         return status
     }

@@ -1,0 +1,31 @@
+import Backup
+import ClusterAPI
+
+/// Finding the timeline that a time or revision lies in.
+extension Timeline {
+    /// This timeline and those that served its clients before, newest first: its cluster's earlier
+    /// ones, and then those of the cluster that it was promoted or restored from.
+    func line(among all: [Timeline]) -> [Timeline] {
+        var line = [self]
+        while let last = line.last {
+            let earlier = all.filter { $0.id.uid == last.id.uid && $0.id < last.id }
+            let next =
+                earlier.max { $0.id < $1.id }
+                ?? all.first { $0.id == last.origin?.parent?.timeline }
+            // Origins come from the store, and could form a cycle.
+            guard let next, !line.contains(where: { $0.id == next.id }) else { break }
+            line.append(next)
+        }
+        return line
+    }
+
+    /// Whether the request names a time or revision from before this timeline.
+    func begins(after wanted: ClusterSpec.Restore, _ uploaded: StoredChange?) -> Bool {
+        if let revision = wanted.revision { return revision < origin?.firstRevision ?? 0 }
+        guard let time = wanted.time else { return false }
+        // The clock may have been set back since it began.
+        let reads = uploaded?.reads(in: id.description) ?? []
+        return time < began && backups.allSatisfy { time < $0.time }
+            && reads.allSatisfy { time < $0.time }
+    }
+}
