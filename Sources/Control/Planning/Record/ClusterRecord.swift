@@ -65,6 +65,8 @@ package struct ClusterRecord: Hashable, Sendable {
     package private(set) var unusedSeeds: [String]?
     /// Every restore ever started, oldest first; nil if there are none.
     package var restores: [RestoreRecord]?
+    /// The last restores to a future point, oldest first; nil if there are none.
+    package var refusedRestores: [RefusedRestore]?
     /// The data lost by the last recovery, or restore after a total loss; nil if there was none.
     @Shared package var lastDataLoss: DataLossStatus?
     /// The UIDs of earlier clusters with this name that were deleted here, or that this one was
@@ -320,7 +322,7 @@ extension ClusterRecord: Codable {
         case namespace, name, uid, incarnation, desired, desiredBefore, token, clusterID, members
         case nextOrdinal, departed, users, adoption, replaced, restores, lastDataLoss, predecessors
         case skippedIncarnations
-        case formerRestarts, unusedSeeds, vacatedPorts, defaultLeases
+        case formerRestarts, unusedSeeds, vacatedPorts, defaultLeases, refusedRestores
         case rollout, defaults, objectDefaults, scheduleOffset, accepted, applied, retiringTLS
         case source, sourceFolder, origins, inheritance, ownUsers
         case unmanagedVoters = "strangers"
@@ -361,6 +363,7 @@ extension ClusterRecord: Codable {
         unusedSeeds = try fields.optional(.unusedSeeds)
         restores = try fields.optional(.restores)
         skippedIncarnations = try fields.optional(.skippedIncarnations)
+        refusedRestores = try fields.optional(.refusedRestores)
         predecessors = try fields.optional(.predecessors)
         origins = try fields.optional(.origins)
         ownUsers = try fields.optional(.ownUsers)
@@ -404,6 +407,7 @@ extension ClusterRecord: Codable {
         try fields.encodeIfPresent(replaced, forKey: .replaced)
         try fields.encodeIfPresent(unusedSeeds, forKey: .unusedSeeds)
         try fields.encodeIfPresent(restores, forKey: .restores)
+        try fields.encodeIfPresent(refusedRestores, forKey: .refusedRestores)
         try fields.encodeIfPresent(lastDataLoss, forKey: .lastDataLoss)
         try fields.encodeIfPresent(skippedIncarnations, forKey: .skippedIncarnations)
         try fields.encodeIfPresent(predecessors, forKey: .predecessors)

@@ -15,6 +15,8 @@ package enum Fact: Hashable, Sendable {
     case user(name: String, UserRecord?)
     /// The cluster serves for the first time since its last restore.
     case restoreServed(at: Timestamp)
+    /// `spec.restore` names a point that is ahead now, and will not be later.
+    indirect case restoreRefused(RefusedRestore)
     /// A standby has read this in its source's backups, which may be gone at the promotion.
     indirect case inheritance(Inheritance)
     /// The backup store has these incarnations, so the next rebuild must not use their numbers.
@@ -26,7 +28,8 @@ package enum Fact: Hashable, Sendable {
     package var changesMembership: Bool {
         switch self {
         case .unlisted, .unmanagedVoters, .rejoined: true
-        case .hasLog, .restoreServed, .damaged, .user, .inheritance, .forgottenIncarnations: false
+        case .forgottenIncarnations: false
+        case .hasLog, .restoreServed, .restoreRefused, .damaged, .user, .inheritance: false
         }
     }
 
@@ -38,6 +41,11 @@ package enum Fact: Hashable, Sendable {
             found != record.inheritance
         {
             facts.append(.inheritance(found))
+        }
+        if let refused = seen.refusedRestore(in: record),
+            record.refusedRestores?.contains(refused) != true
+        {
+            facts.append(.restoreRefused(refused))
         }
         guard record.phase != .planned else { return facts }
         let forgotten = record.forgottenIncarnations(seen)
@@ -88,6 +96,9 @@ extension ClusterRecord {
             case .rejoined(let member): readmit(member)
             case .restoreServed(let time):
                 if let last = restores?.indices.last { restores?[last].served = time }
+            case .restoreRefused(let refused):
+                let all = (refusedRestores ?? []) + [refused]
+                refusedRestores = Array(all.suffix(RefusedRestore.kept))
             case .damaged: continue
             }
         }

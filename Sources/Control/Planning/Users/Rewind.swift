@@ -53,6 +53,13 @@ extension Observation {
             {
                 entry.end(result, isOwn: result.id == user.spec.restore?.id)
             }
+            // Its job may not get to run before the time has passed.
+            if let wanted = user.spec.restore, wanted.isAhead(of: now.wall),
+                !entry.rewinds.contains(wanted.id), backups?.rewinds?[user.name]?.id != wanted.id
+            {
+                let why = RefusedRestore(wanted, at: now.wall).message
+                entry.end(RewindStatus(id: wanted.id, .failed, why), isOwn: true)
+            }
             if entry != known { facts.append(.user(name: user.name, entry)) }
         }
         for name in undeclaredUsers where users.isSurelyUndeclared(name) {

@@ -10,8 +10,10 @@ extension ClusterView {
     /// The restore that has yet to begin, declared or automatic.
     var wantedRestore: ClusterSpec.Restore? {
         guard permits(.restore), !isStandby else { return nil }
-        let declared = spec.restore.flatMap { record.hasRestored($0.id) ? nil : $0 }
-        if record.phase == .planned { return declared ?? restoreOfEarlierCluster }
+        let pending = spec.restore.flatMap { record.hasRestored($0.id) ? nil : $0 }
+        // A new cluster waits for a refused restore to be corrected, instead of starting empty.
+        if record.phase == .planned { return pending ?? restoreOfEarlierCluster }
+        let declared = refusedRestore == nil ? pending : nil
         guard let delay = automaticRestoreDelay, delay <= .zero else { return declared }
         guard let declared else { return dataLossRestore }
         guard let prepared = seen.prepared else { return declared }
@@ -20,6 +22,8 @@ extension ClusterView {
         let prefersLatest = prepared.answers(prepared.failure == nil ? dataLossRestore : declared)
         return prefersLatest ? dataLossRestore : declared
     }
+
+    var refusedRestore: RefusedRestore? { seen.refusedRestore(in: record) }
 
     /// How much longer lost data may reappear before the latest backup replaces it; nil unless all
     /// data is lost and such a restore is allowed.
@@ -34,7 +38,8 @@ extension ClusterView {
 
     /// A backup would take the place of the members' data if all of it were lost.
     var hasBackupToRestore: Bool {
-        spec.restore.map { !record.hasRestored($0.id) } == true || mayRestoreAutomatically
+        spec.restore.map { !record.hasRestored($0.id) } == true && refusedRestore == nil
+            || mayRestoreAutomatically
     }
 
     private var mayRestoreAutomatically: Bool {
@@ -101,6 +106,7 @@ extension ClusterView {
     package var restoreToFetch: ClusterSpec.Restore? {
         // A fetch that an earlier operator started may still be running.
         guard let wanted = restoreWithSnapshot, seen.fetching == nil else { return nil }
+        if refusedRestore?.covers(wanted) == true { return nil }
         let age = seen.prepared.map { seen.now.wall.since($0.tried) } ?? .zero
         guard let prepared = seen.fetched(for: wanted) else {
             // An edit takes effect at once, but restores that take turns pause in between.

@@ -4,6 +4,10 @@ extension ClusterView {
     /// Begins a restore once its snapshot is fetched and its seeds are built. Until then the
     /// members keep serving, and a failure changes nothing.
     func restore(_ findings: inout Findings) -> [Proposal] {
+        if let refused = refusedRestore {
+            let message = "cannot start restore \(refused.id): \(refused.message)"
+            findings.note(.unmet, .restoreFailed, message)
+        }
         guard record.phase == .bootstrapped, let wanted = wantedRestore else { return [] }
         // A restore that sets or disables the passwords lets a locked-out operator in again.
         let auth = RestoredAuth(spec.auth, isEmbeddedRestore: false)
@@ -40,6 +44,7 @@ extension ClusterView {
 
     /// Proposes nothing while the snapshot is missing; the notes say why.
     func beginRestore(_ wanted: ClusterSpec.Restore, _ findings: inout Findings) -> [Proposal] {
+        if refusedRestore?.covers(wanted) == true { return [] }
         let origin = RestoreOrigin(id: wanted.id)
         guard let prepared = seen.fetched(for: wanted) else {
             if let blocker = seen.backupsBlocker {

@@ -163,10 +163,21 @@ extension Observation {
 
     /// The status of the pending or latest restore; nil if there is none.
     var restoreStatus: RestoreStatus? {
-        // Checking a new cluster's store is not a restore until it finds a backup and starts one.
-        if let wanted = ClusterView(self)?.wantedRestore,
-            wanted.id != RestoreOrigin.earlierClusterID
+        let cluster = ClusterView(self)
+        // An automatic restore may run beside a refused one.
+        if let cluster, let refused = cluster.refusedRestore,
+            cluster.record.recovery?.restore == nil,
+            cluster.wantedRestore.map(refused.covers) ?? true
         {
+            return RestoreStatus(
+                id: refused.id,
+                phase: .failed,
+                message: refused.message,
+                time: refused.refusedAt
+            )
+        }
+        // Checking a new cluster's store is not a restore until it finds a backup and starts one.
+        if let wanted = cluster?.wantedRestore, wanted.id != RestoreOrigin.earlierClusterID {
             let known = prepared?.answers(wanted) == true ? prepared : nil
             let failure = known?.failure ?? known.flatMap(seedBuildFailure(from:))
             let isFetched = known != nil && RestoreOrigin(id: wanted.id) == .requested

@@ -1,0 +1,61 @@
+package import ClusterAPI
+
+/// A restore to a point that was still ahead when it was declared. It never runs, because it would
+/// undo writes that were made after the request.
+package struct RefusedRestore: Hashable, Sendable, Codable {
+    let id: String
+    let time: Timestamp?
+    let revision: Int64?
+    let refusedAt: Timestamp
+
+    /// How many the record keeps, in case an earlier manifest is applied again.
+    static let kept = 16
+
+    init(_ wanted: ClusterSpec.Restore, at now: Timestamp) {
+        (id, time, revision, refusedAt) = (wanted.id, wanted.time, wanted.revision, now)
+    }
+
+    /// A corrected point is a new request.
+    func covers(_ wanted: ClusterSpec.Restore) -> Bool {
+        id == wanted.id && time == wanted.time && revision == wanted.revision
+    }
+
+    var message: String {
+        let point = time?.description ?? "revision \(revision ?? 0)"
+        let hint = time == nil ? "" : " (a time that ends in Z is UTC)"
+        return "\(point) was in the future at \(Timestamp(seconds: refusedAt.seconds)), so this "
+            + "request will never run; name an earlier point with a new id\(hint), or remove "
+            + "spec.restore"
+    }
+}
+
+extension ClusterSpec.Restore {
+    /// Whether it names a future time. The clock of the user's machine may be a little ahead.
+    package func isAhead(of now: Timestamp) -> Bool {
+        time.map { $0.since(now) >= .seconds(5) } ?? false
+    }
+}
+
+extension Observation {
+    /// Set if `spec.restore` is refused for good, whether or not the record says so yet.
+    func refusedRestore(in record: ClusterRecord) -> RefusedRestore? {
+        guard let wanted = spec.restore, !record.hasRestored(wanted.id), !record.isStandby
+        else { return nil }
+        if let known = record.refusedRestores?.first(where: { $0.covers(wanted) }) { return known }
+        guard wanted.isAhead(of: now.wall) || namesFutureRevision(wanted, record) else {
+            return nil
+        }
+        return RefusedRestore(wanted, at: now.wall)
+    }
+
+    /// The store is asked first, because another history there may have the revision.
+    private func namesFutureRevision(_ wanted: ClusterSpec.Restore, _ record: ClusterRecord) -> Bool
+    {
+        guard let revision = wanted.revision, wanted.cluster == nil,
+            wanted.timeline == nil || wanted.timeline == record.lineage,
+            fetched(for: wanted)?.failure != nil, VoterSet(self).hasQuorum,
+            let current = serving.compactMap(\.probe.revision).max()
+        else { return false }
+        return revision > max(current, backups?.last?.revision ?? 0, backups?.log?.revision ?? 0)
+    }
+}
