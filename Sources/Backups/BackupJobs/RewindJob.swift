@@ -1,3 +1,4 @@
+import Backup
 import ClusterAPI
 package import Controller
 import DiskIO
@@ -9,8 +10,6 @@ import StateFiles
 package struct RewindJob {
     /// The delta log may lag by this much beyond its flush interval.
     private static let recent = Duration.seconds(120)
-    /// How far the clock of the user's machine may be ahead.
-    private static let skew = Duration.seconds(5)
 
     private let cluster: ClusterDirectory
     private let order: RewindOrder
@@ -35,49 +34,75 @@ package struct RewindJob {
         guard let record = try cluster.record() else {
             throw OperatorError(.state, "\(cluster.name) has no record")
         }
+        let spec = record.accepted.spec.backup
         // Before the store is listed, because uploads continue meanwhile.
-        let uploaded = cluster.lastUpload(to: record.accepted.spec.backup)?.revision
+        let uploaded = cluster.lastUpload(to: spec)
+        // A point is missing for good only if every store says so.
+        var mayBeInStore = true
         do throws(OperatorError) {
-            try await rewind(record, &status)
+            let series = try BackupSeries(of: cluster.name, spec, with: cluster)
+            let contents = try storing { () throws(StoreError) in try series.contents() }
+            mayBeInStore = contents.lacksStore(of: record.uid)
+            let past = try PastSnapshot(
+                at: point,
+                in: contents,
+                series,
+                spec,
+                uid: record.uid,
+                cluster,
+                uploaded: uploaded
+            )
+            // The store may go away during the download.
+            mayBeInStore = true
+            try await rewind(to: past, &status)
         } catch {
-            var isFinal = [.notFound, .refused, .usage].contains(error.code)
-            if error.code == .notFound, await isAheadOfLog(record, uploaded: uploaded) {
-                isFinal = false
+            var isFinal = [.refused, .usage].contains(error.code)
+            var message = error.description
+            if await isInFuture(record, uploaded) {
+                // Waiting for it would undo some writes long after the request.
+                (isFinal, message) = (true, "the point is in the future: \(message)")
+            } else if error.code == .notFound {
+                isFinal = !mayBeInStore && !mayYetBeLogged(spec, uploaded)
             }
             // After the backup, some keys may be rewound already.
             if isFinal, status.safetyBackup == nil { status.phase = .failed }
-            try note(error.description, &status)
+            try note(message, &status)
             throw error
         }
     }
 
-    /// Whether the point has passed, and the delta log may yet save it. A point in the future must
-    /// fail: waiting for it would undo some writes long after the request.
-    private func isAheadOfLog(_ record: ClusterRecord, uploaded: Int64?) async -> Bool {
-        let log = record.accepted.spec.backup.continuous
-        guard log.isEnabled else { return false }
-        if let time = order.restore.time {
-            let age = host.clocks.wallNow().since(time)
-            return age + Self.skew > .zero && age < Self.recent + log.flushInterval
+    private var point: PointInTime {
+        var point = PointInTime(backup: order.restore.backup ?? "latest")
+        (point.wanted.time, point.wanted.revision) = (order.restore.time, order.restore.revision)
+        // Only keys are put back.
+        point.wanted.allowsOldUsers = true
+        return point
+    }
+
+    private func isInFuture(_ record: ClusterRecord, _ uploaded: StoredChange?) async -> Bool {
+        guard let revision = order.restore.revision, revision > uploaded?.revision ?? 0 else {
+            return order.restore.isAhead(of: host.clocks.wallNow())
         }
-        guard let revision = order.restore.revision, revision > uploaded ?? 0 else { return false }
         let members = host.members(cluster)
         let looks = await members.look(at: record.voters.map(\.clientURL))
         await members.close()
         // If no member responds, the next attempt decides.
-        return looks.compactMap(\.probe.revision).max().map { revision <= $0 } ?? true
+        return looks.compactMap(\.probe.revision).max().map { revision > $0 } ?? false
+    }
+
+    private func mayYetBeLogged(_ spec: ClusterSpec.Backup, _ uploaded: StoredChange?) -> Bool {
+        guard spec.continuous.isEnabled else { return false }
+        if let time = order.restore.time {
+            return host.clocks.wallNow().since(time) < Self.recent + spec.continuous.flushInterval
+        }
+        guard let revision = order.restore.revision else { return false }
+        return revision > uploaded?.revision ?? 0
     }
 
     private func rewind(
-        _ record: ClusterRecord,
+        to past: PastSnapshot,
         _ status: inout RewindStatus
     ) async throws(OperatorError) {
-        var moment = PointInTime(backup: order.restore.backup ?? "latest")
-        (moment.wanted.time, moment.wanted.revision) = (order.restore.time, order.restore.revision)
-        // Only keys are put back.
-        moment.wanted.allowsOldUsers = true
-        let spec = record.accepted.spec.backup
-        let past = try PastSnapshot(at: moment, of: cluster.name, spec, uid: record.uid, cluster)
         try note("comparing the keys with \(past.name)", &status)
         let keys = try await compare(with: past)
         // With a backup for each attempt, retention would soon expire the older ones.
@@ -118,6 +143,16 @@ package struct RewindJob {
         try onDisk { () throws(DiskError) in
             try cluster.disk.replace(cluster.backups.rewindsPath, with: StateFile.encode(all))
         }
+    }
+}
+
+extension BackupSeries.Contents {
+    /// A store is unrstoresable, or has no trace of the cluster, as when its disk is not mounted.
+    fileprivate func lacksStore(of uid: String) -> Bool {
+        let stores: [BackupSeries.Contents] = listings.compactMap { try? $0.get() } + [self]
+        return outage != nil
+            || stores.contains { listed in !listed.epochs.keys.contains { $0.hasPrefix("\(uid)-") }
+            }
     }
 }
 
