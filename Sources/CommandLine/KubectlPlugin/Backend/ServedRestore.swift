@@ -17,9 +17,12 @@ struct ServedRestore: KubectlBackend, RestoreTarget {
 
     func validate(_ options: RestoreOptions) throws {
         guard TextRule.label(maxLength: 63).accepts(options.goal.wanted.backup ?? "") else {
-            throw ValidationError("--to: expected a backup name or latest, found \"\(options.to)\"")
+            throw ValidationError(
+                "--to: expected a backup name or latest, a timeline, a revision or a time, "
+                    + "found \"\(options.to)\""
+            )
         }
-        if let revision = options.revision, revision < 1 {
+        if let revision = options.goal.wanted.revision, revision < 1 {
             throw ValidationError("--revision must be at least 1")
         }
         try options.checkEditsSpec(if: dryRun, "--dry-run")
@@ -187,9 +190,10 @@ extension RestoreOptions {
     /// For the same command in a work Pod, which gets a file on its standard input.
     fileprivate var forwarded: [String] {
         var words: [String] = plan ? ["--plan"] : []
-        words.append("--to=\(to)")
-        if let time { words.append("--time=\(time)") }
-        if let revision { words.append("--revision=\(revision)") }
+        // An earlier release takes no time or revision in --to.
+        words.append("--to=\(toName)")
+        if let time = goal.wanted.time { words.append("--time=\(time)") }
+        if let revision = goal.wanted.revision { words.append("--revision=\(revision)") }
         if fromFile != nil { words.append("--from-file=-") }
         if let fromUrl { words.append("--from-url=\(fromUrl)") }
         if let onlyPrefix { words.append("--only-prefix=\(onlyPrefix)") }

@@ -10,13 +10,17 @@ package struct RestoreOptions: ParsableArguments {
     @Option(
         help: """
             A backup or timeline from `backup list`, or latest for the newest saved state. With \
-            spec.backup.continuous, also NAME+N (N revisions after backup NAME).
+            spec.backup.continuous, also a revision, an RFC 3339 time, or NAME+N (N revisions \
+            after backup NAME).
             """
     )
     package var to = "latest"
 
     @Option(
-        help: "Restore to this RFC 3339 time. Requires spec.backup.continuous at that time.",
+        help: """
+            Restore to this RFC 3339 time, or to this long ago, such as 5m. Requires \
+            spec.backup.continuous at that time.
+            """,
         transform: moment
     )
     package var time: Timestamp?
@@ -39,7 +43,7 @@ package struct RestoreOptions: ParsableArguments {
     @Option(
         help: """
             Restore only the keys with this prefix, without downtime and after a backup. Requires \
-            --time, --revision, or --to with a backup name.
+            --time, --revision, or --to with an earlier point than latest.
             """
     )
     package var onlyPrefix: String?
@@ -71,10 +75,19 @@ package struct RestoreOptions: ParsableArguments {
 
     private static func moment(_ text: String) throws -> Timestamp {
         if let time = Timestamp(text) { return time }
-        throw ValidationError("expected a time such as 2026-11-22T10:15:00Z, not \(text)")
+        if let age = try? Duration(parsing: text) { return wallNow().advanced(by: .zero - age) }
+        throw ValidationError(
+            "expected a time such as 2026-11-22T10:15:00Z or a duration such as 5m, not \(text)"
+        )
     }
 
     package func validate() throws {
+        guard to != "now" else {
+            throw ValidationError("--to now would change no key; the newest saved state is latest")
+        }
+        if Int64(to) == nil, (try? Duration(parsing: to)) != nil {
+            throw ValidationError("--to takes no duration; use --time \(to)")
+        }
         if time != nil || revision != nil {
             guard time == nil || revision == nil, fromFile == nil, fromUrl == nil, !undo else {
                 throw ValidationError(
@@ -82,7 +95,7 @@ package struct RestoreOptions: ParsableArguments {
                         + "--from-url or --undo"
                 )
             }
-            guard goal.distance == nil else {
+            guard goal.distance == nil, toName == to else {
                 throw ValidationError(
                     "--to \(to) already selects a revision; omit --time and --revision"
                 )
@@ -118,10 +131,17 @@ package struct RestoreOptions: ParsableArguments {
         }
     }
 
+    /// --to, or latest if that is a time or a revision.
+    package var toName: String {
+        let named = PointInTime(to).wanted
+        return named.time == nil && named.revision == nil ? to : "latest"
+    }
+
     /// What --to, --time and --revision name.
     package var goal: PointInTime {
-        var goal = PointInTime(backup: to)
-        (goal.wanted.time, goal.wanted.revision) = (time, revision)
+        var goal = PointInTime(to)
+        if let time { goal.wanted.time = time }
+        if let revision { goal.wanted.revision = revision }
         if allowOldUsers { goal.wanted.allowsOldUsers = true }
         return goal
     }

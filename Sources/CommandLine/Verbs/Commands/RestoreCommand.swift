@@ -48,6 +48,7 @@ package struct RestoreCommand<Target: RestoreTarget>: AsyncParsableCommand {
 
               # Restore to a point in time or a revision
               etcd-operator restore quickstart --time 2026-11-22T10:15:00Z
+              etcd-operator restore quickstart --time 5m
               etcd-operator restore quickstart --revision 123456
 
               # Restore one prefix without downtime

@@ -40,6 +40,7 @@ package struct SpecEdit: Hashable, Sendable {
                     ([field, "allowOldUsers"], restore.allowsOldUsers.map { .boolean($0) }),
                     ([field, "to", "revision"], restore.revision.map { .integer($0) }),
                     ([field, "to", "time"], restore.time.map { .string("\($0)") }),
+                    ([field, "from", "timeline"], restore.timeline.map { .string($0) }),
                     ([field, "from", "cluster"], restore.cluster.map { .string($0) }),
                     ([field, "from", "backup"], restore.backup.map { .string($0) }),
                     ([field, "from", "file"], restore.file.map { .string($0) }),
