@@ -47,7 +47,8 @@ package enum FieldType: Hashable, Sendable {
         case .duration(let range, let step, let orZero):
             (orZero ? "0 or " : "")
                 + "a duration from \(range.lowerBound.text) to \(range.upperBound.text) in whole "
-                + "\(step == .seconds(1) ? "seconds" : "milliseconds"), such as 100ms or 1m30s"
+                + "\(step == .seconds(1) ? "seconds" : "milliseconds"), such as "
+                + Self.examples(in: range, step: step)
         case .schedule: Schedule.expectation
         case .paths(let count): "a list of at most \(count) unique paths"
         case .hosts(let count): "a list of at most \(count) unique host names and IP addresses"
@@ -58,6 +59,15 @@ package enum FieldType: Hashable, Sendable {
         case .objects: "a list of maps, as in a Kubernetes Pod"
         case .permissions: Permission.expectation
         }
+    }
+
+    /// Up to two durations that the field accepts.
+    private static func examples(in range: ClosedRange<Duration>, step: Duration) -> String {
+        let usual: [Int64] = [100, 5000, 90_000, 43_200_000, 604_800_000]
+        let valid = usual.filter { $0.isMultiple(of: step.milliseconds) }
+            .map { Duration.milliseconds($0) }.filter { range.contains($0) }
+        let shown = valid.isEmpty ? [range.lowerBound] : Array(valid.prefix(2))
+        return shown.map(\.text).joined(separator: " or ")
     }
 
     /// One word for `explain`.
