@@ -190,7 +190,8 @@ extension BackupSeries {
             .other,
             "cannot tell which operator wrote backup \(backup.name): \(store.place)/\(name) is "
                 + "missing or unreadable",
-            remedy: "to use the backup anyway, run `etcd-operator restore \(cluster.argument)`"
+            remedy: "only if the cluster that took it is gone, use the backup anyway with "
+                + "`etcd-operator restore \(cluster.argument)`"
         )
     }
 

@@ -51,8 +51,9 @@ extension BackupSeries {
             .notFound,
             "timeline \(origin.timeline) of \(cluster) (\(origin.summary)) has no backup yet, and "
                 + "\(place) lacks the data that it began with",
-            remedy: "wait for its first backup, repeat that restore with a new ID, or choose older "
-                + "data from `etcd-operator backup list \(cluster.argument)`"
+            remedy: "wait for its first backup; or, giving up its writes, repeat that restore with "
+                + "a new ID or choose older data from "
+                + "`etcd-operator backup list \(cluster.argument)`"
         )
     }
 }

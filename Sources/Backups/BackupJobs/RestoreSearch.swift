@@ -197,7 +197,9 @@ struct RestoreSearch {
             .refused,
             "\(what), and \(why)",
             at: series.place,
-            remedy: "restore the newest backup with `etcd-operator restore "
+            remedy: "if that cluster still runs, stop this operator, or declare this cluster with "
+                + "another name or store: a restore in a spec that they share rolls both back. "
+                + "Only if it is gone, restore the newest backup with `etcd-operator restore "
                 + "\(series.cluster.argument)`, or \(other)"
         )
     }

@@ -36,7 +36,8 @@ func create(_ seen: Observation, _ findings: inout Findings) -> Plan {
     guard !standby.promote else {
         let why =
             "cannot create a standby that is already promoted: it may have newer backups than its "
-            + "source; replace spec.standby with spec.restore, or set spec.standby.promote to false"
+            + "source; if the promoted cluster is gone, replace spec.standby with spec.restore, or "
+            + "set spec.standby.promote to false"
         return findings.refuse(.standbyRefused, why).plan
     }
     return Proposal.act(.allocate(members: 1), because: "the cluster is new", .standby).plan

@@ -59,7 +59,7 @@ extension Observation {
             : "set spec.auth.enabled to true and spec.auth.rootPassword to root's current password"
         return "authentication is on, and the operator's passwords are lost or rejected: put its "
             + "saved passwords back, \(remedy), name a root user in \(credentialsField), "
-            + "or restore a backup"
+            + "or as a last resort restore a backup, which rolls back every write since"
     }
 
     /// The field that names the operator's user on this cluster's runtime.

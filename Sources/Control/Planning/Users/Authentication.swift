@@ -14,8 +14,8 @@ package let unenforcedAuthentication =
 
 /// A newer `etcd-member` refuses to start on such data, because it would lock clients out.
 package let unenforcedAuthenticationRemedy =
-    "set spec.auth.enabled to false and restore a fresh backup, which clears the setting; the "
-    + "members can then be upgraded, and authentication enabled"
+    "stop the clients, set spec.auth.enabled to false, take a backup and restore it, which clears "
+    + "the setting; the members can then be upgraded, and authentication enabled"
 
 extension ClusterStatus {
     /// The condition exists only while it is false, and does not affect `Ready`: the cluster may
