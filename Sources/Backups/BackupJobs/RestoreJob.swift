@@ -132,6 +132,7 @@ package struct RestoreJob: Sendable {
         try await checkEngine(canServe: traits, prepared)
         prepared.users = traits.users
         prepared.leases = traits.leases
+        prepared.size = try onDisk { () throws(DiskError) in try cluster.disk.status(path)?.size }
         if source.predatesTimeline { prepared.users?.authRevision = 0 }
         prepared.snapshot = "restore/\(name)"
     }

@@ -2,6 +2,7 @@ import Backup
 import BackupJobs
 import ClusterAPI
 import Controller
+import DiskIO
 import Machine
 import Planning
 import Verbs
@@ -14,6 +15,8 @@ struct RestorePreflight {
     private let backup: Backup?
     /// Nil unless the source is a local snapshot file.
     private let traits: DatabaseTraits?
+    /// The size of the snapshot in bytes; nil if unknown.
+    private let size: Int64?
     /// The source could have authentication enabled, but has to be fetched to find out.
     private let mayHaveAuth: Bool
 
@@ -21,6 +24,7 @@ struct RestorePreflight {
     struct LocalSnapshot {
         var traits: DatabaseTraits?
         var facts: SnapshotFacts?
+        var size: Int64?
 
         /// Throws if the path is neither an intact snapshot nor a member's directory.
         ///
@@ -34,6 +38,7 @@ struct RestorePreflight {
             guard
                 let plain = try RestoreSourceCheck.snapshot(at: path, named: name, scratch: scratch)
             else { return result }
+            result.size = try FileDisk().status(plain)?.size
             do throws(OperatorError) {
                 result.facts = try await SnapshotFacts.read(plain, named: name, in: scratch)
                 result.traits = try await DatabaseTraits.read(plain)
@@ -49,7 +54,7 @@ struct RestorePreflight {
     init(
         named name: String,
         backup: Backup?,
-        traits: DatabaseTraits?,
+        snapshot: LocalSnapshot?,
         in directory: ClusterDirectory
     ) throws {
         // A damaged status must not prevent a restore; the operator repeats every check.
@@ -61,18 +66,20 @@ struct RestorePreflight {
             mayHaveAuth = hasUsers || status?.condition(.authenticationEnforced) != nil
         } else {
             source = name
-            mayHaveAuth = traits == nil
+            mayHaveAuth = snapshot?.traits == nil
         }
         record = try directory.record()
         engine = status?.members.compactMap { $0.version.flatMap { EtcdVersion($0) } }.min()
         self.backup = backup
-        self.traits = traits
+        traits = snapshot?.traits
+        size = backup?.snapshot.size ?? snapshot?.size
     }
 
     /// Throws if the restore is certain to be refused, and warns if it may be.
     func check(against spec: ClusterSpec) throws {
         try traits?.checkAuthentication(of: source, spec, record)
         if let engine { try traits?.checkVersion(of: source, engine: engine) }
+        if let shortfall = spec.quotaShortfall(forDatabaseOf: size) { Self.warn(shortfall) }
         let worstCase = traits ?? DatabaseTraits(isAuthEnabled: mayHaveAuth)
         let cause = traits == nil ? "if \(source) has" : "because \(source) has"
         let outcome = worstCase.embeddedAuth(spec, record)

@@ -17,7 +17,7 @@ extension StepRun {
     func beginRestore(_ prepared: PreparedRestore) async throws(OperatorError) {
         let now = clocks.wallNow()
         // `saved(before:)` finds the survivor's safety backup by this time.
-        let entry = RestoreRecord(prepared, begun: record.recovery?.at ?? now)
+        let entry = RestoreRecord(prepared, under: seen.spec, begun: record.recovery?.at ?? now)
         if record.recovery != nil {
             // The backup replaces the survivor's data in the running recovery (safety rule 4).
             try await changeMembers { record in

@@ -134,7 +134,7 @@ private struct RestoreRun {
         let preflight = try RestorePreflight(
             named: source,
             backup: found?.backup,
-            traits: snapshot?.traits,
+            snapshot: snapshot,
             in: directory
         )
         if options.plan {

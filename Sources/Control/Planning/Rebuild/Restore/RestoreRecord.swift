@@ -71,6 +71,8 @@ package struct PreparedRestore: Hashable, Sendable, Codable {
     @Shared package var users: SnapshotUsers?
     /// The number of leases in the snapshot; nil if unknown.
     package var leases: Int64?
+    /// The size of the snapshot in bytes; nil if unknown.
+    package var size: Int64?
     /// Why the fetch failed; nil if it succeeded.
     package var failure: String?
     /// True if it failed for lack of space on the disk that it fetches to.

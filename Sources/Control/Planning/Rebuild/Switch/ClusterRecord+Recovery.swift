@@ -165,11 +165,12 @@ extension PreparedRestore {
 }
 
 extension RestoreRecord {
-    package init(_ prepared: PreparedRestore, begun: Timestamp) {
+    package init(_ prepared: PreparedRestore, under spec: ClusterSpec, begun: Timestamp) {
+        let caveat = spec.quotaShortfall(forDatabaseOf: prepared.size).map { " (\($0))" } ?? ""
         self.init(
             id: prepared.id,
             begun: begun,
-            source: prepared.source,
+            source: prepared.source + caveat,
             revision: prepared.revision
         )
         asked = prepared.tried
