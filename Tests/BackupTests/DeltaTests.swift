@@ -311,12 +311,12 @@ import Testing
                 of: lineage,
                 in: contents,
                 KeyRing.none,
-                known: noon.advanced(by: .seconds(120))
+                known: [.init(revision: 50, time: noon.advanced(by: .seconds(120)))]
             )
         }
         #expect(try moment(90).before.revision == 50)
         #expect(throws: StoreError.self) { try moment(-30) }
-        #expect(throws: StoreError.self, "it had just begun") { try moment(30) }
+        #expect(try moment(30).before.revision == 50)
         #expect(throws: StoreError.self) { try moment(150) }
     }
 

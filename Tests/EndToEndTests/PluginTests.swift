@@ -191,6 +191,13 @@ import Testing
         #expect(text.contains("scheduled for restore to revision 9"))
         #expect(calls.contains(#""to":{"revision":9,"time":null}"#))
 
+        (text, calls) = try await run("restore db -n shop --to 9")
+        #expect(calls.contains("--revision=9") && calls.contains(#""to":{"revision":9,"#))
+        for point in ["--to 2026-11-22T10:15:00Z", "--time 5m"] {
+            (text, calls) = try await run("restore db -n shop \(point)")
+            #expect(calls.contains("--time=2") && calls.contains(#""revision":null,"time":"2"#))
+        }
+
         (text, calls) = try await run("restore db -n shop --to full-1 --dry-run")
         #expect(text.contains("backup: full-1\n") && text.contains("to: null\n"))
         #expect(!text.contains("url") && !calls.contains(" patch "))

@@ -460,6 +460,7 @@ import Testing
         let answer = try await desk.fetch()
         #expect(answer.contains("taken on another machine or from another state directory"))
         #expect(answer.contains("etcd-operator restore orders"))
+        #expect(answer.contains("if that cluster still runs"))
         // Whoever asks for it is not asked.
         #expect(try await desk.fetch { $0.id = "back" } == "backup full-1")
         try desk.store("full-2", at: 60, restores: ["seed"], place: place)

@@ -90,6 +90,7 @@ import Testing
                 from:
                   backup: latest # of the other
                   cluster: other
+                  timeline: 1f2e3d4c-1
             """
         var wanted = ClusterSpec.Restore()
         wanted.id = "b"
@@ -109,6 +110,14 @@ import Testing
 
             """
         #expect(String(decoding: edit.bytes, as: UTF8.self) == new)
+        (wanted.file, wanted.backup, wanted.timeline) = (nil, "latest", "1f2e3d4c-2")
+        let next = try SpecEdit(
+            file: "/specs/a.yaml",
+            text: edit.bytes,
+            cluster: ClusterName(namespace: "shop", name: "one"),
+            setting: .restore(wanted)
+        )
+        #expect(String(decoding: next.bytes, as: UTF8.self).contains(#"timeline: "1f2e3d4c-2""#))
     }
 
     @Test(arguments: ["quickstart", "tuned"])

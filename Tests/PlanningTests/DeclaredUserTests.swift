@@ -101,6 +101,11 @@ import Testing
         invalid.rejection = "a typo"
         let doubt = observe(shop, invalid).rewindStatus(of: shop)
         #expect(doubt?.message.hasPrefix("user writer has no valid declaration") == true)
+        // It must not wait until a future time has passed.
+        shop.spec.restore?.time = Timestamp(seconds: 3600)
+        let facts = plan(observe(shop, writer)).facts
+        record.apply(facts)
+        #expect(observe(shop).rewindStatus(of: shop)?.phase == .failed)
     }
 
     @Test func `a restore leaves out the record's users until their declarations are loaded`() {

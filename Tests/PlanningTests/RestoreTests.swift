@@ -62,6 +62,46 @@ import Testing
         return seen.with { $0.accepted.spec = seen.spec }
     }
 
+    @Test(arguments: [true, false])
+    func `a restore to a future time fails for good`(isNew: Bool) {
+        var seen = isNew ? Self.new() : Orders.healthy()
+        let wanted = Self.spec { $0.time = Orders.now.wall.advanced(by: .seconds(20)) }
+        seen.spec.restore = wanted
+        let facts = plan(seen).facts
+        seen = Self.later(30, seen).with { $0.apply(facts) }
+        for prepared in [nil, Self.prepared(wanted)] {
+            seen.prepared = prepared
+            #expect(plan(seen).steps.isEmpty && seen.view.restoreToFetch == nil)
+            let shown = status(of: seen, plan: plan(seen), failure: nil, previous: nil)
+            #expect(shown.restore?.phase == .failed)
+            #expect(shown.condition(.stalled)?.message.contains("was in the future") == true)
+        }
+        seen.spec.restore?.id = "again"
+        #expect(seen.view.restoreToFetch == seen.spec.restore)
+    }
+
+    @Test(arguments: [5, 6] as [Int64])
+    func `a restore is retried only if the cluster had reached its revision`(revision: Int64) {
+        var seen = Orders.healthy()
+        let wanted = Self.spec { $0.revision = revision }
+        seen.spec.restore = wanted
+        seen.prepared = Self.prepared(wanted, failures: 1)
+        let facts = plan(seen).facts
+        seen = seen.with { $0.apply(facts) }
+        seen.prepared = nil
+        #expect((seen.view.restoreToFetch != nil) == (revision == 5))
+    }
+
+    @Test func `a restore into too small a quota says so`() {
+        var prepared = Self.prepared(Self.spec { _ in })
+        let spec = ClusterSpec()
+        for excess: Int64 in [-1, 1] {
+            prepared.size = spec.storage.quota.bytes + excess
+            let entry = RestoreRecord(prepared, under: spec, begun: Orders.now.wall)
+            #expect(entry.source.contains("spec.storage.quota") == (excess > 0))
+        }
+    }
+
     @Test func `a new cluster waits while no job can check its store`() {
         var seen = Self.new()
         seen.backups = BackupObservation(store: "/backups")

@@ -7,6 +7,12 @@ package struct RewindOrder: Hashable, Sendable, Codable {
     package let spans: [KeySpan]
     /// It goes back to the safety backup of the user's last rewind, even if that had no keys.
     package var isUndo: Bool?
+
+    package init(user: String, restore: ClusterSpec.Restore, spans: [KeySpan]) {
+        self.user = user
+        self.restore = restore
+        self.spans = spans
+    }
 }
 
 /// What the record keeps of a declared user, so that no rewind runs twice, and no restore makes
