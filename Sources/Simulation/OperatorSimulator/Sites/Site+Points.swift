@@ -1,0 +1,105 @@
+import BackupJobs
+import ClusterAPI
+import Controller
+import Machine
+import Planning
+import SimulationKit
+
+extension SiteChecker {
+    static let points = "restorable points"
+}
+
+/// What the status offers can be restored and served, and nothing else is. These checks run once
+/// the sites have settled, on the history that the faults have left.
+extension Site {
+    /// Runs the world for some seconds, or until the condition holds.
+    typealias Wait = (_ seconds: Int, _ condition: () -> Bool) -> Void
+
+    func checkPoints(_ wait: Wait) {
+        if isStandby { return checkQuota(wait) }
+        // The status learns of a lost segment at the next check of the store.
+        let hasLoss = buckets.contains { $0.lostSegmentAt != nil }
+        var failure: String?
+        wait(hasLoss ? 1000 : 30) {
+            if buckets.contains(where: { stage.now < $0.downUntil }) { return false }
+            failure = unrestorablePoint
+            return failure == nil
+        }
+        if let failure { return report(SiteChecker.points, failure) }
+        checkFutureRestore(wait)
+    }
+
+    /// Tries both ends of the advertised range, and points in between.
+    private var unrestorablePoint: String? {
+        guard let range = machine.status?.backup?.recoverable, let record = machine.record
+        else { return "the status has no restorable range" }
+        let (from, to) = (range.from, range.to)
+        var points: Set<String> = []
+        for step: Int64 in 0...8 {
+            let revisions: Int64 = (to.revision - from.revision) * step / 8
+            let age: Duration = to.time.since(from.time) * step / 8
+            points.insert("\(from.revision + revisions)")
+            points.insert("\(from.time.advanced(by: age))")
+        }
+        let process = machine.startHelper()
+        defer { machine.endHelper(process) }
+        return JobHost.$current.withValue(machine.host(of: process)) { () -> String? in
+            for point in points.sorted() {
+                do throws(OperatorError) {
+                    let past = try PastSnapshot(
+                        at: PointInTime(point),
+                        of: record.cluster,
+                        record.accepted.spec.backup,
+                        uid: record.uid,
+                        machine.directory
+                    )
+                    if past.point.timeline == record.timeline { continue }
+                    return "\(point) of \(range) leads to timeline \(past.point.timeline)"
+                } catch {
+                    return "\(point) of \(range) cannot be restored: \(error)"
+                }
+            }
+            return nil
+        }
+    }
+
+    private func checkFutureRestore(_ wait: Wait) {
+        guard spec.isContinuous, stage.violations.isEmpty else { return }
+        var plain = spec
+        plain.restore = nil
+        let time = machine.clocks.wallNow().advanced(by: .seconds(30))
+        let fields = "id: future, from: { backup: latest }, to: { time: \"\(time)\" }"
+        machine.declare(plain.text + "  restore: { \(fields), allowOldUsers: true }\n")
+        wait(30) { false }
+        machine.operatorDies("by SIGKILL")
+        wait(60) { false }
+        let message = machine.status?.restore?.message ?? ""
+        let isRefused = message.contains("was in the future")
+        expect(
+            isRefused && machine.record?.hasRestored("future") == false,
+            "a restore to a future time did not stay refused: \(message)"
+        )
+        machine.declare(spec.text)
+    }
+
+    private func checkQuota(_ wait: Wait) {
+        func isRefused() -> Bool {
+            machine.status?.condition(.degraded)?.message.contains("spec.storage.quota") == true
+                && machine.status?.condition(.ready)?.status == .false
+        }
+        standbyPadding = 16 << 20
+        machine.declare(spec.text + "  storage: { quota: 16Mi }\n")
+        // The next operator measures the data, even if no segment arrives.
+        machine.operatorDies("by SIGKILL")
+        wait(120) { isRefused() }
+        expect(isRefused(), "the standby did not report that its data exceeds its quota")
+        machine.declare(spec.text)
+        wait(120) { !isRefused() }
+        expect(!isRefused(), "the standby still reported its quota after that was raised")
+    }
+
+    /// A wait ends early after another violation.
+    private func expect(_ isMet: Bool, _ text: String) {
+        if !isMet, stage.violations.isEmpty { report(SiteChecker.points, text) }
+    }
+}
