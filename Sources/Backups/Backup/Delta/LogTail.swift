@@ -1,0 +1,101 @@
+import Cryptography
+package import EtcdProto
+import FoundationEssentials
+import SwiftProtobuf
+
+/// Checksums of the last revisions in a delta log. A cluster whose disks were reverted uses the
+/// same revisions again, for other changes.
+package struct LogTail: Hashable, Sendable, Codable {
+    /// The checksums of one revision, which do not depend on the order of its events.
+    package struct Change: Hashable, Sendable, Codable {
+        package private(set) var puts: UInt32 = 0
+        package private(set) var deletions: UInt32 = 0
+
+        package init() {}
+
+        package mutating func add(_ event: EtcdProto.Event) {
+            let pair = event.kv
+            var hash = SHA256()
+            hash.update(data: Array(pair.key))
+            if event.type == .put {
+                let numbers = " \(pair.createRevision) \(pair.version) \(pair.lease) "
+                hash.update(data: Array(numbers.utf8))
+                hash.update(data: Array(pair.value))
+            }
+            var sum: UInt32 = 0
+            for byte in hash.finalize().prefix(4) { sum = sum << 8 | UInt32(byte) }
+            if event.type == .put { puts &+= sum } else { deletions &+= sum }
+        }
+    }
+
+    /// Two histories may well have one change in common, such as the release of a lock.
+    package static let length = 8
+
+    /// The last revision; 0 if there is none.
+    package private(set) var last: Int64 = 0
+    /// One for each revision from `first` to `last`.
+    package private(set) var changes: [Change] = []
+
+    package init() {}
+
+    package var first: Int64 { last - Int64(changes.count) + 1 }
+
+    package mutating func append(_ delta: Delta) {
+        if delta.first != last + 1 { changes = [] }
+        let start = max(delta.first, delta.last - Int64(Self.length) + 1)
+        changes += delta.changes(from: start, to: delta.last)
+        changes = Array(changes.suffix(Self.length))
+        last = delta.last
+    }
+}
+
+extension Delta {
+    fileprivate func changes(from start: Int64, to end: Int64) -> [LogTail.Change] {
+        var found = Array(repeating: LogTail.Change(), count: Int(max(0, end - start + 1)))
+        for event in events where start <= event.kv.modRevision && event.kv.modRevision <= end {
+            found[Int(event.kv.modRevision - start)].add(event)
+        }
+        return found
+    }
+}
+
+extension BackupSeries {
+    /// The tail of these stored segments, which are in order. Unusable ones are left out.
+    package func tail(of segments: [DeltaObject], _ ring: KeyRing) throws(StoreError) -> LogTail {
+        var tail = LogTail()
+        let start = (segments.last?.last ?? 0) - Int64(LogTail.length)
+        for segment in segments where segment.last > start {
+            if let delta = try usableDelta(segment, ring) { tail.append(delta) }
+        }
+        return tail
+    }
+
+    /// Whether a stored segment has other changes than a queued one for the same revisions.
+    /// Unusable segments contradict nothing, since no restore can apply them either.
+    ///
+    /// - Parameter packed: The content of the queued segment.
+    package func contradicts(
+        _ queued: DeltaObject,
+        _ packed: [UInt8],
+        stored: DeltaObject,
+        _ ring: KeyRing
+    ) throws(StoreError) -> Bool {
+        guard let content = try? unpack(packed, of: queued, ring),
+            let own = try? Delta(serializedBytes: content),
+            let other = try usableDelta(stored, ring)
+        else { return false }
+        let (start, end) = (max(own.first, other.first), min(own.last, other.last))
+        return own.changes(from: start, to: end) != other.changes(from: start, to: end)
+    }
+
+    /// Nil if the segment is gone or damaged, or its key is missing.
+    private func usableDelta(_ segment: DeltaObject, _ ring: KeyRing) throws(StoreError) -> Delta? {
+        do throws(StoreError) {
+            let bytes = try content(of: segment, ring)
+            return try? Delta(serializedBytes: bytes)
+        } catch {
+            if error.kind == .unavailable { throw error }
+            return nil
+        }
+    }
+}

@@ -1,0 +1,31 @@
+import Backup
+import DiskIO
+import EtcdProto
+import StateFiles
+
+/// What tells a reverted cluster while its store is away. Both files may be lost:
+///
+///     <lineage>.tail        LogTail
+///     <lineage>.reverted    why queued segments were dropped
+extension LogDirectory {
+    /// Empty if it cannot be read.
+    func tail(of lineage: String) -> LogTail {
+        (try? StateFile.load(LogTail.self, at: "\(path)/\(lineage).tail", on: disk)) ?? LogTail()
+    }
+
+    func extendTail(of lineage: String, with delta: Delta) throws(DiskError) {
+        var next = tail(of: lineage)
+        next.append(delta)
+        try disk.replace("\(path)/\(lineage).tail", with: StateFile.encode(next), isDurable: false)
+    }
+
+    /// Nil unless a store has contradicted the queue.
+    func revert(of lineage: String) -> String? {
+        let bytes = try? disk.read("\(path)/\(lineage).reverted", maxSize: 1 << 16)
+        return bytes.map { String(decoding: $0, as: UTF8.self) }
+    }
+
+    func noteRevert(of lineage: String, _ evidence: String) throws(DiskError) {
+        try disk.replace("\(path)/\(lineage).reverted", with: Array(evidence.utf8))
+    }
+}

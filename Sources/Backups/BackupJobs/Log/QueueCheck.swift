@@ -1,0 +1,73 @@
+import Backup
+import ClusterAPI
+import Controller
+import DiskIO
+import StateFiles
+import Synchronization
+
+/// Keeps queued segments out of a store that has other changes for their revisions. A machine that
+/// is reverted while its store is away cannot know that, and queues the changes of its new history.
+final class QueueCheck: Sendable {
+    private let directory: LogDirectory
+    /// The stored segments that queued ones may overlap, by store and lineage. Each is listed once.
+    private let listings = Mutex<[String: [DeltaObject]]>([:])
+
+    init(_ directory: LogDirectory) {
+        self.directory = directory
+    }
+
+    /// Throws if the store contradicts a segment, after dropping it and those that follow it.
+    func check(
+        _ waiting: [DeltaObject],
+        against series: BackupSeries,
+        _ ring: KeyRing
+    ) throws(OperatorError) {
+        for segment in waiting {
+            guard try isContradicted(segment, in: series, ring) else { continue }
+            let evidence =
+                "\(series.store.place) has other changes for revisions \(segment.first) to "
+                + "\(segment.last)"
+            try onDisk { () throws(DiskError) in
+                try directory.noteRevert(of: segment.lineage, evidence)
+                // The last goes first, so that a crash leaves the one that is contradicted.
+                for later in try directory.waiting(of: segment.lineage).reversed()
+                where later.first >= segment.first {
+                    try directory.remove(later)
+                }
+            }
+            throw OperatorError(.store, "cannot upload the delta log: \(evidence)")
+        }
+    }
+
+    private func isContradicted(
+        _ segment: DeltaObject,
+        in series: BackupSeries,
+        _ ring: KeyRing
+    ) throws(OperatorError) -> Bool {
+        for other in try stored(from: segment, in: series)
+        where other.first <= segment.last && segment.first <= other.last {
+            if other.hash == segment.hash { continue }
+            let packed = try onDisk { () throws(DiskError) in try directory.packed(segment) }
+            let differs = try storing { () throws(StoreError) in
+                try series.contradicts(segment, packed, stored: other, ring)
+            }
+            if differs { return true }
+        }
+        return false
+    }
+
+    private func stored(
+        from segment: DeltaObject,
+        in series: BackupSeries
+    ) throws(OperatorError) -> [DeltaObject] {
+        let key = "\(series.store.place) \(segment.lineage)"
+        if let known = listings.withLock({ $0[key] }) { return known }
+        let uid = TimelineID(segment.lineage)?.uid
+        let contents = try storing { () throws(StoreError) in try series.contents(of: uid) }
+        let found: [DeltaObject] = contents.deltas.filter {
+            $0.lineage == segment.lineage && $0.last >= segment.first
+        }
+        listings.withLock { $0[key] = found }
+        return found
+    }
+}

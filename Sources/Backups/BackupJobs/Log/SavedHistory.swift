@@ -1,0 +1,133 @@
+import Backup
+import ClusterAPI
+import Controller
+import Machine
+import Planning
+
+/// The newest data that a store has of a cluster's timeline. Nothing may continue that data unless
+/// the cluster has it too, or a restore would join two histories.
+struct SavedHistory: Sendable {
+    private let directory: LogDirectory
+    /// The last segments, in order.
+    private let segments: [DeltaObject]
+    private let backup: Backup?
+    /// A backup that was taken after a revert.
+    private let astray: Backup?
+    /// False if the store was out of reach, and this is what the machine remembers.
+    let isListed: Bool
+
+    /// - Parameter remembered: The backups to go by if there is no listing.
+    init(
+        of lineage: String,
+        in contents: BackupSeries.Contents?,
+        remembered: [Backup] = [],
+        _ directory: LogDirectory
+    ) {
+        self.directory = directory
+        isListed = contents != nil
+        let own: [Backup] = (contents?.trusted ?? remembered).filter {
+            $0.lineage == lineage && $0.cause != .safety
+        }
+        let highest = own.map(\.revision).max()
+        backup = own.last { $0.revision == highest }
+        astray = own.first { $0.isAstray == true }
+        let all: [DeltaObject] = contents?.deltas ?? []
+        var end: Int64 = 0
+        for segment in all where segment.lineage == lineage { end = max(end, segment.last) }
+        let start = end - Int64(LogTail.length)
+        segments = all.filter { $0.lineage == lineage && $0.last > start }
+            .sorted { $0.last < $1.last }
+    }
+
+    private var logEnd: Int64 { segments.last?.last ?? 0 }
+
+    func check(
+        _ record: ClusterRecord,
+        on source: BackupSource,
+        _ members: any JobMembers
+    ) async throws(OperatorError) -> HistoryVerdict {
+        if let astray { return .reverted("backup \(astray.name) does not continue the delta log") }
+        if let evidence = directory.revert(of: record.lineage) { return .reverted(evidence) }
+        var tail = directory.tail(of: record.lineage)
+        let end: Int64 = max(tail.last, logEnd, backup?.revision ?? 0)
+        // Every copy of the disks has the data that the timeline began with.
+        guard end > max(1, record.origin?.firstRevision ?? 0) else { return .same }
+        if tail.last < end, logEnd == end {
+            let spec = record.accepted.spec.backup
+            let series = try BackupSeries(of: record.cluster, spec, timeout: .seconds(10))
+            let ring = try spec.keyRing()
+            let stored = try storing { () throws(StoreError) in try series.tail(of: segments, ring)
+            }
+            if stored.last > tail.last { tail = stored }
+        }
+        let others = record.voters.map(\.clientURL).filter { $0 != source.url }
+        let comparison = HistoryCheck(tail: tail, backup: backup, end: end)
+        do throws(MemberError) {
+            return try await comparison.run(on: source, others: others, members)
+        } catch {
+            let what = "cannot compare \(source.member) with the delta log: \(error)"
+            throw OperatorError(.member, what)
+        }
+    }
+
+    /// Whether the delta log is of another history than a snapshot taken since the listing.
+    func isAstray(
+        snapshotAt revision: Int64,
+        of record: ClusterRecord,
+        from source: BackupSource,
+        _ members: any JobMembers
+    ) async throws(OperatorError) -> Bool {
+        if directory.observation(of: record).isAstray == true { return true }
+        guard record.accepted.spec.backup.continuous.isEnabled || revision < logEnd else {
+            return false
+        }
+        do throws(OperatorError) {
+            if case .reverted = try await check(record, on: source, members) { return true }
+        } catch {
+            // No stored segment continues a later snapshot, so that is safe to keep.
+            if revision < logEnd { throw error }
+        }
+        guard revision < logEnd else { return false }
+        throw OperatorError(
+            .member,
+            "the snapshot of \(source.member) ends at revision \(revision), but revision "
+                + "\(logEnd) was backed up before it"
+        )
+    }
+}
+
+extension DeltaWriter {
+    /// Throws, and ends the log for good, if the cluster lacks what was saved from it.
+    ///
+    /// - Parameter isStart: The job has not watched the cluster yet.
+    func confirm(
+        _ history: SavedHistory,
+        of record: ClusterRecord,
+        on source: BackupSource,
+        _ members: any JobMembers,
+        isStart: Bool
+    ) async throws(OperatorError) {
+        switch try await history.check(record, on: source, members) {
+        case .same: return
+        case .unknown:
+            // The log goes on meanwhile. An unmet request would keep the next job from starting
+            // for as long as the store is away.
+            guard isStart, history.isListed else { return }
+            try ask(forFull: "the last saved change can no longer be compared with the cluster")
+        case .reverted(let evidence):
+            try noteAstray()
+            throw OperatorError(reverted: record.cluster, evidence)
+        }
+    }
+}
+
+extension OperatorError {
+    init(reverted cluster: ClusterName, _ evidence: String) {
+        self.init(
+            .refused,
+            "the disks of \(cluster) were reverted to an earlier state: \(evidence)",
+            remedy: "take a backup and pass its name to `etcd-operator restore "
+                + "\(cluster.argument) --to` to start a new delta log"
+        )
+    }
+}
