@@ -51,7 +51,10 @@ extension LogTail {
         await withTaskGroup(of: Watched.self) { group in
             group.addTask { await collect(client, from: start) }
             group.addTask {
-                await host.sleep(Self.watchTimeout, nil)
+                let deadline = host.clocks.monotonicNow() + Self.watchTimeout
+                while !Task.isCancelled, host.clocks.monotonicNow() < deadline {
+                    await host.sleep(.milliseconds(200), nil)
+                }
                 return .timedOut
             }
             let result = await group.next() ?? .timedOut
