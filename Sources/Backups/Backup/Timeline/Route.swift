@@ -42,9 +42,37 @@ extension BackupSeries.Contents {
         leg(after: origin, upTo: limit)?.revision ?? origin.firstRevision
     }
 
+    /// Whether the origin's timeline can be restored without a backup of its own. A recovery's can
+    /// only while the store has the survivor's data. Otherwise the timeline before it stands in.
+    package func canRepeat(_ origin: TimelineOrigin) -> Bool {
+        if origin.isRepeatable { return true }
+        return origin.matchesParent == true && route(from: origin).start != .elsewhere(origin)
+    }
+
+    /// Describes the writes that recoveries from this timeline have logged, and that no restore can
+    /// reach before their first backup; nil if there are none.
+    package func strandedWrites(after timeline: TimelineID) -> String? {
+        var line: Set<TimelineID> = [timeline]
+        var notes: [String] = []
+        for origin in originsInUse where origin.cause == .recovery {
+            guard let parent = origin.parent, line.contains(parent.timeline), !canRepeat(origin)
+            else { continue }
+            line.insert(origin.timeline)
+            let end = logEnd(after: origin)
+            guard end > origin.firstRevision else { continue }
+            notes.append(
+                "saved revisions \(origin.firstRevision + 1) to \(end) of timeline "
+                    + "\(origin.timeline) cannot be used: they continue a surviving member's data "
+                    + "at revision \(parent.revision), which no backup is known to have"
+            )
+        }
+        return notes.isEmpty ? nil : notes.joined(separator: "; ")
+    }
+
     private func route(from origin: TimelineOrigin, upTo limit: Int64, depth: Int) -> Route {
         var route = Route(start: .elsewhere(origin))
-        if origin.isRepeatable, depth < Self.maxRouteLength, let parent = origin.parent,
+        if origin.isRepeatable || origin.matchesParent == true, depth < Self.maxRouteLength,
+            let parent = origin.parent,
             let found = self.route(to: parent, depth: depth + 1), mayStart(origin, with: found)
         {
             route = found
@@ -86,16 +114,17 @@ extension BackupSeries.Contents {
                 return Route(start: .backup(named, segments, revision: revision))
             }
         }
-        guard let origin, origin.isRepeatable, logEnd(after: origin, upTo: revision) >= revision
+        guard let origin, origin.isRebuild, logEnd(after: origin, upTo: revision) >= revision
         else { return nil }
-        return route(from: origin, upTo: revision, depth: depth)
+        let found = route(from: origin, upTo: revision, depth: depth)
+        return origin.isRepeatable || found.start != .elsewhere(origin) ? found : nil
     }
 
     /// The origins of the timelines that have no backup yet, nor has a later one of their cluster.
     package var originsInUse: [TimelineOrigin] {
         let newest = Dictionary(present.map { ($0.uid, $0.incarnation) }, uniquingKeysWith: max)
         let found = origins.filter { id, origin in
-            origin.isRepeatable && id.incarnation > newest[id.uid] ?? 0
+            origin.isRebuild && id.incarnation > newest[id.uid] ?? 0
         }
         return found.sorted { $0.key < $1.key }.map(\.value)
     }

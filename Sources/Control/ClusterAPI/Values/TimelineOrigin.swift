@@ -61,7 +61,7 @@ package struct TimelineOrigin: Hashable, Sendable, Codable {
     package enum Cause: String, Hashable, Sendable, Codable {
         case empty = "Empty"
         case restore = "Restore"
-        /// From a surviving member, whose data no backup has.
+        /// From a surviving member, whose data the store may lack.
         case recovery = "Recovery"
         case promotion = "Promotion"
         /// From the backups of a cluster with another name.
@@ -92,6 +92,8 @@ package struct TimelineOrigin: Hashable, Sendable, Codable {
     package var restore: String?
     /// Nil for data from a file or URL.
     package var parent: Parent?
+    /// True for a recovery whose survivor held exactly what the parent has saved at that revision.
+    package var matchesParent: Bool?
     /// The last revision of the data that it began with.
     package var dataRevision: Int64 = 0
     /// The revision that its first member started at. The delta log continues from here.
@@ -118,6 +120,9 @@ package struct TimelineOrigin: Hashable, Sendable, Codable {
 
     /// Its first data can be fetched again, so it needs no backup of its own to be restored.
     package var isRepeatable: Bool { cause != .empty && cause != .recovery }
+
+    /// It began with data, so its delta log starts ahead of its first backup.
+    package var isRebuild: Bool { cause != .empty }
 
     /// Such as `restore undo-1 from revision 12 of 1f2e-1`.
     package var summary: String {

@@ -145,6 +145,9 @@ extension StepRun {
             next.lastDataLoss = loss
         }
         next.beginTimeline(startingAt: revision, at: now)
+        if record.hasSavedSurvivor(status: status, backups: seen.backups) {
+            next.noteSavedSurvivor()
+        }
         let before = record.clusterID
         try await changeMembers { $0 = next }
         memory.forgetSeed()

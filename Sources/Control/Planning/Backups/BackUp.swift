@@ -90,7 +90,7 @@ extension ClusterView {
         guard let backups = seen.backups, spec.backup.continuous.isEnabled, !backups.isFollowed,
             permits(.backups)
         else { return false }
-        let hasOrigin = record.origin?.isRepeatable == true && backups.claimed == record.lineage
+        let hasOrigin = record.origin?.isRebuild == true && backups.claimed == record.lineage
         guard hasOrigin || backups.last?.incarnation == record.incarnation else { return false }
         // Once a diverged cluster reached the log's revision, two histories would look like one.
         if let log = backups.log, log.incarnation == record.incarnation, log.isAstray == true {
