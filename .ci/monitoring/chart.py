@@ -90,6 +90,17 @@ class Chart(unittest.TestCase):
         link = kept["EtcdNoQuorum"]["annotations"]["runbook_url"]
         self.assertEqual(link, f"{url}#there-is-no-quorum")
 
+    def test_both_charts_take_other_labels_for_the_site(self) -> None:
+        def rules(**settings: Any) -> list[str]:
+            values = {"rules": {"enabled": True, **settings}}
+            found = render("PrometheusRule", monitoring=values)
+            found.append(one("PrometheusRule", CLUSTER, monitoring=values))
+            return [json.dumps(rule["spec"]) for rule in found]
+
+        for default, own in zip(rules(), rules(siteLabels=["region", "etcd_site"]), strict=True):
+            self.assertIn("by (region, etcd_site, namespace, cluster)", own)
+            self.assertEqual(own, re.sub(r"\bsite\b", "region, etcd_site", default))
+
     def test_the_dashboard_equals_its_source(self) -> None:
         [config] = render("ConfigMap", monitoring={"dashboard": {"enabled": True}})
         self.assertEqual(json.loads(config["data"]["etcd-operator.json"]), dashboard())

@@ -25,6 +25,11 @@ class Rules(unittest.TestCase):
             set(re.findall(r'alertname="(\w+)"', expected)), set(alerts(rule_groups()))
         )
 
+    def test_every_list_of_labels_starts_with_the_site(self) -> None:
+        for group in rule_groups():
+            for rule in group["rules"]:
+                self.assertNotRegex(rule["expr"], r"\b(by|on) \((?!site\b|\))")
+
     def test_every_alert_links_to_a_section_of_troubleshooting(self) -> None:
         headings = re.findall(
             r"^#+ (.*)", (MANUAL / "Troubleshooting.md").read_text(), re.MULTILINE

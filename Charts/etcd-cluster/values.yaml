@@ -60,5 +60,7 @@ monitoring:
     enabled: false
     # Where you publish the manual's Troubleshooting.md. Alerts link to its sections.
     runbookURL: Troubleshooting.md
+    # The labels that tell sites apart, if one rule evaluator sees several.
+    siteLabels: [site]
     # Names of alerts to leave out.
     disabled: []

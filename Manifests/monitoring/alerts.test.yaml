@@ -433,3 +433,72 @@ tests:
         eval_time: 10m
         exp_samples:
           - {labels: '{alertname="EtcdUserOverSoftLimit",namespace="n",cluster="c",user="a"}', value: 1}
+
+  - name: a standby neither silences its source with the same name, nor is blamed for it
+    interval: 1m
+    input_series:
+      - *operator
+      - series: 'etcd_operator_condition{site="a",namespace="n",cluster="c",type="QuorumHealthy",status="False"}'
+        values: 1x20
+      - series: 'etcd_operator_condition{site="a",namespace="n",cluster="c",type="BackupHealthy",status="False"}'
+        values: 1x20
+      - series: 'etcd_operator_condition{site="a",namespace="n",cluster="c",type="Ready",status="False"}'
+        values: 1x20
+      - series: 'etcd_operator_member_healthy{site="a",namespace="n",cluster="c",member="c-0"}'
+        values: 0x20
+      - series: 'etcd_operator_phase{site="b",namespace="n",cluster="c",phase="Standby"}'
+        values: 1x20
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples:
+          - labels: '{alertname="EtcdNoQuorum",site="a",namespace="n",cluster="c"}'
+            value: 1
+          - labels: '{alertname="EtcdBackupFailing",site="a",namespace="n",cluster="c"}'
+            value: 1
+          - labels: '{alertname="EtcdMemberDown",site="a",namespace="n",cluster="c",member="c-0"}'
+            value: 1
+
+  - name: a healthy cluster does not hide its namesake at another site
+    interval: 1m
+    input_series:
+      - *operator
+      - series: 'up{site="a",namespace="n",cluster="c",member="c-0",job="etcd-member"}'
+        values: 0x20
+      - series: 'etcd_operator_restore_drill_passed{site="a",namespace="n",cluster="c"}'
+        values: 0x20
+      - series: 'up{site="b",namespace="n",cluster="c",member="c-0",job="etcd-member"}'
+        values: 1x20
+      - series: 'etcd_server_has_leader{site="b",namespace="n",cluster="c",member="c-0"}'
+        values: 1x20
+      - series: 'etcd_operator_members{site="b",namespace="n",cluster="c"}'
+        values: 1x20
+      - series: 'etcd_operator_restore_drill_passed{site="b",namespace="n",cluster="c"}'
+        values: 1x20
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 20m
+        exp_samples:
+          - labels: '{alertname="EtcdNoQuorum",site="a",namespace="n",cluster="c"}'
+            value: 1
+          - labels: '{alertname="EtcdRestoreDrillFailed",site="a",namespace="n",cluster="c"}'
+            value: 1
+          - labels: '{alertname="EtcdMemberDown",site="a",namespace="n",cluster="c",member="c-0"}'
+            value: 1
+
+  - name: one site's operator does not stand in for one that is down, gone or without the Lease
+    interval: 1m
+    input_series:
+      - {series: 'up{site="a",job="etcd-operator"}', values: 1x9}
+      - {series: 'etcd_operator_leader{site="a",job="etcd-operator"}', values: 1x9}
+      - {series: 'up{site="b",job="etcd-operator"}', values: 0x9}
+      - {series: 'up{site="c",job="etcd-operator"}', values: 1x2 stale}
+      - {series: 'up{site="d",job="etcd-operator"}', values: 1x9}
+      - {series: 'etcd_operator_leader{site="d",job="etcd-operator"}', values: 0x9}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 9m
+        exp_samples:
+          - {labels: '{alertname="EtcdOperatorAbsent",site="b",job="etcd-operator"}', value: 1}
+          - {labels: '{alertname="EtcdOperatorAbsent",site="c"}', value: 1}
+          - {labels: '{alertname="EtcdOperatorNoLeader",site="d",job="etcd-operator"}', value: 1}

@@ -5,16 +5,27 @@
 # the labels namespace, cluster and member. prometheus.yaml and the chart's PodMonitors set these.
 #
 # Aggregating by cluster keeps an alert pending or firing when another operator replica takes over.
+#
+# The label site tells clusters with one name apart where one evaluator sees several sites. It may
+# be absent. It comes first in every list of labels, where the charts replace it.
 groups:
   - name: etcd-operator
     rules:
+      # The last part covers a site whose operator has vanished while another site has one.
       - alert: EtcdOperatorAbsent
         expr: |
           (
             (up{job="etcd-operator"} == 0 or etcd_operator_up == 0)
-            unless on (job, namespace) etcd_operator_leader == 1
+            unless on (site, job, namespace) etcd_operator_leader == 1
           )
           or (absent(up{job="etcd-operator"}) and on () absent(etcd_operator_up))
+          or (
+            group by (site) (
+              last_over_time(up{job="etcd-operator"}[1d]) or last_over_time(etcd_operator_up[1d])
+            )
+            unless on (site) (up{job="etcd-operator"} or etcd_operator_up)
+            and on () (up{job="etcd-operator"} or etcd_operator_up)
+          )
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -22,7 +33,7 @@ groups:
           runbook_url: Troubleshooting.md#the-operator-is-absent
 
       - alert: EtcdOperatorNoLeader
-        expr: max by (job, namespace) (etcd_operator_leader) == 0
+        expr: max by (site, job, namespace) (etcd_operator_leader) == 0
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -42,7 +53,7 @@ groups:
       # Clusters that were stopped on purpose, and standbys.
       - record: cluster:etcd_operator_stopped:max
         expr: |
-          max by (namespace, cluster) (
+          max by (site, namespace, cluster) (
             etcd_operator_phase{phase=~"Stopping|Stopped|Hibernated|Deleting|Standby"}
           )
 
@@ -50,21 +61,21 @@ groups:
       - record: cluster:etcd_operator_offline:max
         expr: |
           cluster:etcd_operator_stopped:max
-          or max by (namespace, cluster) (etcd_operator_phase{phase="Bootstrapping"})
+          or max by (site, namespace, cluster) (etcd_operator_phase{phase="Bootstrapping"})
 
       # The second half covers clusters that no operator reports.
       - alert: EtcdNoQuorum
         expr: |
           (
-            max by (namespace, cluster) (
+            max by (site, namespace, cluster) (
               etcd_operator_condition{type="QuorumHealthy", status="False"}
             )
             unless cluster:etcd_operator_offline:max
           )
           or (
-            count by (namespace, cluster) (up{job=~"etcd-member.*"})
-            unless on (namespace, cluster) etcd_server_has_leader == 1
-            unless on (namespace, cluster) etcd_operator_members
+            count by (site, namespace, cluster) (up{job=~"etcd-member.*"})
+            unless on (site, namespace, cluster) etcd_server_has_leader == 1
+            unless on (site, namespace, cluster) etcd_operator_members
           )
         for: 1m
         labels: {severity: critical}
@@ -74,7 +85,7 @@ groups:
 
       - alert: EtcdQuorumUnknown
         expr: |
-          max by (namespace, cluster) (
+          max by (site, namespace, cluster) (
             etcd_operator_condition{type="QuorumHealthy", status="Unknown"}
           )
         for: 5m
@@ -87,12 +98,12 @@ groups:
       - alert: EtcdMemberDown
         expr: |
           (
-            max by (namespace, cluster, member) (etcd_operator_member_healthy) == 0
-            unless on (namespace, cluster) cluster:etcd_operator_stopped:max
+            max by (site, namespace, cluster, member) (etcd_operator_member_healthy) == 0
+            unless on (site, namespace, cluster) cluster:etcd_operator_stopped:max
           )
           or (
-            max by (namespace, cluster, member) (up{job=~"etcd-member.*"}) == 0
-            unless on (namespace, cluster) etcd_operator_members
+            max by (site, namespace, cluster, member) (up{job=~"etcd-member.*"}) == 0
+            unless on (site, namespace, cluster) etcd_operator_members
           )
         for: 3m
         labels: {severity: warning}
@@ -103,8 +114,8 @@ groups:
 
       - alert: EtcdMemberNotScraped
         expr: |
-          max by (namespace, cluster, member) (etcd_operator_member_healthy) == 1
-          unless on (namespace, cluster, member) up{job=~"etcd-member.*"} == 1
+          max by (site, namespace, cluster, member) (etcd_operator_member_healthy) == 1
+          unless on (site, namespace, cluster, member) up{job=~"etcd-member.*"} == 1
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -115,7 +126,7 @@ groups:
 
       - alert: EtcdLeaderChurn
         expr: |
-          max by (namespace, cluster) (
+          max by (site, namespace, cluster) (
             increase(etcd_server_leader_changes_seen_total{job=~"etcd-member.*"}[15m])
           ) >= 5
         for: 5m
@@ -128,7 +139,7 @@ groups:
 
       - alert: EtcdSlowDisk
         expr: |
-          histogram_quantile(0.99, sum by (namespace, cluster, member, le) (
+          histogram_quantile(0.99, sum by (site, namespace, cluster, member, le) (
             rate(etcd_disk_wal_fsync_duration_seconds_bucket{job=~"etcd-member.*"}[5m])
           )) > 0.5
         for: 10m
@@ -142,7 +153,7 @@ groups:
 
       - alert: EtcdDiskStalled
         expr: |
-          max by (namespace, cluster, member) (
+          max by (site, namespace, cluster, member) (
             etcd_disk_pending_sync_age_seconds{job=~"etcd-member.*"}
           ) > 3
         for: 1m
@@ -155,7 +166,7 @@ groups:
 
       - alert: EtcdQuotaNearlyFull
         expr: |
-          max by (namespace, cluster) (
+          max by (site, namespace, cluster) (
             etcd_mvcc_db_total_size_in_bytes{job=~"etcd-member.*"}
             / (etcd_server_quota_backend_bytes > 0)
           ) > 0.8
@@ -170,9 +181,11 @@ groups:
       # With a quorum, only the NOSPACE alarm makes a bootstrapped cluster unavailable for long.
       - alert: EtcdQuotaExceeded
         expr: |
-          max by (namespace, cluster) (etcd_operator_condition{type="Available", status="False"})
-          and on (namespace, cluster) etcd_operator_has_quorum == 1
-          and on (namespace, cluster) etcd_operator_condition{type="Degraded", status="True"}
+          max by (site, namespace, cluster) (
+            etcd_operator_condition{type="Available", status="False"}
+          )
+          and on (site, namespace, cluster) etcd_operator_has_quorum == 1
+          and on (site, namespace, cluster) etcd_operator_condition{type="Degraded", status="True"}
           unless cluster:etcd_operator_offline:max
         for: 2m
         labels: {severity: critical}
@@ -182,7 +195,7 @@ groups:
 
       - alert: EtcdUserOverSoftLimit
         expr: |
-          max by (namespace, cluster, user) (
+          max by (site, namespace, cluster, user) (
             etcd_operator_user_bytes / etcd_operator_user_soft_limit_bytes
           ) > 1
         for: 10m
@@ -195,7 +208,7 @@ groups:
 
       - alert: EtcdDataInconsistent
         expr: |
-          max by (namespace, cluster) (
+          max by (site, namespace, cluster) (
             etcd_operator_condition{type="DataConsistent", status="False"}
           )
         labels: {severity: critical}
@@ -204,7 +217,9 @@ groups:
           runbook_url: Troubleshooting.md#data-has-diverged
 
       - alert: EtcdRecoveredFromDataLoss
-        expr: time() - max by (namespace, cluster) (etcd_operator_data_loss_timestamp_seconds) < 3600
+        expr: |
+          time() - max by (site, namespace, cluster) (etcd_operator_data_loss_timestamp_seconds)
+          < 3600
         labels: {severity: critical}
         annotations:
           summary: >-
@@ -213,7 +228,7 @@ groups:
           runbook_url: Troubleshooting.md#a-majority-is-lost
 
       - alert: EtcdReconcileBlocked
-        expr: max by (namespace, cluster, reason) (etcd_operator_blocked{reason!="Paused"})
+        expr: max by (site, namespace, cluster, reason) (etcd_operator_blocked{reason!="Paused"})
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -223,8 +238,10 @@ groups:
 
       - alert: EtcdDegraded
         expr: |
-          max by (namespace, cluster) (etcd_operator_condition{type="Degraded", status="True"})
-          unless on (namespace, cluster) etcd_operator_blocked{reason!="Paused"}
+          max by (site, namespace, cluster) (
+            etcd_operator_condition{type="Degraded", status="True"}
+          )
+          unless on (site, namespace, cluster) etcd_operator_blocked{reason!="Paused"}
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -234,9 +251,10 @@ groups:
       # For example, a halted rollout: the cluster is neither blocked nor degraded.
       - alert: EtcdSpecNotMet
         expr: |
-          max by (namespace, cluster) (etcd_operator_condition{type="Ready", status="False"})
-          unless on (namespace, cluster) etcd_operator_blocked
-          unless on (namespace, cluster) etcd_operator_condition{type="Degraded", status="True"}
+          max by (site, namespace, cluster) (etcd_operator_condition{type="Ready", status="False"})
+          unless on (site, namespace, cluster) etcd_operator_blocked
+          unless on (site, namespace, cluster)
+            etcd_operator_condition{type="Degraded", status="True"}
           unless cluster:etcd_operator_stopped:max
         for: 30m
         labels: {severity: warning}
@@ -246,7 +264,7 @@ groups:
 
       - alert: EtcdBackupFailing
         expr: |
-          max by (namespace, cluster) (
+          max by (site, namespace, cluster) (
             etcd_operator_condition{type="BackupHealthy", status="False"}
           )
           unless cluster:etcd_operator_stopped:max
@@ -261,8 +279,8 @@ groups:
       - alert: EtcdBackupStale
         expr: |
           (
-            max by (namespace, cluster) (etcd_operator_backup_lag_seconds) > 25 * 3600
-            or max by (namespace, cluster) (etcd_operator_backups) == 0
+            max by (site, namespace, cluster) (etcd_operator_backup_lag_seconds) > 25 * 3600
+            or max by (site, namespace, cluster) (etcd_operator_backups) == 0
           )
           unless cluster:etcd_operator_stopped:max
         for: 1h
@@ -274,8 +292,8 @@ groups:
       # A standby is not ready while it fails to follow, or lags by more than five minutes.
       - alert: EtcdStandbyBehind
         expr: |
-          max by (namespace, cluster) (etcd_operator_condition{type="Ready", status="False"})
-          and on (namespace, cluster) etcd_operator_phase{phase="Standby"}
+          max by (site, namespace, cluster) (etcd_operator_condition{type="Ready", status="False"})
+          and on (site, namespace, cluster) etcd_operator_phase{phase="Standby"}
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -284,7 +302,7 @@ groups:
 
       # Waits for the first retry, which follows after 10 minutes.
       - alert: EtcdRestoreDrillFailed
-        expr: max by (namespace, cluster) (etcd_operator_restore_drill_passed) == 0
+        expr: max by (site, namespace, cluster) (etcd_operator_restore_drill_passed) == 0
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -293,8 +311,8 @@ groups:
 
       - alert: EtcdCertificateExpiring
         expr: |
-          min by (namespace, cluster) (etcd_operator_certificate_expiry_timestamp_seconds) - time()
-          < 7 * 86400
+          min by (site, namespace, cluster) (etcd_operator_certificate_expiry_timestamp_seconds)
+          - time() < 7 * 86400
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -305,7 +323,7 @@ groups:
 
       # Clients that reload their files leave the list well within the hour.
       - alert: EtcdClientCertificatesOutdated
-        expr: max by (namespace, cluster) (etcd_operator_outdated_clients) > 0
+        expr: max by (site, namespace, cluster) (etcd_operator_outdated_clients) > 0
         for: 1h
         labels: {severity: warning}
         annotations:
@@ -316,8 +334,8 @@ groups:
 
       - alert: EtcdClientsNeedRestart
         expr: |
-          min by (namespace, cluster) (etcd_operator_client_restart_timestamp_seconds) - time()
-          < 7 * 86400
+          min by (site, namespace, cluster) (etcd_operator_client_restart_timestamp_seconds)
+          - time() < 7 * 86400
         for: 1m
         labels: {severity: warning}
         annotations:

@@ -2,6 +2,7 @@
 {{- $name := include "etcd-cluster.name" . }}
 {{- $disabled := .Values.monitoring.rules.disabled | default list }}
 {{- $runbook := .Values.monitoring.rules.runbookURL | default "Troubleshooting.md" }}
+{{- $site := .Values.monitoring.rules.siteLabels | default (list "site") | join ", " }}
 {{- $selector := printf "${1}{namespace=%q, cluster=%q}" .Release.Namespace $name }}
 {{- $records := dict }}
 {{- $known := list }}
@@ -17,7 +18,7 @@
       {{- if .record }}
         {{- $_ := set $records .record $expr }}
       {{- else }}
-        {{- $_ := set . "expr" (regexReplaceAll `\b(up|etcd_\w+)\b` $expr $selector | replace "}{" ", ") }}
+        {{- $_ := set . "expr" (regexReplaceAll `\b(up|etcd_\w+)\b` $expr $selector | replace "}{" ", " | replace "(site" (print "(" $site)) }}
         {{- $_ := set .annotations "runbook_url" (replace "Troubleshooting.md" $runbook .annotations.runbook_url) }}
         {{- $known = append $known .alert }}
         {{- if not (has .alert $disabled) }}{{ $kept = append $kept . }}{{ end }}

@@ -2,11 +2,13 @@
 {{- $settings := .Values.monitoring.rules }}
 {{- $disabled := $settings.disabled | default list }}
 {{- $runbook := $settings.runbookURL | default "Troubleshooting.md" }}
+{{- $site := $settings.siteLabels | default (list "site") | join ", " }}
 {{- $spec := .Files.Get "files/alerts.yaml" | fromYaml }}
 {{- $known := list }}
 {{- range $group := $spec.groups }}
 {{- $kept := list }}
 {{- range $group.rules }}
+{{- $_ := set . "expr" (replace "(site" (print "(" $site) .expr) }}
 {{- if .alert }}
 {{- $known = append $known .alert }}
 {{- $_ := set .annotations "runbook_url" (replace "Troubleshooting.md" $runbook .annotations.runbook_url) }}
