@@ -1,0 +1,58 @@
+import ClusterAPI
+import Planning
+import Testing
+
+/// The delta log across a recovery from a surviving member.
+@Suite struct SavedSurvivorTests {
+    /// The survivor's snapshot ends at revision 7.
+    private func isSaved(
+        logUntil end: Int64,
+        undecided: UInt64 = 0,
+        reported: Int64? = nil,
+        isAstray: Bool? = nil
+    ) -> Bool {
+        let now = Orders.now.wall
+        var recovery = Recovery(why: "lost", at: now)
+        recovery.salvaged = .init(snapshot: "s", hasHash: true, revision: 7, bump: 9)
+        recovery.source = .init(
+            survivor: "orders-0",
+            lastTerm: 3,
+            lastIndex: 90,
+            undecided: undecided,
+            token: ""
+        )
+        var record = Orders.healthy().known
+        record.recovery = recovery
+        var backups = BackupObservation(store: "/backups")
+        backups.log = LogObservation(incarnation: 1, first: 1, revision: end)
+        backups.log?.isAstray = isAstray
+        var member = MemberStatus(name: "orders-0", since: now, slot: 0, clientURL: "", peerURL: "")
+        member.revision = reported
+        var status = ClusterStatus()
+        status.incarnation = 1
+        status.members = [member]
+        return record.hasSavedSurvivor(status: status, backups: backups)
+    }
+
+    @Test func `a survivor's data counts as saved only if it was committed and logged`() {
+        #expect(isSaved(logUntil: 7))
+        #expect(!isSaved(logUntil: 6))
+        #expect(!isSaved(logUntil: 7, isAstray: true))
+        #expect(!isSaved(logUntil: 7, undecided: 2, reported: 6))
+        #expect(isSaved(logUntil: 7, undecided: 2, reported: 7))
+    }
+
+    @Test func `a recovered timeline is logged before its first backup`() {
+        var seen = Orders.healthy().with { record in
+            record.incarnation = 2
+            record.origins = [TimelineOrigin(record.timeline, .recovery, began: Orders.now.wall)]
+        }
+        seen.spec.backup.store.folder = "/backups"
+        seen.spec.backup.continuous.isEnabled = true
+        seen.backups = BackupObservation(store: "/backups")
+        #expect(!seen.view.isDeltaLogDue)
+        let lineage = seen.known.lineage
+        seen.backups?.claimed = lineage
+        #expect(seen.view.isDeltaLogDue)
+    }
+}
