@@ -28,8 +28,12 @@ private struct SimulatedJobClient: JobClient {
     }
 
     func readSnapshot(_ receive: ([UInt8], Int64) async -> Bool) async throws(MemberError) {
-        if let until = world.site?.delaysBackupsUntil, until > world.stage.now {
-            await world.sleep(until - world.stage.now)
+        while let until = world.site?.delaysBackupsUntil, until > world.stage.now {
+            let sender = try members.voter(url)
+            await world.sleep(min(until - world.stage.now, 1_000_000))
+            guard try members.voter(url) === sender else {
+                throw MemberError(.unclear, "the member restarted during the snapshot")
+            }
         }
         // The probe before it was a linearizable read.
         let replica = try await current()

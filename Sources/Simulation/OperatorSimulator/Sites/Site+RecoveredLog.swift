@@ -1,0 +1,54 @@
+import ClusterAPI
+import Planning
+import SimulationKit
+
+/// After a recovery from a survivor, writes are logged before the first full backup. A restore has
+/// them, or says that it cannot use them.
+extension Site {
+    /// For how many seconds such writes may stay unsaved. A failed job is retried within a minute.
+    static let unloggedBound = 90
+
+    /// Holds back the first backup of a recovery, as a large database does, until a standby has
+    /// stopped waiting for it.
+    func slowFirstBackup() {
+        guard spec.isContinuous else { return }
+        if isDoomed { loseDataSoon() }
+        delaysBackupsUntil = stage.now + 150_000_000
+    }
+
+    /// The recovered cluster has taken writes, and working stores have none of them.
+    var hasUnloggedRecovery: Bool {
+        guard let timeline, timeline.origin == .survivor, timeline.states.count > 1,
+            spec.isContinuous, stage.now < delaysBackupsUntil, leader != nil
+        else { return false }
+        return buckets.allSatisfy { bucket in
+            bucket.downUntil < timeline.beganAt
+                && bucket.lastSaved(of: timeline, asOf: stage.now) == nil
+        }
+    }
+
+    /// Checks an automatic restore that replaces a recovered cluster without a backup.
+    func checkRecoveredLog(in data: Replica.Story, _ restore: RestoreRecord, asOf time: Int) {
+        guard let timeline, timeline.origin == .survivor, let id = TimelineID(timeline.lineage),
+            restore.id == RestoreOrigin.dataLossID(incarnation: id.incarnation),
+            let first = timeline.states.first?.revision
+        else { return }
+        var saved = first
+        for bucket in buckets {
+            guard bucket.downUntil < max(0, time - 60_000_000),
+                bucket.backups(of: timeline.clusterID, asOf: stage.now).isEmpty
+            else { return }
+            saved = max(saved, bucket.reach(of: timeline.lineage, from: first, asOf: time))
+        }
+        guard saved > first, !timeline.held(data, since: saved) else { return }
+        let what = "\(restore.id) lacks the saved revision \(saved) of a recovery"
+        if !restore.source.contains("of timeline \(id) cannot be used") {
+            report(SiteChecker.data, "\(what), and did not say so")
+        }
+        guard let origin = machine.record?.origins?.first(where: { $0.timeline == id }),
+            origin.matchesParent == true, let parent = origin.parent,
+            data.revision >= parent.revision
+        else { return }
+        report(SiteChecker.data, "\(what), although the store had the survivor's data")
+    }
+}
