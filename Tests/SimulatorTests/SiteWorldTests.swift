@@ -30,7 +30,13 @@ import Testing
         "1798704490", "1798707153",
     ])
     func `rare combinations break no rule`(seed: String) async throws {
-        _ = try await expectNoViolation(["--first", seed, "--seeds", "1"])
+        // These faults would lead the seeds elsewhere.
+        let others = [
+            "clockJump", "clockSkew", "revert", "oldPrimary", "storeChange", "switchover",
+            "hibernation",
+        ]
+        let without: [String] = others.flatMap { ["--without", $0] }
+        _ = try await expectNoViolation(["--first", seed, "--seeds", "1"] + without)
     }
 
     /// `FRESH_SITE_SEEDS=n` runs so many.
@@ -46,12 +52,18 @@ import Testing
             ("dropsLastChange", "right data"), ("keepsPermissions", "right access"),
             ("opensRestoredData", "right access"), ("freezesStatus", "true status"),
             ("restoresOldUsers", "right access"), ("keepsLeases", "ended leases"),
+            ("freezesStandby", "true lag"), ("hidesSuccessor", "chosen source"),
+            ("hidesSuccessor", "known successor"), ("hidesForgotten", "one history"),
+            ("dropsLastWrites", "clean stop"), ("dropsLastHeartbeat", "clean stop"),
         ] as [(String, String)]
     )
     func `an injected bug is found by its checker`(bug: String, checker: String) async throws {
         var arguments = ["--world", "sites", "--bug", bug, "--seeds", "10", "--no-shrink"]
-        // A user whose permissions stay is also wrongly reported as Ready.
-        if checker != "true status" { arguments += ["--ignore", "true status"] }
+        // Most bugs also make a status untrue, or hide a successor from both its readers.
+        for other in ["true status", "true lag", "chosen source", "known successor"]
+        where other != checker {
+            arguments += ["--ignore", other]
+        }
         let run = try await SimulateProgram.run(arguments)
         #expect(run.status == 1)
         let found = try #require(run.summary.violations.first)

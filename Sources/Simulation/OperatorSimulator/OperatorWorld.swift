@@ -451,4 +451,17 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
         let tear = stage.generator.pick([MemoryDisk.Tear.nothing, .sectors, .bytes])
         disk = disk.afterPowerLoss(seed: stage.generator.next(), tear: tear)
     }
+
+    /// Cuts the power, and puts an earlier copy in the place of the disk.
+    func revert(to copy: MemoryDisk) {
+        losePower()
+        disk = copy
+        clientPorts = ClientPortChecker()
+        checker = OperatorChecker(self)
+        guard let record, !record.isStandby, let cluster = UInt64(record.clusterID, radix: 16)
+        else { return }
+        for log in record.members.compactMap(self.log) {
+            checker.begins(log.memberID, of: cluster, asOneOf: record.members.count)
+        }
+    }
 }

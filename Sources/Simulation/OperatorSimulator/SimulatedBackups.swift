@@ -68,6 +68,26 @@ struct SimulatedBackups: BackupWork {
 }
 
 extension OperatorWorld {
+    /// Runs `backup create`, as a user does. Returns nil if it fails.
+    func createBackup(takingOver: Bool) async -> Backup? {
+        let process = startHelper()
+        defer { endHelper(process) }
+        let command = takingOver ? "`backup create --take-over`" : "`backup create`"
+        note(.ask, "\(command) is run")
+        return await JobHost.$current.withValue(host(of: process)) { () -> Backup? in
+            do throws(OperatorError) {
+                let state = try StateDirectory(existing: "/state", on: SimulatedDisk(self, process))
+                var order = BackupJob.Order()
+                order.seizes = takingOver
+                let job = try BackupJob(of: state.cluster(Self.name), memberBinary: nil) { _ in }
+                return try await job.run(order)
+            } catch {
+                note(.answer, "\(command) failed: \(error)")
+                return nil
+            }
+        }
+    }
+
     /// What the jobs' code gets instead of a real process's clocks, threads, stores and members.
     func host(of process: OperatorRun) -> JobHost {
         var host = JobHost()
@@ -84,7 +104,7 @@ extension OperatorWorld {
         host.throttles = false
         host.store = { [unowned self] spec in
             guard let site, let path = spec.folder else { fatalError("this world has no store") }
-            return SimulatedStore(bucket: site.world.bucket(path), process: process)
+            return SimulatedStore(bucket: site.world.bucket(path), site: site, process: process)
         }
         host.members = { [unowned self] _ in SimulatedMembers(self, process) }
         host.snapshots = { [unowned self] _ in SimulatedSnapshotTools(world: self, disk: disk) }

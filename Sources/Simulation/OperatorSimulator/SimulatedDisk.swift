@@ -86,9 +86,7 @@ final class SimulatedDisk: Disk, @unchecked Sendable {  // because one thread dr
     }
 
     func rename(_ from: String, to: String) throws(DiskError) {
-        if world.site?.bug == .freezesStatus, to.hasSuffix("/status.json"),
-            world.status?.condition(.backupHealthy)?.status == .true
-        {
+        if world.site?.isStatusFrozen == true, to.hasSuffix("/status.json") {
             return try remove(from)
         }
         switch world.options.mistake {

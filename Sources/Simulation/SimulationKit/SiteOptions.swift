@@ -39,6 +39,20 @@ package enum SiteBug: String, Sendable, CaseIterable {
     case freezesStatus
     /// A restore ignores the request to revoke leases.
     case keepsLeases
+    /// A standby's status is not written any more once it is Ready.
+    case freezesStandby
+    /// Listings leave out what a promoted cluster has stored, except for that cluster.
+    case hidesSuccessor
+    /// A reverted machine's listings leave out what it has forgotten.
+    case hidesForgotten
+    /// A cluster that is being stopped acknowledges writes without applying them.
+    case dropsLastWrites
+    /// The stores drop the heartbeats of a cluster that is being stopped.
+    case dropsLastHeartbeat
+
+    fileprivate var needsStandby: Bool {
+        [.freezesStandby, .hidesSuccessor, .dropsLastWrites, .dropsLastHeartbeat].contains(self)
+    }
 
     fileprivate var faults: [Fault] {
         switch self {
@@ -46,6 +60,10 @@ package enum SiteBug: String, Sendable, CaseIterable {
         case .keepsPermissions: [.users, .userDrift]
         case .restoresOldUsers: [.users, .restore, .totalLoss]
         case .freezesStatus: [.storeOutage]
+        case .freezesStandby: []
+        case .hidesSuccessor: [.splitBrain]
+        case .hidesForgotten: [.revert, .totalLoss]
+        case .dropsLastWrites, .dropsLastHeartbeat: [.switchover]
         }
     }
 }
@@ -65,7 +83,7 @@ extension Options {
         sites.minor = generator.within(5...7)
         sites.isEncrypted = generator.chance(0.3)
         faults = FaultRates()
-        for fault in Fault.ofSites {
+        for fault in Fault.ofSites where !Fault.ofSuccession.contains(fault) {
             let isOn = generator.chance(
                 [.failover, .splitBrain, .users, .rewind, .earlyLoss].contains(fault) ? 0.7 : 0.4
             )
@@ -73,11 +91,20 @@ extension Options {
             if isOn { faults[fault] = interval }
         }
         sites.stagesAllMembers = generator.chance(0.5)
+        var succession = seed.generator(for: 9)
+        for fault in Fault.ofSuccession {
+            let isOn = succession.chance([.oldPrimary, .switchover].contains(fault) ? 0.7 : 0.35)
+            let interval = succession.pick(fault == .hibernation ? [200_000] : [40_000, 120_000])
+            if isOn { faults[fault] = interval }
+        }
     }
 
     /// Replaces the seed's faults with those that expose the bug, so that few seeds find it.
     mutating func inject(_ bug: SiteBug) {
         sites = SiteOptions(hasAuthentication: true, bug: bug)
+        (sites.hasStandby, sites.sharesStore) = (bug.needsStandby, bug.needsStandby)
+        // A standby may be minutes behind before its status is untrue.
+        if bug.needsStandby { duration = 600_000 }
         faults = FaultRates()
         for fault in bug.faults { faults[fault] = 60_000 }
     }

@@ -21,6 +21,18 @@ final class TrueTimeline {
     private var position = 0
     /// The hash of the keys and values at each revision, and when that was first applied.
     private(set) var states: [(revision: Int64, hash: UInt32, at: Int)] = []
+    /// The revisions of the writes that clients saw succeed.
+    var acknowledgements: [(revision: Int64, at: Int)] = []
+    /// Set if this is the branch that a machine took after it was reverted.
+    var revert: Revert?
+
+    struct Revert {
+        let at: Int
+        /// The last revision that both branches have.
+        let revision: Int64
+        /// The other branch, and then the timelines that followed it.
+        let abandoned: [TrueTimeline]
+    }
 
     init(
         _ replica: Replica,
@@ -34,6 +46,18 @@ final class TrueTimeline {
             replica.clusterID, origin, previous, now
         )
         extend(with: replica, at: now)
+    }
+
+    init(copying other: TrueTimeline) {
+        clusterID = other.clusterID
+        lineage = other.lineage
+        origin = other.origin
+        previous = other.previous
+        beganAt = other.beganAt
+        story = other.story
+        position = other.position
+        states = other.states
+        acknowledgements = other.acknowledgements
     }
 
     func extend(with replica: Replica, at now: Int) {
@@ -55,6 +79,11 @@ final class TrueTimeline {
 
     /// The last revision as of a time; nil before the first.
     func revision(asOf time: Int) -> Int64? { states.last { $0.at <= time }?.revision }
+
+    /// The revision of the last write that was acknowledged by a time; 0 before the first.
+    func acknowledged(asOf time: Int) -> Int64 {
+        acknowledgements.last { $0.at <= time }?.revision ?? 0
+    }
 
     /// Whether it held this data at a revision or later.
     func held(_ data: Replica.Story, since revision: Int64 = 0) -> Bool {

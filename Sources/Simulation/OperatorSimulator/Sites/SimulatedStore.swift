@@ -8,49 +8,116 @@ import StateFiles
 final class Bucket {
     struct Object {
         let bytes: [UInt8]
+        /// In true time.
         let storedAt: Int
+        /// By the store's clock.
+        let stamp: Timestamp
+        unowned let writer: Site
     }
 
     let path: String
     unowned let world: SiteWorld
-    var objects: [String: Object] = [:]
+    private(set) var objects: [String: Object] = [:]
+    var wallOffset: Duration
     /// The end of the last outage, in microseconds. It may lie ahead.
     var downUntil = -1
     /// When it last lost a segment.
     var lostSegmentAt: Int?
     /// The manifests of full backups, by object name.
     private(set) var manifests: [String: Backup] = [:]
+    /// The segments of each timeline, in order of their names.
+    private var logs: [String: [(name: String, segment: DeltaObject, storedAt: Int)]] = [:]
+    /// When each site has stored heartbeats, by its name.
+    private(set) var heartbeats: [String: [Int]] = [:]
+    /// What the store has been told of which cluster has the name.
+    var decisions: [Decision] = []
 
     init(_ path: String, in world: SiteWorld) {
         self.path = path
         self.world = world
+        wallOffset = world.drawSkew()
     }
 
-    func add(_ bytes: [UInt8], as name: String) {
-        let isSegment = DeltaObject(name: name, size: 0) != nil
-        objects[name] = Object(bytes: bytes, storedAt: world.stage.now)
-        if isSegment { world.stage.count(.segmentStored) }
-        guard name.contains("/full-"), name.hasSuffix(".json") else { return }
-        manifests[name] = try? JSON.decode(Backup.self, from: bytes)
-        if path == SiteSpec.secondStore { world.stage.count(.secondStoreWritten) }
-    }
+    var isDown: Bool { world.stage.now < downUntil }
 
-    /// The backups of one cluster that were stored by a time and that retention has not deleted.
-    func backups(of clusterID: UInt64, asOf time: Int) -> [Backup] {
-        manifests.sorted { $0.key < $1.key }.compactMap { name, backup in
-            guard backup.clusterID == String(clusterID, radix: 16), backup.cause != .safety,
-                objects[name]?.storedAt ?? .max <= time,
-                objects[name.dropLast(4) + "deleted"] == nil
-            else { return nil }
-            return backup
+    func add(_ bytes: [UInt8], as name: String, from site: Site) {
+        let now = world.stage.now
+        let folder = name.split(separator: "/").dropFirst(2).first
+        if folder == "heartbeats", site.bug == .dropsLastHeartbeat, site.spec.isStopped { return }
+        remove(name)
+        let stamp = SiteWorld.wallTime(now).advanced(by: wallOffset)
+        objects[name] = Object(bytes: bytes, storedAt: now, stamp: stamp, writer: site)
+        world.stage.note(.answer, -1) {
+            let shown = folder == "heartbeats" || folder == "timelines" ? bytes : []
+            let content = String(decoding: shown.filter { $0 > 32 }, as: UTF8.self)
+            return "site \(site.name): stores \(path)/\(name) \(content)"
         }
+        if folder == "heartbeats" {
+            heartbeats[site.name, default: []].append(now)
+        } else if folder == "timelines" {
+            // A cluster that started empty has no data to offer before its first backup.
+            if site.source != nil { learn(of: site) }
+        } else if world.abandonedObjects.contains(name) {
+            return
+        } else if let segment = DeltaObject(name: name, size: 0) {
+            world.stage.count(.segmentStored)
+            let index = logs[segment.lineage]?.lastIndex { $0.name < name } ?? -1
+            logs[segment.lineage, default: []].insert((name, segment, now), at: index + 1)
+            site.checkHistory(of: segment, in: self)
+        } else if name.contains("/full-"), name.hasSuffix(".json"),
+            let backup = try? JSON.decode(Backup.self, from: bytes)
+        {
+            manifests[name] = backup
+            learn(of: site)
+            site.checkHistory(of: backup, in: self)
+            if path == SiteSpec.secondStore { world.stage.count(.secondStoreWritten) }
+        }
+    }
+
+    private func learn(of site: Site) {
+        guard !decisions.contains(where: { $0.site === site }) else { return }
+        decisions.append(Decision(site: site, madeAt: site.foundedAt, toldAt: world.stage.now))
+    }
+
+    func remove(_ name: String) {
+        if objects.removeValue(forKey: name) != nil { discount(name) }
+    }
+
+    /// The object no longer counts as saved data.
+    private func discount(_ name: String) {
+        manifests[name] = nil
+        guard let segment = DeltaObject(name: name, size: 0) else { return }
+        logs[segment.lineage]?.removeAll { $0.name == name }
+    }
+
+    /// After a revert, what the timeline has saved beyond a revision is of another history.
+    func abandon(_ lineage: String, after revision: Int64) {
+        let fulls = manifests.filter { $0.value.lineage == lineage && $0.value.revision > revision }
+        let log = (logs[lineage] ?? []).filter { $0.segment.last > revision }
+        for name in Array(fulls.keys) + log.map(\.name) {
+            world.abandonedObjects.insert(name)
+            discount(name)
+        }
+    }
+
+    /// The backups of one cluster that were stored by a time and that retention has not deleted,
+    /// the newest last. Their names come from a clock, and so do not order them.
+    func backups(of clusterID: UInt64, asOf time: Int) -> [Backup] {
+        let id = String(clusterID, radix: 16)
+        var found: [(backup: Backup, rank: (Int64, Int, String))] = []
+        for (name, backup) in manifests where backup.clusterID == id && backup.cause != .safety {
+            guard let storedAt = objects[name]?.storedAt, storedAt <= time,
+                objects[name.dropLast(4) + "deleted"] == nil
+            else { continue }
+            found.append((backup, (backup.revision, storedAt, name)))
+        }
+        return found.sorted { $0.rank < $1.rank }.map(\.backup)
     }
 
     /// The last revision of a cluster that this store could bring back at a time. It is worked out
     /// from the objects, independently of the operator's code.
     func reach(of clusterID: UInt64, asOf time: Int) -> Int64? {
-        let full = backups(of: clusterID, asOf: time).max { $0.revision < $1.revision }
-        guard let full else { return nil }
+        guard let full = backups(of: clusterID, asOf: time).last else { return nil }
         return reach(of: full.lineage, from: full.revision, asOf: time)
     }
 
@@ -71,31 +138,40 @@ final class Bucket {
     }
 
     func segments(of lineage: String, asOf time: Int) -> [DeltaObject] {
-        let names = objects.filter { $0.value.storedAt <= time && $0.key.contains(lineage) }.keys
-        let found = names.compactMap { DeltaObject(name: $0, size: 0) }
-        return found.filter { $0.lineage == lineage }.sorted { $0.fileName < $1.fileName }
+        (logs[lineage] ?? []).filter { $0.storedAt <= time }.map(\.segment)
     }
 }
 
 /// A bucket as one process reaches it.
 struct SimulatedStore: ObjectStore {
     let bucket: Bucket
+    unowned let site: Site
     let process: OperatorRun
 
     var place: String { bucket.path }
 
     private func connect() throws(StoreError) {
-        guard process.isDead || bucket.world.stage.now < bucket.downUntil else { return }
+        guard process.isDead || bucket.isDown else { return }
         throw StoreError(.unavailable, "\(place) does not respond")
     }
 
     func list(_ folder: String) throws(StoreError) -> [StoredObject] {
         try connect()
         let prefix = folder.hasSuffix("/") ? folder : folder + "/"
-        let found = bucket.objects.filter { $0.key.utf8.starts(with: prefix.utf8) }
-        return found.sorted { $0.key < $1.key }.map { name, object in
-            let time = SiteWorld.wallTime(object.storedAt)
-            return StoredObject(name: name, size: Int64(object.bytes.count), stored: time)
+        var found: [StoredObject] = []
+        for (name, object) in bucket.objects
+        where name.utf8.starts(with: prefix.utf8) && !hides(object) {
+            let size = Int64(object.bytes.count)
+            found.append(StoredObject(name: name, size: size, stored: object.stamp))
+        }
+        return found.sorted { $0.name < $1.name }
+    }
+
+    private func hides(_ object: Bucket.Object) -> Bool {
+        switch site.bug {
+        case .hidesSuccessor: object.writer !== site && object.writer.source != nil
+        case .hidesForgotten: site.forgottenTime?.contains(object.storedAt) == true
+        default: false
         }
     }
 
@@ -105,13 +181,13 @@ struct SimulatedStore: ObjectStore {
         let bytes = try onDisk { () throws(DiskError) in
             try file.read(at: 0, count: Int(try file.size()))
         }
-        bucket.add(bytes, as: name)
+        bucket.add(bytes, as: name, from: site)
     }
 
     func create(_ name: String, _ bytes: [UInt8]) throws(StoreError) -> Creation {
         try connect()
         guard bucket.objects[name] == nil else { return .refused }
-        bucket.add(bytes, as: name)
+        bucket.add(bytes, as: name, from: site)
         return .made
     }
 
@@ -125,7 +201,7 @@ struct SimulatedStore: ObjectStore {
 
     func remove(_ name: String) throws(StoreError) {
         try connect()
-        bucket.objects[name] = nil
+        bucket.remove(name)
     }
 
     /// Uploads are atomic, so none is left over.

@@ -2,18 +2,22 @@ import ClusterAPI
 import Planning
 import SimulationKit
 
-/// A rebuilt cluster starts without leases unless the spec keeps them, its origin says which, and
-/// no later rebuild from that timeline brings them back.
+/// A rebuilt cluster starts without leases unless the spec keeps them or a promotion lost nothing,
+/// its origin says which, and no later rebuild from that timeline brings them back.
 extension Site {
     /// - Parameter data: What the cluster's seeds were built from.
     func checkLeases(ofRebuilt replica: Replica, from data: Replica.Story) {
-        let (found, wanted) = (replica.story.leases.count, seedKeepsLeases ? data.leases.count : 0)
+        let isLossless =
+            machine.record?.origin?.cause == .promotion
+            && machine.record?.restores?.last?.source.contains("nothing was lost") == true
+        let keepsLeases = seedKeepsLeases || isLossless
+        let (found, wanted) = (replica.story.leases.count, keepsLeases ? data.leases.count : 0)
         if found != wanted {
             report(SiteChecker.leases, "a rebuilt cluster has \(found) leases, not \(wanted)")
         }
         if found < data.leases.count { stage.count(.leasesRevoked) }
         guard let origin = machine.record?.origin else { return }
-        if (origin.revokesLeases == true) == seedKeepsLeases {
+        if (origin.revokesLeases == true) == keepsLeases {
             report(SiteChecker.leases, "the origin of \(origin.timeline) is wrong about leases")
         }
         guard let lineage = origin.parent?.timeline.description else { return }

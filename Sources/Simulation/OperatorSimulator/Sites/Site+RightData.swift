@@ -1,3 +1,4 @@
+import Backup
 import ClusterAPI
 import Planning
 import SimulationKit
@@ -10,7 +11,7 @@ extension Site {
         // `OperatorChecker` judges a survivor's data in the world of one operator.
         guard let restore = machine.record?.restores?.last, checked.insert(restore.id).inserted
         else { return .survivor }
-        let asked = SiteWorld.micros(restore.asked ?? restore.begun)
+        let asked = trueTime(of: restore.asked ?? restore.begun)
         if let request = requests[restore.id] {
             stage.count(.restoreChecked)
             let wanted = world.history.timelines[request.clusterID]?.hash(at: request.revision)
@@ -20,22 +21,16 @@ extension Site {
                     "restore \(restore.id) lacks the data of revision \(request.revision)"
                 )
             }
-        } else if restore.id == ClusterRecord.promotionID, let source, let stores = spec.follows {
+        } else if restore.id == ClusterRecord.promotionID, let stores = spec.follows {
             stage.count(.promotionChecked)
             inheritedUsers = Set(data.auth.users.keys)
-            let caveat = restore.source.contains("(")
-            if caveat { stage.count(.promotionWarned) }
-            checkPromoted(
-                data,
-                from: source,
-                stores.map(world.bucket),
-                asOf: asked,
-                hasCaveat: caveat
-            )
+            machine.note(.answer, "it was promoted with \(restore.source)")
+            checkPromoted(data, from: stores.map(world.bucket), saying: restore.source)
         } else if RestoreOrigin(id: restore.id) == .requested {
             report(SiteChecker.data, "the source's restore \(restore.id) ran again")
         } else {
             stage.count(.dataLossChecked)
+            if isRival, world.primary.source === self { stage.count(.oldPrimaryRestored) }
             checkRecovered(data, asOf: asked, restore.id)
         }
         return .store
@@ -55,6 +50,11 @@ extension Site {
                 stage.count(.originRepeated)
             }
             if timeline.held(data, since: hadOutage ? 0 : saved ?? 0) { return }
+            if timeline.revert?.abandoned.first?.held(data) == true,
+                hadOutage || !timeline.isBranchSaved(in: buckets, asOf: time)
+            {
+                return
+            }
             guard let saved, !hadOutage || timeline.origin == .store else { continue }
             let text = "\(id) brought revision \(data.revision), although \(saved) was saved"
             return report(SiteChecker.data, text)
@@ -62,50 +62,55 @@ extension Site {
         report(SiteChecker.data, "\(id) brought data that this cluster never held")
     }
 
-    /// Without a caveat, a promotion has all that the source had uploaded.
-    private func checkPromoted(
-        _ data: Replica.Story,
-        from source: Site,
-        _ stores: [Bucket],
-        asOf time: Int,
-        hasCaveat: Bool
-    ) {
-        if source.isUnstartedRestore(data) { return }
-        for timeline in source.timeline?.line ?? [] {
+    /// Without a caveat, a promotion has all that the cluster which was last chosen had uploaded.
+    private func checkPromoted(_ data: Replica.Story, from stores: [Bucket], saying text: String) {
+        let hasCaveat = Self.hasCaveat(text)
+        if hasCaveat { stage.count(.promotionWarned) }
+        let uid = machine.record?.origin?.parent?.timeline.uid
+        guard let owner = world.sites.first(where: { $0.uid == uid }) else {
+            return report(SiteChecker.data, "the promotion names no cluster as its source")
+        }
+        predecessor = owner
+        checkCleanStop(data, of: owner, saying: text)
+        let time = foundedAt
+        if !hasCaveat, spec.timeline == nil,
+            let later = stores.flatMap({ $0.decisions(after: owner) })
+                .first(where: { $0.toldAt < time })
+        {
+            let sites = "site \(owner.name), although site \(later.site.name) was chosen later"
+            report(SiteChecker.source, "the promotion silently brought the data of \(sites)")
+        }
+        if owner.isUnstartedRestore(data) { return }
+        // A promoted cluster may have been lost before any member ran.
+        if owner.timeline == nil, owner.seeds.values.contains(where: { $0.hash == data.hash }) {
+            return
+        }
+        for timeline in owner.timeline?.line ?? [] {
             let saved = stores.compactMap { $0.lastSaved(of: timeline, asOf: time) }.max()
             if timeline.held(data, since: hasCaveat ? 0 : saved ?? 0) { return }
+            if timeline.revert?.abandoned.contains(where: { $0.held(data) }) == true,
+                hasCaveat || !timeline.isBranchSaved(in: stores, asOf: time)
+            {
+                return
+            }
             let isKnown =
                 timeline.origin == .store
                 && stores.contains { $0.hasOrigin(of: timeline, asOf: time) }
             if !hasCaveat, saved != nil || isKnown { break }
         }
-        // A new standby cannot know of a promoted source that has not reached a store. It stays
-        // with the cluster that it found there, and says so.
-        let isSourceUnknown = source.timeline.map { own in
-            own.origin == .store && !stores.contains { $0.hasOrigin(of: own, asOf: createdAt) }
-        }
-        // Until the source has saved a change since, a rival looks like its rightful successor.
-        for rival in world.sites
-        where rival.isRival && (!rival.spec.startsEmpty || hasCaveat && isSourceUnknown == true) {
-            guard let own = rival.timeline, own.line.contains(where: { $0.held(data) }) else {
-                continue
-            }
-            if hasCaveat || !source.hasSavedChange(since: own.beganAt, asOf: time) { return }
-        }
-        let text = "the promotion brought revision \(data.revision), and did not say what it lacks"
-        report(SiteChecker.data, text)
+        let what = "revision \(data.revision) of site \(owner.name)"
+        report(SiteChecker.data, "the promotion brought \(what), and did not say what it lacks")
+    }
+
+    /// Every promotion first says whether the source stopped cleanly. That is about writes which
+    /// never reached a store, and is no reason to lack any that did.
+    private static func hasCaveat(_ text: String) -> Bool {
+        text.drop { $0 != "(" }.contains("; ")
     }
 
     /// The user has asked for this data, and its timeline has begun, although no member ran on it.
     private func isUnstartedRestore(_ data: Replica.Story) -> Bool {
         unstartedRestores.contains { seeds[$0]?.hash == data.hash }
-    }
-
-    func hasSavedChange(since start: Int, asOf time: Int) -> Bool {
-        guard let timeline, let saved = buckets[0].lastSaved(of: timeline, asOf: time) else {
-            return false
-        }
-        return saved > timeline.revision(asOf: start) ?? 0
     }
 
     /// A rewind is about to write.
@@ -146,5 +151,15 @@ extension Site {
                     + "\(key) is \(found[key] ?? "absent") instead of \(wanted[key] ?? "absent")"
             )
         }
+    }
+}
+
+extension TrueTimeline {
+    /// Whether a store had a backup with writes from after the revert. Until then, the abandoned
+    /// branch has the newest saved data.
+    fileprivate func isBranchSaved(in stores: [Bucket], asOf time: Int) -> Bool {
+        guard let revert else { return false }
+        let backups = stores.flatMap { $0.backups(of: clusterID, asOf: time) }
+        return backups.contains { $0.revision > revert.revision }
     }
 }

@@ -1,15 +1,16 @@
-import Backup
 import ClusterAPI
 import SimulationKit
 
 /// A condition that stays True agrees with the world, within a bound.
 extension Site {
     /// A claim of the status that is not true now.
-    private struct Untruth {
+    struct Untruth {
         let text: String
         /// How long it may last, in seconds.
         let bound: Int
         var checker = SiteChecker.status
+        /// Facts for the report, which may change while the claim stays untrue.
+        var detail: String?
     }
 
     func checkStatus() {
@@ -20,16 +21,39 @@ extension Site {
             let since = untrueSince[untruth.text] ?? stage.now
             untrueSince[untruth.text] = since
             guard stage.now - since > untruth.bound * 1_000_000 else { continue }
-            report(untruth.checker, "for \(untruth.bound)s, \(untruth.text)")
+            let detail = untruth.detail.map { " (\($0))" } ?? ""
+            report(untruth.checker, "for \(untruth.bound)s, \(untruth.text)\(detail)")
+        }
+    }
+
+    /// Shows in the trace what a user would see, whenever it changes.
+    func traceStatus() {
+        guard let status = machine.status else { return }
+        let kinds: [Condition.Kind] = [.ready, .backupHealthy, .stalled]
+        let shown = status.conditions.filter { kinds.contains($0.type) }
+        var summary = shown.map { "\($0.type.rawValue) \($0.status) (\($0.reason))" }
+            .joined(separator: ", ")
+        if let timeline = status.standby?.timeline, let revision = status.standby?.revision {
+            summary += ", revision \(revision) of \(timeline)"
+        }
+        guard summary != tracedStatus else { return }
+        tracedStatus = summary
+        stage.note(.answer, -1) {
+            var details: [String] = shown.map(\.message)
+            details.append(status.standby?.message ?? "")
+            if let lag = status.standby?.lagSeconds { details.append("lag \(lag)s") }
+            let text = details.filter { !$0.isEmpty }.joined(separator: " | ")
+            return "site \(name): status: \(summary): \(text)"
         }
     }
 
     private var untruths: [Untruth] {
         guard let status = machine.status else { return [] }
-        var found: [Untruth] = []
+        var found = successorUntruths
         let isReady = status.condition(.ready)?.status == .true
         if let standby = status.standby {
-            found += untruths(of: standby, isReady: isReady)
+            found += lagUntruths(of: standby, isReady: isReady)
+            found += sourceUntruths(of: standby, isReady: isReady)
         } else if isReady, leader == nil {
             found.append(Untruth(text: "the cluster was Ready without a quorum", bound: 30))
         }
@@ -44,46 +68,6 @@ extension Site {
             found.append(Untruth(text: "a user was Ready, but \(difference)", bound: 90))
         }
         return found
-    }
-
-    /// A standby had everything in the store when it says so, and is Ready for five minutes more.
-    private func untruths(of standby: StandbyStatus, isReady: Bool) -> [Untruth] {
-        guard let synced = standby.synced.map(SiteWorld.micros) else {
-            return isReady ? [Untruth(text: "the standby was Ready without data", bound: 0)] : []
-        }
-        if isReady, stage.now - synced > 300_000_000 {
-            return [Untruth(text: "the standby was Ready five minutes behind", bound: 30)]
-        }
-        guard let source, let line = source.timeline?.line,
-            let store = spec.follows?.map(world.bucket).first(where: { $0.downUntil < synced })
-        else { return [] }
-        guard let own = line.firstIndex(where: { $0.lineage == standby.timeline }) else {
-            let rival = world.history.timelines.values.first { $0.lineage == standby.timeline }
-            let began = rival?.beganAt ?? 0
-            // A new standby cannot know of a source that has saved nothing since the rival began.
-            let knowsSource =
-                createdAt < began
-                || line.contains {
-                    $0.beganAt > began && store.lastSaved(of: $0, asOf: synced) != nil
-                }
-            let isWrong =
-                rival?.origin == .empty && knowsSource
-                || source.hasSavedChange(since: began, asOf: synced)
-            return isReady && isWrong
-                ? [Untruth(text: "the standby was Ready with a rival's data", bound: 60)] : []
-        }
-        let saved = line[...own].lazy.compactMap { store.lastSaved(of: $0, asOf: synced) }.first
-        let revision = standby.revision ?? 0
-        guard let saved, revision < saved else { return [] }
-        // The segment that replaces a lost one begins within the standby's data. Only a survey
-        // lists it, and there is one every 30 seconds.
-        let needsSurvey =
-            store.lostSegmentAt != nil
-            && store.segments(of: line[own].lineage, asOf: synced).contains {
-                $0.first <= revision && $0.last == saved
-            }
-        let text = "the standby claimed to have all, but lacked revision \(saved)"
-        return [Untruth(text: text, bound: needsSurvey ? 40 : 0)]
     }
 
     private var backupUntruths: [Untruth] {

@@ -19,8 +19,11 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
     private(set) var editedAt = 0
     var spec: SiteSpec { didSet { declare(since: oldValue) } }
 
-    /// The newest cluster that has run here.
-    var timeline: TrueTimeline?
+    /// Its cluster's, which stays known after a deletion.
+    private(set) var uid = ""
+    /// The clusters that have run here, in order. A revert adds a branch of an earlier one.
+    var timelines: [TrueTimeline] = []
+    var timeline: TrueTimeline? { timelines.last }
     /// The data that each seed was built from, by cluster ID.
     var seeds: [UInt64: Replica.Story] = [:]
     /// The IDs of those that a requested restore has switched to, and that have never run.
@@ -36,7 +39,31 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
     /// Since when each claim of the status has been untrue.
     var untrueSince: [String: Int] = [:]
     var hasLostMember = false
-    let createdAt: Int
+    /// When a person created or promoted its cluster.
+    var foundedAt: Int
+    /// When a person last tried to take the name over for it.
+    var tookOverAt: Int?
+    /// The site whose data it was promoted with.
+    weak var predecessor: Site?
+    /// It was promoted in a switchover that no fault disturbed.
+    var expectsCleanStop = false
+    /// The site whose data the standby has, unless it took that data wrongly.
+    weak var followed: Site?
+    /// The standby's status, and a time before it was written.
+    var lastClaim: (status: StandbyStatus, after: Int)?
+    /// What the trace has last shown of the status.
+    var tracedStatus = ""
+    /// The wall clock's offsets, and the true time at which each was set.
+    var clockSteps: [(offset: Duration, at: Int)] = []
+    /// A copy of its disk has been taken, to which it will go back.
+    var awaitsRevert = false
+    /// From that copy to the revert.
+    var forgottenTime: Range<Int>?
+    /// The store that its backups are leaving.
+    var formerStore: String?
+    /// When its user will do what the status advises; `Int.max` while a command runs.
+    var actsAt: Int?
+    var deletionAskedAt: Int?
     /// Its next restore or promotion is followed by the loss of all data.
     var isDoomed = false
     /// Until then, a full backup waits for its snapshot.
@@ -74,8 +101,9 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
         self.spec = spec
         self.source = source
         self.world = world
-        createdAt = world.stage.now
+        foundedAt = world.stage.now
         machine.site = self
+        stepClock(by: world.drawSkew())
         do throws(DiskError) {
             let key = String(repeating: "A", count: 43) + "="
             try machine.disk.replace(SiteSpec.keyFile, with: Array(key.utf8))
@@ -89,6 +117,27 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
     var bug: SiteBug? { world.options.bug }
     var isStandby: Bool { spec.follows != nil && !spec.promotes }
     var buckets: [Bucket] { spec.stores.map(world.bucket) }
+
+    /// A restore or rewind has been asked for, and has not ended.
+    var hasOpenRequest: Bool {
+        spec.restore.map { !checked.contains($0.id) } == true
+            || spec.users.keys.contains(where: isRewinding)
+    }
+
+    /// The cluster serves, and no rollout, rebuild or rewind is in progress.
+    var isAtRest: Bool {
+        guard leader != nil, let record = machine.record else { return false }
+        return record.activity == .serving && record.rollout == nil && !hasOpenRequest
+    }
+
+    func isTrue(_ condition: Condition.Kind) -> Bool {
+        machine.status?.condition(condition)?.status == .true
+    }
+
+    var isStatusFrozen: Bool {
+        bug == .freezesStatus && isTrue(.backupHealthy)
+            || bug == .freezesStandby && isStandby && isTrue(.ready)
+    }
 
     /// The leader of the newest cluster, if a quorum confirms it.
     var leader: Replica? {
@@ -116,6 +165,12 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
         machine.note(.fault, "it is destroyed")
         isDestroyed = true
         machine.losePower()
+    }
+
+    /// The machine boots again, as a rival of the primary.
+    func revive() {
+        machine.note(.fault, "it returns")
+        (isDestroyed, isRival, untrueSince) = (false, true, [:])
     }
 
     /// What `etcd-member snapshot restore` does to the users. Returns nil if it keeps them.
@@ -146,6 +201,7 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
     }
 
     func decides(_ plan: Plan, _ seen: Observation) {
+        if case .read(let record) = seen.record { uid = record.uid }
         if case .read(let record) = seen.record, let id = UInt64(record.clusterID, radix: 16),
             seeds[id] != nil, world.history.timelines[id] == nil,
             requests[record.restores?.last?.id ?? ""] != nil
@@ -188,14 +244,16 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
         }
         unstartedRestores = []
         let lineage = machine.record?.lineage ?? ""
-        timeline = TrueTimeline(
+        let next = TrueTimeline(
             replica,
             lineage,
             origin,
             after: timeline ?? source?.timeline,
             at: stage.now
         )
-        world.history.timelines[replica.clusterID] = timeline
+        machine.note(.start, "timeline \(lineage) begins at revision \(replica.story.revision)")
+        timelines.append(next)
+        world.history.timelines[replica.clusterID] = next
         if origin == .store, isDoomed { loseDataSoon() }
     }
 
@@ -210,5 +268,10 @@ enum SiteChecker {
     static let access = "right access"
     static let leases = "ended leases"
     static let status = "true status"
+    static let lag = "true lag"
+    static let source = "chosen source"
+    static let superseded = "known successor"
+    static let stop = "clean stop"
+    static let history = "one history"
     static let versions = "no member starts below the cluster version (21)"
 }

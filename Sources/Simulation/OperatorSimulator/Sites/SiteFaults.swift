@@ -14,9 +14,7 @@ extension SiteWorld {
     func inject(_ fault: Fault, _ generator: inout Generator) -> Bool {
         let site = generator.pick(living)
         let machine = site.machine
-        if primary.isDestroyed, ![.operatorKill, .operatorCrash, .storeOutage].contains(fault) {
-            return false
-        }
+        guard allows(fault) else { return false }
         switch fault {
         case .operatorKill: machine.operatorDies("by SIGKILL")
         case .operatorCrash: machine.run?.changesLeft = generator.below(20)
@@ -44,15 +42,64 @@ extension SiteWorld {
             let end = stage.now + generator.within(5...200) * 1_000_000
             site.credentialsFailUntil = max(site.credentialsFailUntil, end)
             machine.note(.fault, "no credentials can be saved until \(end / 1_000_000)s")
+        case .clockJump: site.stepClock(by: Self.drawStep(from: machine.wallOffset, &generator))
+        case .clockSkew:
+            let bucket = generator.pick(site.buckets)
+            bucket.wallOffset += Self.drawStep(from: bucket.wallOffset, &generator)
+            machine.note(.fault, "the clock of \(bucket.path) is off by \(bucket.wallOffset)")
+        case .revert: return (site.isStandby ? site : primary).planRevert(&generator)
+        case .oldPrimary: return reviveOldPrimary(&generator)
+        case .storeChange: return rival == nil && primary.changeStore()
+        case .switchover, .hibernation: return planStop(fault, &generator)
         default: return primary.edit(fault, &generator)
         }
         return true
     }
 
-    private func failOver(_ fault: Fault, _ generator: inout Generator) -> Bool {
+    /// Only the surroundings fail while no primary is meant to run.
+    private func allows(_ fault: Fault) -> Bool {
+        let always: [Fault] = [.operatorKill, .operatorCrash, .storeOutage, .clockJump, .clockSkew]
+        guard let plannedStop else { return !primary.isDestroyed || always.contains(fault) }
+        let others: [Fault] = [.machinePowerLoss, .memberKill, .lostAnswer]
+        return !plannedStop.isUndisturbed && (always + others).contains(fault)
+    }
+
+    /// A step of up to two minutes, or to anywhere within four hours of the true time.
+    private static func drawStep(from offset: Duration, _ generator: inout Generator) -> Duration {
+        if generator.chance(0.3) { return .seconds(generator.within(-120...120)) }
+        return Duration.seconds(generator.within(-14_400...14_400)) - offset
+    }
+
+    /// The standby, if it has data and the run has room for another site.
+    var promotable: Site? {
         guard let standby, standby.machine.status?.standby?.revision != nil, sites.count < 5,
             rival == nil
-        else { return false }
+        else { return nil }
+        return standby
+    }
+
+    private func reviveOldPrimary(_ generator: inout Generator) -> Bool {
+        guard rival == nil, let old = primary.source, old.isDestroyed, !old.isRival else {
+            return false
+        }
+        old.revive()
+        if generator.chance(0.6) { _ = old.loseData(ofAll: true, &generator) }
+        retire(old, in: generator.within(40...300) * 1_000_000, &generator)
+        return true
+    }
+
+    /// A user deletes a rival, or only turns its machine off.
+    func retire(_ rival: Site, in delay: Int, _ generator: inout Generator) {
+        let isDeleted = generator.chance(0.6)
+        stage.plan(in: delay) {
+            guard isDeleted else { return rival.destroy() }
+            rival.deletionAskedAt = rival.stage.now
+            rival.machine.declare(nil)
+        }
+    }
+
+    private func failOver(_ fault: Fault, _ generator: inout Generator) -> Bool {
+        guard let standby = promotable else { return false }
         let old = primary
         let crash = generator.chance(0.5) ? generator.below(30) : nil
         let outage = generator.chance(0.2) ? generator.below(8_000_000) : nil
@@ -60,11 +107,13 @@ extension SiteWorld {
         let delay = generator.within(20...200) * 1_000_000
         switch fault {
         case .splitBrain:
+            // A take-over at the same time would be a second decision, in no order with this one.
+            guard old.successor == nil, old.actsAt == nil else { return false }
             let rival = generator.pick([old, standby])
             rival.machine.note(.fault, "it becomes a rival")
             rival.isRival = true
             promote()
-            stage.plan(in: delay) { rival.destroy() }
+            retire(rival, in: delay, &generator)
         case .recreation:
             old.destroy()
             var spec = old.spec
@@ -85,11 +134,11 @@ extension SiteWorld {
 
 extension Site {
     /// The backups of the running cluster in its primary store, once they have any.
-    private var backups: [Backup] {
+    var backups: [Backup] {
         timeline.map { buckets[0].backups(of: $0.clusterID, asOf: stage.now) } ?? []
     }
 
-    fileprivate func promote(crashingAfter changes: Int?, losingPowerIn delay: Int?) {
+    func promote(crashingAfter changes: Int?, losingPowerIn delay: Int?) {
         // The source's restore counts as run if the standby has read a backup that says so.
         if let source, let request = source.spec.restore,
             let synced = machine.status?.standby?.synced,
@@ -97,12 +146,14 @@ extension Site {
         {
             let known = source.buckets[0].backups(
                 of: timeline.clusterID,
-                asOf: SiteWorld.micros(synced)
+                asOf: trueTime(of: synced)
             )
             if known.contains(where: { $0.restores?.contains(request.id) == true }) {
                 spentRestore = request
             }
         }
+        machine.note(.fault, "it is promoted")
+        foundedAt = stage.now
         spec.promotes = true
         machine.run?.changesLeft = changes
         guard let delay else { return }
@@ -127,6 +178,18 @@ extension Site {
     /// Removing the key makes the earlier backups useless, as the manual says.
     private var canDecryptAll: Bool { spec.isEncrypted == world.options.isEncrypted }
 
+    /// The first edit of the manual's "Change stores". `followAdvice` makes the second.
+    fileprivate func changeStore() -> Bool {
+        guard formerStore == nil, successor == nil, isAtRest, isTrue(.backupHealthy),
+            !backups.isEmpty, stage.faultCounts[.storeChange] < 2
+        else { return false }
+        let (old, new) = (spec.stores[0], "/stores/new-\(stage.faultCounts[.storeChange])")
+        machine.note(.fault, "its backups move from \(old) to \(new)")
+        formerStore = old
+        spec.stores = [new, old]
+        return true
+    }
+
     fileprivate func loseSegment(_ generator: inout Generator) -> Bool {
         let bucket = generator.pick(buckets)
         guard leader != nil, !backups.isEmpty,
@@ -134,7 +197,7 @@ extension Site {
             let timeline, let last = bucket.segments(of: timeline.lineage, asOf: stage.now).last
         else { return false }
         machine.note(.fault, "\(bucket.path) loses revisions \(last.first) to \(last.last)")
-        bucket.objects["default/world/\(last.path)"] = nil
+        bucket.remove("default/world/\(last.path)")
         bucket.lostSegmentAt = stage.now
         return true
     }
@@ -207,14 +270,12 @@ extension Site {
         case .settings: spec.restarts += 1
         case .authentication: spec.hasAuthentication.toggle()
         case .decryption:
-            guard spec.isEncrypted, leader != nil, !backups.isEmpty,
-                !spec.users.keys.contains(where: isRewinding),
-                spec.restore.map({ checked.contains($0.id) }) ?? true
+            guard spec.isEncrypted, leader != nil, !backups.isEmpty, !hasOpenRequest
             else { return false }
             spec.isEncrypted = false
         case .secondStore:
             // The second store may have the only backup.
-            if spec.stores.count == 2, backups.isEmpty { return false }
+            if spec.stores.count == 2, backups.isEmpty || formerStore != nil { return false }
             spec.stores =
                 spec.stores.count == 1 ? spec.stores + [SiteSpec.secondStore] : [spec.stores[0]]
         case .version:
@@ -250,11 +311,12 @@ extension Site {
     }
 
     /// Names the newest backup, or a revision in the delta log after it.
-    private func request(_ prefix: String, _ generator: inout Generator) -> SiteSpec.Request? {
+    func request(_ prefix: String, _ generator: inout Generator) -> SiteSpec.Request? {
         guard let timeline, let backup = backups.last, spec.isEncrypted || backup.keyID == nil,
             let reach = buckets[0].reach(of: timeline.clusterID, asOf: stage.now)
         else { return nil }
-        let isByName = reach == backup.revision || generator.chance(0.4)
+        // After a revert, a revision may stand for two states.
+        let isByName = reach == backup.revision || timeline.revert != nil || generator.chance(0.4)
         let later = Int64(generator.below(Int(reach - backup.revision) + 1))
         let request = SiteSpec.Request(
             id: "\(prefix)-\(name.lowercased())\(requests.count)",

@@ -9,7 +9,8 @@ package final class SiteSimulation {
     package static let checkerNames =
         [
             SiteChecker.data, SiteChecker.access, SiteChecker.status, SiteChecker.versions,
-            SiteChecker.leases,
+            SiteChecker.leases, SiteChecker.lag, SiteChecker.source, SiteChecker.superseded,
+            SiteChecker.stop, SiteChecker.history,
         ]
         + OperatorChecker.allNames.filter { !replacedCheckers.contains($0) }
 
@@ -25,7 +26,6 @@ package final class SiteSimulation {
     private let options: Options
     private let world: SiteWorld
     private var clients: Generator
-    private var writes = 0
 
     package init(_ seed: Seed, _ options: Options, _ trace: Trace) {
         self.options = options
@@ -60,7 +60,7 @@ package final class SiteSimulation {
         schedule.stop()
         for site in world.living { site.machine.run?.changesLeft = nil }
         checkConvergence()
-        let report = Report(stage, operations: writes)
+        let report = Report(stage, operations: world.writes)
         world.close()
         withExtendedLifetime(schedule) {}
         return report
@@ -79,19 +79,11 @@ package final class SiteSimulation {
         }
     }
 
-    /// Writes and deletes keys under the users' prefixes. No value is written twice.
     private func write() {
         stage.plan(in: clients.within(500_000...12_000_000)) { [unowned self] in
             defer { write() }
             let rival = clients.chance(0.3) ? world.rival : nil
-            let (site, user) = (rival ?? world.primary, clients.pick(SiteWorld.userNames))
-            guard let leader = site.leader, !site.isRewinding(user) else { return }
-            writes += 1
-            let key = "/\(user)/\(clients.below(4))"
-            let deletes = leader.story.store[key] != nil && clients.chance(0.2)
-            let command: Command = deletes ? .delete(key: key) : .put(key: key, value: "v\(writes)")
-            _ = site.machine.propose(command, to: leader)
-            world.history.observe(leader)
+            world.write(to: rival ?? world.primary, &clients)
         }
     }
 
@@ -102,13 +94,18 @@ package final class SiteSimulation {
                 for replica in site.machine.processes.compactMap(\.active) {
                     world.history.observe(replica)
                 }
+                site.traceStatus()
+                if let asked = site.deletionAskedAt {
+                    site.continueDeletion(askedAt: asked)
+                    continue
+                }
                 site.checkRewinds()
                 site.checkStatus()
                 site.checkPasswords()
                 site.machine.startOperator()
-                site.withdrawFailedRestore()
                 site.followAdvice()
             }
+            world.continueStop()
             if options.sites.hasStandby, world.standby == nil, world.primary.timeline != nil {
                 world.addStandby()
             }
@@ -118,11 +115,14 @@ package final class SiteSimulation {
 
     private func checkConvergence() {
         run(for: Self.timeToConverge) {
-            world.rival == nil && world.living.allSatisfy { $0.unsettled == nil }
+            world.rival == nil && world.plannedStop == nil
+                && world.living.allSatisfy { $0.unsettled == nil }
         }
         // A bootstrap that was cut off before its first WAL is rightly left to the user.
         let blocker = world.primary.machine.status?.plan?.blockedBy
-        if blocker == Reason.bootstrapRefused.rawValue, writes == 0, world.primary.timeline == nil {
+        if blocker == Reason.bootstrapRefused.rawValue, world.writes == 0,
+            world.primary.timeline == nil
+        {
             return
         }
         for site in world.living where !hasEnded {
@@ -149,39 +149,16 @@ package final class SiteSimulation {
 }
 
 extension Site {
-    /// A rebuild or retention may have taken away what the restore names.
-    fileprivate func withdrawFailedRestore() {
-        guard let request = spec.restore, let status = machine.status?.restore,
-            status.id == request.id, status.phase == .failed,
-            stage.now - request.askedAt > 400_000_000
-        else { return }
-        machine.note(.fault, "restore \(request.id) is withdrawn: \(status.message)")
-        spec.restore = nil
-    }
-
-    /// Does what a standby's status asks for, and applies the source's manifest after a promotion.
-    fileprivate func followAdvice() {
-        if let request = spentRestore, machine.record?.phase == .bootstrapped {
-            spentRestore = nil
-            if spec.restore == nil { spec.restore = request }
-        }
-        guard isStandby, stage.now - editedAt > 20_000_000, let source,
-            let message = machine.status?.standby?.message
-        else { return }
-        if message.contains("remove the encryption keys") { spec.isEncrypted = false }
-        guard message.contains("name the one to follow"), !source.isDestroyed,
-            let lineage = source.timeline?.lineage
-        else { return }
-        stage.count(.timelineNamed)
-        spec.timeline = lineage
-    }
-
     /// How the site is not as declared; nil if it is.
-    fileprivate var unsettled: String? {
+    var unsettled: String? {
         guard let record = machine.record, let status = machine.status,
             status.condition(.ready)?.status == .true, stage.now - editedAt > 20_000_000
         else { return "the cluster is not Ready" }
         guard brokenUsers.isEmpty, stage.now > credentialsFailUntil else { return "a fault lasts" }
+        if awaitsRevert || actsAt != nil { return "a revert or a user's command is due" }
+        if formerStore != nil { return "the change of stores has not ended" }
+        if let successor { return "\(successor) has replaced the cluster" }
+        if isStandby, followed !== source { return "the standby does not follow the primary" }
         if isStandby { return record.isStandby ? nil : "the standby was promoted unasked" }
         guard let leader, record.activity == .serving, record.rollout == nil,
             leader.roster.voters.count == spec.replicas

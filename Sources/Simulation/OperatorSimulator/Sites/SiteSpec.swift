@@ -53,6 +53,8 @@ struct SiteSpec {
     var hasAuthentication: Bool
     /// The primary store first.
     var stores: [String]
+    /// It is scaled to 0.
+    var isStopped = false
     var restarts = 0
     var restore: Request?
     var isEncrypted = false
@@ -85,7 +87,7 @@ struct SiteSpec {
             kind: EtcdCluster
             metadata: { name: world }
             spec:
-              replicas: \(replicas)
+              replicas: \(isStopped ? 0 : replicas)
               restartedAt: "\(restarts)"
               engine: { type: embedded, embedded: { compatibility: "3.\(minor)" } }
               auth: { enabled: \(hasAuthentication) }

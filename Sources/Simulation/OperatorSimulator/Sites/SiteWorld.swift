@@ -9,15 +9,24 @@ final class SiteWorld: @unchecked Sendable {  // because one thread drives the w
     let options: SiteOptions
     let history: History
     private let machineOptions: OperatorOptions
-    private var buckets: [String: Bucket] = [:]
+    private(set) var buckets: [String: Bucket] = [:]
     /// Destroyed sites stay here, because pending events refer to them.
     private(set) var sites: [Site] = []
+    /// The names of the backups and segments with writes that a revert has undone.
+    var abandonedObjects: Set<String> = []
+    /// The cluster ID that first saved data in each timeline's directory, by its path.
+    var authors: [String: String] = [:]
+    var plannedStop: PlannedStop?
+    private(set) var writes = 0
+    /// Nil if all clocks start at the true time.
+    private var skews: Generator?
 
     init(_ stage: Stage, _ options: Options) {
         self.stage = stage
         self.options = options.sites
         machineOptions = options.operators
         history = History(stage)
+        skews = options.faults[.clockSkew] > 0 ? stage.seed.generator(for: 10) : nil
     }
 
     var living: [Site] { sites.filter { !$0.isDestroyed } }
@@ -36,7 +45,32 @@ final class SiteWorld: @unchecked Sendable {  // because one thread drives the w
         Timestamp(seconds: 1_800_000_000).advanced(by: .microseconds(micros))
     }
 
-    static func micros(_ time: Timestamp) -> Int { Int(time.since(wallTime(0)) / .microseconds(1)) }
+    /// How wrong the clock of a new site or store is.
+    func drawSkew() -> Duration { .seconds(skews?.within(-14_400...14_400) ?? 0) }
+
+    /// Writes or deletes a key under a user's prefix. No value is written twice.
+    func write(to site: Site, _ client: inout Generator) {
+        let user = client.pick(Self.userNames)
+        guard let leader = site.leader, !site.isRewinding(user) else { return }
+        writes += 1
+        if options.bug == .dropsLastWrites, site.spec.isStopped {
+            site.timeline?.acknowledgements.append((leader.story.revision + 1, stage.now))
+            return
+        }
+        let key = "/\(user)/\(client.below(4))"
+        let deletes = leader.story.store[key] != nil && client.chance(0.2)
+        let command: Command = deletes ? .delete(key: key) : .put(key: key, value: "v\(writes)")
+        if site.machine.propose(command, to: leader) {
+            site.timeline?.acknowledgements.append((leader.story.revision, stage.now))
+            site.machine.note(.answer, "revision \(leader.story.revision) is acknowledged")
+        }
+        history.observe(leader)
+    }
+
+    /// The site whose cluster has run a timeline.
+    func owner(of lineage: String?) -> Site? {
+        sites.first { site in site.timelines.contains { $0.lineage == lineage } }
+    }
 
     @discardableResult
     func addSite(_ spec: SiteSpec, following source: Site? = nil) -> Site {
@@ -55,7 +89,7 @@ final class SiteWorld: @unchecked Sendable {  // because one thread drives the w
         var spec = source.spec
         (spec.follows, spec.timeline) = (spec.stores, nil)
         spec.stores = options.sharesStore ? [spec.stores[0]] : ["/stores/\(sites.count)"]
-        (spec.promotes, spec.restore) = (false, nil)
+        (spec.promotes, spec.restore, spec.isStopped) = (false, nil, false)
         for name in spec.users.keys { spec.users[name]?.rewind = nil }
         if stage.generator.chance(0.5) { spec.users["ann"] = nil }
         addSite(spec, following: source)

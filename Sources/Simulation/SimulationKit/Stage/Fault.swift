@@ -188,6 +188,21 @@ package enum Fault: String, CaseIterable, Sendable {
     /// Of the next members that are built side by side, one fails or is lost within seconds.
     case lostSeed
 
+    // What makes it hard for sites to tell which data is the newest.
+
+    /// The clocks of sites and stores are hours apart from the start, and a store's steps.
+    case clockSkew
+    /// A machine goes back to an old copy of its disk, perhaps from before a restore.
+    case revert
+    /// A primary that was lost in a failover boots again, with or without its members' data.
+    case oldPrimary
+    /// The primary moves its backups to a new store, and its standby is not edited.
+    case storeChange
+    /// The primary is scaled to 0 while clients write, and then its standby is promoted.
+    case switchover
+    /// The primary is scaled to 0 while clients write, and then up again.
+    case hibernation
+
     /// Those of the worlds of members.
     package static let ofMembers = Array(allCases.prefix { $0 != .operatorKill })
     package static let ofOperators: [Fault] = {
@@ -207,8 +222,12 @@ package enum Fault: String, CaseIterable, Sendable {
             .operatorKill, .operatorCrash, .machinePowerLoss, .memberKill, .wipe, .lostAnswer,
             .edit, .settings, .restore,
         ]
-        return shared + Array(Fault.allCases.drop { $0 != .storeOutage })
+        let own = Fault.allCases.drop { $0 != .storeOutage }.prefix { $0 != .clockSkew }
+        return shared + Array(own) + Fault.ofSuccession
     }()
+    static let ofSuccession: [Fault] = [
+        .clockJump, .clockSkew, .revert, .oldPrimary, .storeChange, .switchover, .hibernation,
+    ]
 
     package var position: Int {
         Fault.allCases.firstIndex(of: self) ?? 0

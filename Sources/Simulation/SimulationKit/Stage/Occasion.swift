@@ -188,6 +188,21 @@ package enum Occasion: String, CaseIterable, Sendable {
     case standbyCopied
     /// A rebuilt cluster started without the leases of its data.
     case leasesRevoked
+    /// A promotion said that nothing was lost.
+    case lossRuledOut
+    /// A replaced cluster said so.
+    case supersededReported
+    case nameTakenOver
+    /// A user gave a standby the stores that its source had moved to.
+    case standbyRedirected
+    /// A machine was reverted to before one of its rebuilds.
+    case timelineForgotten
+    /// A user took a backup of a reverted cluster, and asked to restore it.
+    case revertRepaired
+    /// A cluster restored itself after its standby had been promoted.
+    case oldPrimaryRestored
+    /// The operator deleted a cluster that had the primary's name.
+    case rivalDeleted
 
     /// Those of the worlds of members.
     package static let ofMembers = Array(allCases.prefix { $0 != .stepBootstrapped })

@@ -1,0 +1,128 @@
+import ClusterAPI
+import Planning
+import SeededRandom
+import SimulationKit
+
+/// A user scales the primary to 0, and then promotes its standby or scales it up again.
+final class PlannedStop {
+    fileprivate enum Phase {
+        /// An undisturbed switchover first waits for earlier faults to heal.
+        case settling(until: Int)
+        case stopping
+        case stopped(until: Int)
+        case promoting
+    }
+
+    fileprivate let site: Site
+    fileprivate let standby: Site?
+    fileprivate var phase: Phase
+    fileprivate var generator: Generator
+    /// No fault is injected until the promoted cluster runs.
+    fileprivate(set) var isUndisturbed: Bool
+
+    fileprivate init(of site: Site, promoting standby: Site?, _ generator: inout Generator) {
+        self.site = site
+        self.standby = standby
+        phase = .settling(until: site.stage.now + 60_000_000)
+        isUndisturbed = generator.chance(0.5) && standby != nil
+        self.generator = site.stage.seed.generator(for: 10_000 + UInt64(site.stage.now))
+    }
+}
+
+extension SiteWorld {
+    func planStop(_ fault: Fault, _ generator: inout Generator) -> Bool {
+        let standby = fault == .switchover ? promotable : nil
+        guard fault == .hibernation || standby != nil, primary.isAtRest, primary.actsAt == nil,
+            !primary.awaitsRevert, !primary.backups.isEmpty
+        else { return false }
+        plannedStop = PlannedStop(of: primary, promoting: standby, &generator)
+        return true
+    }
+
+    func continueStop() {
+        guard let stop = plannedStop else { return }
+        let site = stop.site
+        switch stop.phase {
+        case .settling(let limit):
+            if stop.isUndisturbed, !isCalm {
+                if stage.now < limit { return }
+                stop.isUndisturbed = false
+            }
+            site.machine.note(
+                .fault,
+                "it is scaled to 0\(stop.isUndisturbed ? ", undisturbed" : "")"
+            )
+            site.spec.isStopped = true
+            stop.phase = .stopping
+            write(during: stop, times: 40)
+        case .stopping:
+            guard site.machine.status?.phase == Plan.Phase.hibernated.rawValue else { return }
+            // The longest pause outlasts the standby's trust in any other heartbeat.
+            let pause: Int = stop.generator.pick([0, 0, 0, 20, 110])
+            stop.phase = .stopped(until: stage.now + pause * 1_000_000)
+            continueStop()
+        case .stopped(let end):
+            if stage.now < end { return }
+            guard let standby = stop.standby else {
+                site.machine.note(.fault, "it is scaled up again")
+                site.spec.isStopped = false
+                plannedStop = nil
+                return
+            }
+            if stop.isUndisturbed, !standby.isTrue(.ready) {
+                standby.report(SiteChecker.stop, "the standby is not Ready after a clean stop")
+            }
+            standby.expectsCleanStop = stop.isUndisturbed
+            standby.promote(crashingAfter: nil, losingPowerIn: nil)
+            site.isRival = true
+            let delay = stop.generator.within(5...40) * 1_000_000
+            retire(site, in: delay, &stop.generator)
+            stop.phase = .promoting
+        case .promoting:
+            if stop.standby?.timeline != nil { plannedStop = nil }
+        }
+    }
+
+    /// Both sites are as declared, and no fault has yet to strike or to be noticed.
+    private var isCalm: Bool {
+        let recently = stage.now - 45_000_000
+        guard let timeline = primary.timeline, timeline.revert == nil, timeline.beganAt < recently,
+            standby?.spec.follows == primary.spec.stores,
+            standby?.spec.isEncrypted == primary.spec.isEncrypted,
+            primary.buckets.allSatisfy({ $0.downUntil < recently && $0.lostSegmentAt == nil })
+        else { return false }
+        return living.allSatisfy { site in
+            site.unsettled == nil && site.machine.run?.changesLeft == nil
+                && (site.isStandby || site.machine.lostAnswers == 0)
+        }
+    }
+
+    /// A busy client, whose writes race with the stop.
+    private func write(during stop: PlannedStop, times: Int) {
+        guard times > 0, case .stopping = stop.phase else { return }
+        write(to: stop.site, &stop.generator)
+        stage.plan(in: stop.generator.within(20_000...600_000)) { [unowned self] in
+            write(during: stop, times: times - 1)
+        }
+    }
+}
+
+extension Site {
+    /// A promotion says that nothing was lost only if that is true, and always after an undisturbed
+    /// switchover.
+    func checkCleanStop(_ data: Replica.Story, of source: Site, saying text: String) {
+        guard text.contains("nothing was lost") else {
+            guard expectsCleanStop else { return }
+            return report(SiteChecker.stop, "an undisturbed switchover promoted \(text)")
+        }
+        stage.count(.lossRuledOut)
+        let timeline = source.position(asOf: foundedAt).map { source.timelines[$0] }
+        let last = timeline?.acknowledged(asOf: foundedAt) ?? 0
+        if timeline?.held(data, since: last) == true { return }
+        report(
+            SiteChecker.stop,
+            "the promotion of revision \(data.revision) said that nothing was lost, but site "
+                + "\(source.name) had acknowledged revision \(last)"
+        )
+    }
+}

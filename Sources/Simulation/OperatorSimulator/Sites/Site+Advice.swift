@@ -1,0 +1,118 @@
+import Backup
+import ClusterAPI
+import Controller
+import Planning
+import SeededRandom
+import SimulationKit
+
+/// A site's user, who knows which cluster is the primary, and acts only on what a status says.
+extension Site {
+    func followAdvice() {
+        withdrawFailedRestore()
+        // The source's manifest is applied after a promotion.
+        if let request = spentRestore, machine.record?.phase == .bootstrapped {
+            spentRestore = nil
+            if spec.restore == nil { spec.restore = request }
+        }
+        guard stage.now - editedAt > 20_000_000, !isRival, !spec.isStopped else { return }
+        if isStandby { return editStandby() }
+        if let old = formerStore, isTrue(.backupHealthy), isAtRest, !backups.isEmpty {
+            machine.note(.fault, "\(old) is removed from the spec")
+            formerStore = nil
+            spec.stores = [spec.stores[0]]
+        }
+        repairBackups()
+    }
+
+    /// A rebuild or retention may have taken away what the restore names.
+    private func withdrawFailedRestore() {
+        guard let request = spec.restore, let status = machine.status?.restore,
+            status.id == request.id, status.phase == .failed,
+            stage.now - request.askedAt > 400_000_000
+        else { return }
+        machine.note(.fault, "restore \(request.id) is withdrawn: \(status.message)")
+        spec.restore = nil
+    }
+
+    private func editStandby() {
+        guard let source, let message = machine.status?.standby?.message else { return }
+        if message.contains("remove the encryption keys") { spec.isEncrypted = false }
+        if source.isDestroyed { return }
+        if message.contains("has moved its backups") || message.contains("no heartbeat"),
+            spec.follows?.first != source.spec.stores.first
+        {
+            machine.note(.fault, "it is sent to \(source.spec.stores): \(message)")
+            stage.count(.standbyRedirected)
+            spec.follows = source.spec.stores
+        } else if message.contains("name the one to follow"), let timeline = source.timeline {
+            machine.note(.fault, "it is sent to timeline \(timeline.lineage): \(message)")
+            stage.count(.timelineNamed)
+            spec.timeline = timeline.lineage
+        }
+    }
+
+    private func says(_ words: String) -> Bool {
+        guard let status = machine.status else { return false }
+        return status.standby?.message?.contains(words) == true
+            || status.conditions.contains { $0.message.contains(words) }
+    }
+
+    /// Takes the name back, or after a revert takes a backup and restores it.
+    private func repairBackups() {
+        if actsAt == Int.max { return }
+        // A rival that was only turned off can no longer be deleted.
+        let isContested = world.rival == nil && world.standby?.says("--take-over") == true
+        let hasCause = saysSuperseded || forgottenTime != nil || tookOverAt != nil
+        let takesOver = isContested || hasCause && says("--take-over")
+        let restores = timeline?.revert != nil && !hasOpenRequest && says("were reverted")
+        guard takesOver || restores else {
+            actsAt = nil
+            return
+        }
+        let due = actsAt ?? stage.now + stage.generator.within(10...70) * 1_000_000
+        actsAt = due
+        guard stage.now >= due, leader != nil, !buckets.contains(where: \.isDown) else { return }
+        actsAt = Int.max
+        let asked = stage.now
+        if takesOver { tookOverAt = asked }
+        _ = Task(executorPreference: world.stagehand) { [self] in
+            let stores = buckets
+            let backup = await machine.createBackup(takingOver: takesOver)
+            actsAt = nil
+            guard let backup else { return }
+            if takesOver { noteTakeOver(in: stores, askedAt: asked) }
+            if restores, !isRival { requestRestore(of: backup) }
+        }
+    }
+
+    private func noteTakeOver(in stores: [Bucket], askedAt asked: Int) {
+        stage.count(.nameTakenOver)
+        let decision = Decision(site: self, madeAt: asked, toldAt: stage.now, isTakeOver: true)
+        for store in stores where store.downUntil < asked { store.decisions.append(decision) }
+    }
+
+    private func requestRestore(of backup: Backup) {
+        guard let timeline, timeline.lineage == backup.lineage else { return }
+        stage.count(.revertRepaired)
+        let request = SiteSpec.Request(
+            id: "repair-\(name.lowercased())\(requests.count)",
+            clusterID: timeline.clusterID,
+            revision: backup.revision,
+            backup: backup.name,
+            askedAt: stage.now
+        )
+        requests[request.id] = request
+        spec.restore = request
+    }
+
+    /// Repeats `delete` until the cluster is gone, and turns the machine off after two minutes.
+    func continueDeletion(askedAt asked: Int) {
+        guard let record = machine.record else {
+            stage.count(.rivalDeleted)
+            return destroy()
+        }
+        if stage.now - asked > 120_000_000 { return destroy() }
+        machine.startOperator()
+        if record.desired != .deleted { machine.order(.delete) }
+    }
+}

@@ -1,0 +1,23 @@
+import ClusterAPI
+import SimulationKit
+
+/// A site's wall clock may be wrong, so checkers use the stage's time.
+extension Site {
+    func stepClock(by step: Duration) {
+        machine.wallOffset += step
+        clockSteps.append((machine.wallOffset, stage.now))
+        if step != .zero { machine.note(.fault, "its clock is off by \(machine.wallOffset)") }
+    }
+
+    /// When this site's clock first showed a time; 0 if it never did.
+    func trueTime(of time: Timestamp) -> Int {
+        let ends: [Int] = clockSteps.dropFirst().map(\.at) + [stage.now]
+        let shown: Duration = time.since(SiteWorld.wallTime(0))
+        for (step, end) in zip(clockSteps, ends) {
+            let micros = Int((shown - step.offset) / Duration.microseconds(1))
+            // A stored timestamp may be rounded down.
+            if micros > step.at - 1_000_000, micros <= end { return micros }
+        }
+        return 0
+    }
+}

@@ -1,0 +1,33 @@
+import Backup
+
+/// No two clusters save data under one timeline ID, and a delta log never joins two branches.
+extension Site {
+    func checkHistory(of backup: Backup, in store: Bucket) {
+        if backup.cause != .safety { checkAuthor(backup.clusterID, of: backup.lineage, in: store) }
+    }
+
+    func checkHistory(of segment: DeltaObject, in store: Bucket) {
+        guard let timeline = timelines.last(where: { $0.lineage == segment.lineage }) else {
+            return
+        }
+        checkAuthor(String(timeline.clusterID, radix: 16), of: segment.lineage, in: store)
+        guard let revert = timeline.revert, segment.last > revert.revision,
+            world.abandonedObjects.contains(where: { name in
+                store.objects[name] != nil
+                    && DeltaObject(name: name, size: 0)?.lineage == segment.lineage
+            })
+        else { return }
+        report(
+            SiteChecker.history,
+            "after a revert to revision \(revert.revision), revisions \(segment.first) to "
+                + "\(segment.last) joined the other branch's delta log in \(store.path)"
+        )
+    }
+
+    private func checkAuthor(_ clusterID: String, of lineage: String, in store: Bucket) {
+        let path = "\(store.path)/\(lineage)"
+        guard let first = world.authors.updateValue(clusterID, forKey: path), first != clusterID
+        else { return }
+        report(SiteChecker.history, "clusters \(first) and \(clusterID) both wrote \(path)")
+    }
+}

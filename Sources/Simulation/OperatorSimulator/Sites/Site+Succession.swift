@@ -1,0 +1,96 @@
+import ClusterAPI
+import SimulationKit
+
+/// A person has given the name to a site's cluster: by creating it, promoting it or taking over.
+struct Decision {
+    unowned let site: Site
+    let madeAt: Int
+    /// When it reached the store.
+    let toldAt: Int
+    var isTakeOver = false
+}
+
+extension Bucket {
+    /// The decisions for other clusters since a site's was last chosen.
+    func decisions(after site: Site) -> [Decision] {
+        decisions.filter { $0.site !== site && $0.madeAt > site.chosenAt }
+    }
+}
+
+/// Standbys follow the cluster that a person last chose, and a replaced cluster says so.
+extension Site {
+    /// A take-over that failed may still have reached a store.
+    fileprivate var chosenAt: Int { tookOverAt ?? foundedAt }
+
+    var saysSuperseded: Bool { machine.status?.condition(.stalled)?.reason == "Superseded" }
+
+    /// What has replaced this cluster, as its first store has been told.
+    var successor: String? {
+        guard let timeline else { return nil }
+        let store = buckets[0]
+        let knownAt = store.decisions.first { $0.site === self }?.toldAt ?? Int.max
+        let later = store.decisions(after: self).first {
+            $0.isTakeOver ? knownAt < $0.madeAt : $0.site.predecessor === self
+        }
+        if let later { return "site \(later.site.name)" }
+        guard let revert = timeline.revert, chosenAt < revert.at else { return nil }
+        let forgotten = revert.abandoned.dropFirst().first {
+            store.hasOrigin(of: $0, asOf: stage.now)
+        }
+        return forgotten.map { "its forgotten timeline \($0.lineage)" }
+    }
+
+    var successorUntruths: [Untruth] {
+        func untruth(_ text: String, bound: Int) -> [Untruth] {
+            [Untruth(text: text, bound: bound, checker: SiteChecker.superseded)]
+        }
+        if saysSuperseded {
+            guard
+                forgottenTime != nil
+                    || world.sites.contains(where: { !$0.isStandby && $0.chosenAt > foundedAt })
+            else { return untruth("the cluster that was chosen last was Superseded", bound: 0) }
+            stage.count(.supersededReported)
+        }
+        guard let successor, leader != nil, !buckets[0].isDown else { return [] }
+        if isTrue(.backupHealthy) {
+            // It finds out while it logs, or else with the next scheduled backup.
+            let text = "BackupHealthy was True, although \(successor) had replaced the cluster"
+            return untruth(text, bound: spec.isContinuous ? 210 : 300)
+        }
+        // While backups fail, only the store check is sure to run.
+        let text = "the cluster did not say that \(successor) had replaced it"
+        return saysSuperseded ? [] : untruth(text, bound: 960)
+    }
+
+    func sourceUntruths(of standby: StandbyStatus, isReady: Bool) -> [Untruth] {
+        func untruth(_ text: String, bound: Int) -> [Untruth] {
+            [Untruth(text: "the standby \(text)", bound: bound, checker: SiteChecker.source)]
+        }
+        guard let owner = world.owner(of: standby.timeline),
+            let store = spec.follows?.first.map(world.bucket)
+        else { return [] }
+        if let named = world.owner(of: spec.timeline) {
+            followed = owner
+            guard isReady, named !== owner else { return [] }
+            return untruth("was Ready without the timeline that its spec names", bound: 30)
+        }
+        if let followed, followed !== owner {
+            let move = "from site \(followed.name) to site \(owner.name)"
+            // A power loss can bring back an old status for a moment.
+            if store.decisions(after: owner).contains(where: { $0.site === followed }) {
+                return untruth("had gone back \(move) unasked", bound: 10)
+            }
+            if owner.spec.startsEmpty {
+                return untruth("had gone \(move), which started empty", bound: 10)
+            }
+        }
+        followed = owner
+        guard isReady, !store.isDown, let later = store.decisions(after: owner).last,
+            // A standby with keys does not trust unencrypted backups.
+            later.site.spec.isEncrypted || !spec.isEncrypted
+        else { return [] }
+        // It lists the timelines once a minute, and waits two more for a first backup.
+        let sites = "site \(owner.name), although site \(later.site.name) was chosen later"
+        return untruth("was Ready with the data of \(sites)", bound: 200)
+    }
+}

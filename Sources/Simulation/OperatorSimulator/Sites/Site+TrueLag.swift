@@ -1,0 +1,67 @@
+import ClusterAPI
+import SimulationKit
+
+/// A standby is no further behind the cluster that it follows than it says.
+extension Site {
+    /// Seconds of lag with which a standby may be Ready.
+    private static let readyLag = 300
+
+    /// Seconds for which a standby cannot know of a write. It trusts a heartbeat for 90, and that
+    /// may be a flush and a poll old. Without a delta log, two scheduled backups must be overdue.
+    private var blindTime: Int { spec.isContinuous ? 110 : 3 * 240 + 20 }
+
+    func lagUntruths(of standby: StandbyStatus, isReady: Bool) -> [Untruth] {
+        if lastClaim?.status != standby { lastClaim = (standby, stage.now - 5_000_000) }
+        func untruth(_ text: String, _ detail: String?) -> Untruth {
+            Untruth(text: text, bound: 10, checker: SiteChecker.lag, detail: detail)
+        }
+        guard let lag = standby.lagSeconds, let written = lastClaim?.after else {
+            return isReady ? [untruth("the standby was Ready without a lag", nil)] : []
+        }
+        // A timeline can reach the store before its first member runs.
+        guard let owner = world.owner(of: standby.timeline) else { return [] }
+        var synced = written - (Int(lag) + 1) * 1_000_000
+        if isReady { synced = max(synced, stage.now - Self.readyLag * 1_000_000) }
+        let claim = "with a lag of \(lag)s at revision \(standby.revision ?? 0), it lacks"
+        var found: [Untruth] = []
+        if let lack = owner.acknowledged(beyond: standby, asOf: synced - blindTime * 1_000_000) {
+            found.append(untruth("the lag left out acknowledged writes", "\(claim) \(lack)"))
+        }
+        if let store = spec.follows?.map(world.bucket).first(where: { $0.downUntil < synced }),
+            let heard = store.heartbeats[owner.name]?.last(where: { $0 < synced }),
+            let lack = owner.saved(beyond: standby, in: store, asOf: heard)
+        {
+            found.append(untruth("the lag left out data before a heartbeat", "\(claim) \(lack)"))
+        }
+        return found
+    }
+
+    /// The position in `timelines` of the cluster that ran at a time.
+    func position(asOf time: Int) -> Int? {
+        timelines.lastIndex { ($0.revert?.at ?? $0.beganAt) <= time }
+    }
+
+    /// What this site had acknowledged by a time, and a standby lacks.
+    private func acknowledged(beyond standby: StandbyStatus, asOf time: Int) -> String? {
+        guard let index = position(asOf: time),
+            !timelines[(index + 1)...].contains(where: { $0.lineage == standby.timeline })
+        else { return nil }
+        let (timeline, held) = (timelines[index], standby.revision ?? 0)
+        guard timeline.lineage == standby.timeline else { return "timeline \(timeline.lineage)" }
+        if timeline.revert != nil, held > timeline.story.revision {
+            return "the branch that site \(name) took after its revert"
+        }
+        let wanted = timeline.acknowledged(asOf: time)
+        return held < wanted ? "revision \(wanted) of site \(name)" : nil
+    }
+
+    /// What this site had put into a store by a time, and a standby lacks.
+    private func saved(beyond standby: StandbyStatus, in store: Bucket, asOf time: Int) -> String? {
+        guard let line = timeline?.line,
+            let own = line.firstIndex(where: { $0.lineage == standby.timeline }),
+            let saved = line[...own].compactMap({ store.lastSaved(of: $0, asOf: time) }).first,
+            saved > standby.revision ?? 0
+        else { return nil }
+        return "revision \(saved) in \(store.path)"
+    }
+}
