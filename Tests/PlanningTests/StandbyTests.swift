@@ -114,6 +114,22 @@ import Testing
         #expect(plan(seen).steps == [.rebuild(.keepOneSeed)])
     }
 
+    @Test func `over its quota it is not ready, but follows and can be promoted`() throws {
+        var seen = following(fetchedAgo: 5)
+        let quota = seen.spec.storage.quota.bytes
+        seen.staged?.size = quota - 1
+        #expect(report(seen).condition(.ready)?.status == .true)
+        seen.staged?.size = quota
+        #expect(report(seen).condition(.ready)?.reason == "NoSpace")
+        #expect(report(seen).standby?.message?.contains("spec.storage.quota") == true)
+        #expect(plan(seen).jobs.map(\.kind) == [.fetching])
+        seen.promotionAsked = Self.ago(6)
+        let step = try #require(plan(seen).steps.first)
+        var caveat: String?
+        if case .rebuild(.promoteStandby(let text)) = step { caveat = text }
+        #expect(caveat?.contains("spec.storage.quota") == true)
+    }
+
     @Test func `a promotion waits for no copy`() {
         var seen = following().with { $0.reserveSeed(at: Self.now) }
         seen.spec.standby?.allMembers = true

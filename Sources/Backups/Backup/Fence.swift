@@ -118,7 +118,7 @@ extension BackupSeries {
     package func admits(_ writer: Fence) throws(StoreError) -> Bool {
         var own = try marker(of: writer.epoch, writer.lineage)
         if own == .missing {
-            let highest = writer.highestEpoch(in: try contents())
+            let highest = writer.highestEpoch(in: try recentContents())
             if highest == 0 { throw emptied() }
             if highest != writer.epoch { return false }
             own = try renewMarker(of: writer)
@@ -131,7 +131,7 @@ extension BackupSeries {
     /// was away, and accepts nothing before `claim`.
     package func admitsAsOneOfTwo(_ writer: Fence) throws(StoreError) -> Bool {
         if try marker(of: writer.epoch, writer.lineage) == .missing,
-            try contents().epochs[writer.lineage] ?? 0 < writer.epoch
+            try recentContents().epochs[writer.lineage] ?? 0 < writer.epoch
         {
             let what = "\(store.place) lacks this operator's epoch until the next store check"
             throw StoreError(.unavailable, what)

@@ -114,7 +114,7 @@ package struct BackupDirectory: Sendable {
     /// Has a status say how far the delta log is by now: who writes that does so more often than
     /// the operator looks.
     func renewLog(in status: inout ClusterStatus?) {
-        guard var log = status?.backup?.log, let seen = LogDirectory(of: self).observation(),
+        guard var log = status?.backup?.log, var seen = LogDirectory(of: self).observation(),
             seen.incarnation == status?.incarnation
         else { return }
         // After a gap it begins anew, and nobody may read the old beginning with the new end.
@@ -122,7 +122,10 @@ package struct BackupDirectory: Sendable {
         log.revision = seen.revision
         log.time = seen.time
         status?.backup?.log = log
-        status?.backup?.recoverable?.extend(with: log)
+        seen.first = log.first
+        if let from = status?.backup?.recoverable?.from, let range = seen.range(from: from) {
+            status?.backup?.recoverable = range
+        }
     }
 
     /// What is being done; nil when nobody does anything.
@@ -202,20 +205,6 @@ extension ClusterDirectory {
             if isBetter ?? true { newest = (place, survivor, isUnread) }
         }
         return newest?.path
-    }
-
-    /// All that the cluster held at this time in one of its lives is in the delta log; nil where
-    /// nobody knows, or the store has lost some of it.
-    package func logTime(
-        of lineage: String,
-        in contents: BackupSeries.Contents
-    ) -> Timestamp? {
-        guard let seen = LogDirectory(of: backups).observation(), let known = try? record(),
-            lineage == "\(known.uid)-\(seen.incarnation)",
-            let end = contents.end(of: lineage) ?? known.origin.map({ contents.logEnd(after: $0) }),
-            end >= seen.revision
-        else { return nil }
-        return seen.time
     }
 
     private var requests: String { path + "/requests.json" }
@@ -307,7 +296,11 @@ extension ClusterDirectory {
         let oldest = memory.backups.filter { $0.incarnation == seen.log?.incarnation }
             .map(\.revision).filter { $0 >= start }.min()
         if let log = seen.log { seen.log?.first = max(log.first, oldest ?? start) }
-        seen.oldest = ofLife.min { $0.revision < $1.revision }.map(BackupObservation.Summary.init)
+        let first = seen.log?.first ?? 0
+        let bases = ofLife.filter {
+            $0.revision >= first && ($0.keyID == nil || spec.keyFile != nil)
+        }
+        seen.oldest = bases.min { $0.revision < $1.revision }.map(BackupObservation.Summary.init)
         return seen
     }
 }

@@ -115,7 +115,7 @@ extension BackupJob {
             }
             try contents.checkTimelineIsOwn(record, at: series.place)
             memory.succession = succession
-            memory.take(contents, log)
+            memory.take(contents, log, of: record)
             memory.survey(contents, of: record)
             memory.checkKeys(of: spec)
             return (series, contents)

@@ -93,6 +93,7 @@ package struct BackupJob: Sendable {
         {
             return taken
         }
+        let history = SavedHistory(of: record.lineage, in: contents, LogDirectory(of: directory))
         var targets = WriteSet(series, listed: contents)
         defer { memory.note(targets) }
         let fence = try passFence(order, of: record, series, contents, &targets, &memory)
@@ -120,7 +121,7 @@ package struct BackupJob: Sendable {
         let need = broken == nil ? LogDirectory(of: directory).observation()?.need : nil
         let (backup, object) =
             if let broken { broken } else {
-                try await prepare(order, record, fence, ring, contents, memory)
+                try await prepare(order, record, fence, ring, contents, memory, history)
             }
         defer { object.close() }
         // Reload the keys: verification must use those that a restore would find.
@@ -189,7 +190,8 @@ package struct BackupJob: Sendable {
         _ fence: Fence,
         _ ring: KeyRing,
         _ contents: BackupSeries.Contents,
-        _ memory: BackupMemory
+        _ memory: BackupMemory,
+        _ history: SavedHistory
     ) async throws(OperatorError) -> (Backup, any DiskFile) {
         let begun = host.clocks.wallNow()
         let nameTime = Backup.nameTime(at: begun, after: Array(contents.names))
@@ -236,6 +238,12 @@ package struct BackupJob: Sendable {
         async let packed = packing.runOnThread(known: copied, throttle, progress: sink)
         let facts = try await reader.facts(of: path)
         let witness = try await source.confirm(facts, members)
+        let isAstray = try await history.isAstray(
+            snapshotAt: facts.hashRevision,
+            of: record,
+            from: source,
+            members
+        )
         await members.close()
 
         tell("compressing")
@@ -270,9 +278,7 @@ package struct BackupJob: Sendable {
         backup.leases = facts.leases
         backup.users = users.flatMap { $0.isEmpty ? nil : $0.sorted() }
         backup.authRevision = authRevision == 0 ? nil : authRevision
-        // By now the delta job has detected any divergence.
-        let log = LogDirectory(of: directory).observation()
-        if log?.isAstray == true, log?.incarnation == record.incarnation { backup.isAstray = true }
+        if isAstray { backup.isAstray = true }
         try onDisk { [backup] () throws(DiskError) in
             try directory.disk.remove(path)
             try directory.disk.replace(

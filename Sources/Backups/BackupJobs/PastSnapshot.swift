@@ -86,7 +86,10 @@ package struct PastSnapshot {
             self.init(named, target, in: contents, series, spec)
             self.wanted = wanted
         }
-        caveat = choice.caveat
+        let isEnd = name == "latest" && self.wanted.time == nil && self.wanted.revision == nil
+        let stranded: String? = isEnd ? contents.strandedWrites(after: point.timeline) : nil
+        let notes: [String] = [choice.caveat, stranded].compactMap(\.self)
+        caveat = notes.isEmpty ? nil : notes.joined(separator: "; ")
     }
 
     /// Looks in the stores of a promoted cluster's source. Nil if the origin names no source.

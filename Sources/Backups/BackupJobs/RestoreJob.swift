@@ -159,6 +159,7 @@ package struct RestoreJob: Sendable {
             prepared.parent = rest.point
             prepared.source =
                 rest.point.describe(basedOn: prepared.source)
+            if let caveat = rest.caveat { prepared.source += " (\(caveat))" }
             guard let series = rest.series, let record, !rest.legs.isEmpty else { return revision }
             let spec = record.accepted.spec.backup
             try await replay(on: path).apply(rest.legs, after: revision, series, spec) {

@@ -25,6 +25,8 @@ enum RestoreSource {
         /// Nil if the cluster has no store.
         let series: BackupSeries?
         let point: TimelineOrigin.Parent
+        /// The saved writes that it lacks.
+        let caveat: String?
     }
 
     /// The snapshot is not from the timeline that is restored, which has no backup of its own.
@@ -299,7 +301,8 @@ struct RestoreSearch {
         )
         if isEnd, let log = known.flatMap({ LogDirectory(of: $0.backups).observation() }),
             log.isAstray == true, log.incarnation == found.backup.incarnation,
-            found.backup.time > log.time ?? found.backup.time
+            // Only an earlier release's backup may fail to say so itself.
+            found.backup.counter == nil, found.backup.time > log.time ?? found.backup.time
         {
             // The log is of another history than this backup.
             return (.backup(PastSnapshot(found.backup, nil, in: contents, series, spec)), past)
@@ -363,7 +366,11 @@ struct RestoreSearch {
             backup: nil,
             revision: contents.logEnd(after: last)
         )
-        return .repeated(source, .init(origin: origin, legs: route.legs, series: own, point: point))
+        let caveat = contents.strandedWrites(after: last.timeline)
+        return .repeated(
+            source,
+            .init(origin: origin, legs: route.legs, series: own, point: point, caveat: caveat)
+        )
     }
 
     /// An automatic restore waits for an unreachable store that is known to hold newer data than
@@ -384,7 +391,12 @@ struct RestoreSearch {
             ($0.incarnation, $0.revision) > (timeline.id.incarnation, reached)
         }
         let hasNewerLog = (uploaded?.lastRevision(in: lineage) ?? 0) > reached
-        guard hasNewerBackup == true || hasNewerLog else { return }
+        // The record of uploads may be a recovery's by now, whose origin tells what was saved.
+        let hasSurvivor = contents.originsInUse.contains { origin in
+            guard origin.matchesParent == true, let parent = origin.parent else { return false }
+            return parent.timeline == timeline.id && parent.revision > reached
+        }
+        guard hasNewerBackup == true || hasNewerLog || hasSurvivor else { return }
         throw OperatorError(
             .store,
             "the changes after revision \(reached) are only in \(outage.place): \(outage.failure)",
@@ -413,7 +425,9 @@ struct RestoreSearch {
             if !isOurs { return true }
         }
         let ring = try spec().keyRing()
-        for part in try onDisk({ () throws(DiskError) in try log.waiting() }) {
+        let waiting = try onDisk { () throws(DiskError) in try log.waiting() }
+        try QueueCheck(log).check(waiting, against: series, ring)
+        for part in waiting {
             cluster.restorePlace.tell("storing delta log segments up to revision \(part.last)")
             let packed = try onDisk { () throws(DiskError) in try log.packed(part) }
             let sealed = part.sealed(packed, ring, of: cluster.name)

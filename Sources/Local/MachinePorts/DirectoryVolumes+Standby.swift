@@ -22,6 +22,17 @@ extension DirectoryVolumes {
         for member: String,
         in record: ClusterRecord
     ) async throws(OperatorError) -> StandbyPoint? {
+        guard var point = try await stage(fetched, for: member) else { return nil }
+        let database = standbyPath(of: member) + "/store/data.mdb"
+        point.size = try onDisk { () throws(DiskError) in try directory.disk.status(database)?.size
+        }
+        return point
+    }
+
+    private func stage(
+        _ fetched: PreparedRestore?,
+        for member: String
+    ) async throws(OperatorError) -> StandbyPoint? {
         let path = standbyPath(of: member)
         let log = directory.member(member).path + "/log/standby.log"
         try finishLoad(at: path)

@@ -62,7 +62,18 @@ final class SimulatedDisk: Disk, @unchecked Sendable {  // because one thread dr
     }
 
     func status(_ path: String) throws(DiskError) -> FileStatus? {
-        try reach("look at", path) { () throws(DiskError) in
+        try reach("look at", path) { () throws(DiskError) -> FileStatus? in
+            if let padding = world.site?.standbyPadding, padding > 0,
+                path.hasSuffix("/standby/store/data.mdb"), let file = try world.disk.status(path)
+            {
+                return FileStatus(
+                    size: file.size + padding,
+                    isDirectory: false,
+                    device: file.device,
+                    inode: file.inode,
+                    modified: file.modified
+                )
+            }
             guard world.isHidden(path) else { return try world.disk.status(path) }
             // The empty folder on which the lost file system was mounted.
             return path == world.membersFolder

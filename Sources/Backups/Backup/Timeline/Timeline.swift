@@ -8,6 +8,7 @@ package struct Timeline: Hashable, Sendable {
     /// Those that a restore may choose, the newest last.
     package let backups: [Backup]
     package let began: Timestamp
+    private let canRepeatOrigin: Bool
     /// The last revision that was saved, whether or not it can be reached.
     package private(set) var revision: Int64
     /// When anything was last saved. An idle cluster goes on taking backups.
@@ -23,6 +24,7 @@ package struct Timeline: Hashable, Sendable {
     init(
         _ id: TimelineID,
         origin: TimelineOrigin?,
+        canRepeatOrigin: Bool,
         backups: [Backup],
         segments: [DeltaObject],
         limit: Timestamp?
@@ -30,6 +32,7 @@ package struct Timeline: Hashable, Sendable {
         func credible(_ time: Timestamp) -> Timestamp {
             time <= limit ?? time ? time : Timestamp(seconds: 0)
         }
+        self.canRepeatOrigin = canRepeatOrigin
         (self.id, self.origin, self.backups) = (id, origin, backups)
         began = credible(origin?.began ?? backups.first?.time ?? Timestamp(seconds: 0))
         (revision, lastWrite) = (origin?.firstRevision ?? 0, began)
@@ -46,7 +49,7 @@ package struct Timeline: Hashable, Sendable {
     package var end: TimelineEnd { TimelineEnd(id, revision: revision) }
 
     /// It has a backup, or began with data that can be fetched again.
-    package var isRestorable: Bool { !backups.isEmpty || origin?.isRepeatable == true }
+    package var isRestorable: Bool { !backups.isEmpty || canRepeatOrigin }
 
     /// The IDs of the restores that its cluster has run.
     package var restores: Set<String> {
@@ -79,6 +82,7 @@ extension BackupSeries.Contents {
             var timeline = Timeline(
                 id,
                 origin: origins[id],
+                canRepeatOrigin: backups[id] == nil && origins[id].map(canRepeat) == true,
                 backups: backups[id] ?? [],
                 segments: segments[id.description] ?? [],
                 limit: limit

@@ -63,6 +63,7 @@ package struct DeltaJob: Sendable {
         let members = host.members(cluster)
         var starts = writer.starts
         var losses = 0
+        var isStart = true
         while true {
             // Reread the record, because the membership may have changed.
             guard let now = try cluster.record(), now.uid == record.uid,
@@ -71,6 +72,14 @@ package struct DeltaJob: Sendable {
             let source: BackupSource
             do throws(OperatorError) {
                 source = try await .choose(of: now, members)
+                try await writer.confirm(
+                    writer.history,
+                    of: now,
+                    on: source,
+                    members,
+                    isStart: isStart
+                )
+                isStart = false
             } catch {
                 // No member serves during a leader election, which is brief.
                 losses += 1

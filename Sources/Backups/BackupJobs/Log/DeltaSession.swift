@@ -111,9 +111,9 @@ struct DeltaSession: Sendable {
             while !Task.isCancelled {
                 let read = await read(since: &term)
                 if let read {
-                    guard read.moment.revision >= start - 1 else {
+                    if let evidence = revert(at: read.moment.revision) {
                         try writer.noteAstray()
-                        return .failed(turnedBack(read.moment))
+                        return .failed(OperatorError(reverted: cluster.name, evidence))
                     }
                     await collector.add(read.moment)
                     writer.remember(read.moment)
@@ -172,16 +172,10 @@ struct DeltaSession: Sendable {
         }
     }
 
-    /// The error for a reverted cluster, whose new changes would appear to continue a history that
-    /// it no longer has.
-    private func turnedBack(_ moment: Moment) -> OperatorError {
-        OperatorError(
-            .refused,
-            "\(cluster.name) is at revision \(moment.revision), but revision \(start - 1) is "
-                + "already backed up: its disks were reverted to an earlier state",
-            remedy: "take a backup and pass its name to `etcd-operator restore "
-                + "\(cluster.name.argument) --to` to start a new delta log"
-        )
+    /// What shows that the cluster's new changes would continue a history that it no longer has.
+    private func revert(at revision: Int64) -> String? {
+        if revision >= start - 1 { return writer.revert }
+        return "it is at revision \(revision), but \(start - 1) is already backed up"
     }
 
     private func hasCurrentSettings() throws(OperatorError) -> Bool {

@@ -41,8 +41,6 @@ final class DeltaWriter: Sendable {
         var awaitsFirstBackup: Bool
         /// Reads whose revisions are not yet known to be in the store.
         var reads: [ClusterRead] = []
-        /// The last clock sample whose revision had already been persisted.
-        var look: Moment?
         var isSending = false
         /// The result of the last upload attempt.
         var sent = Sent.done
@@ -55,6 +53,10 @@ final class DeltaWriter: Sendable {
     /// The revisions at which a watch may start: after the last saved one or, if that is too old,
     /// after the newest full backup.
     let starts: [Int64]
+    /// What was saved when the writer started.
+    let history: SavedHistory
+    /// Nil if every queued segment follows a comparison of the cluster with the store.
+    private let queueCheck: QueueCheck?
 
     init(
         _ record: ClusterRecord,
@@ -67,7 +69,7 @@ final class DeltaWriter: Sendable {
         let contents = try DeltaWriter.contents(of: record, lineage, memory)
         let fulls = (contents?.kept ?? memory.backups).filter { $0.lineage == lineage }
         guard let fence = memory.fence, fence.lineage == lineage,
-            !fulls.isEmpty || record.origin?.isRepeatable == true && !memory.hasBackedUp(lineage),
+            !fulls.isEmpty || record.origin?.isRebuild == true && !memory.hasBackedUp(lineage),
             contents == nil || contents?.epochs[lineage] == fence.epoch
         else {
             let why = "the delta log of \(cluster.name) needs a full backup to start from"
@@ -81,6 +83,10 @@ final class DeltaWriter: Sendable {
             try directory.make(lineage)
             return try directory.waiting(of: lineage)
         }
+        history = SavedHistory(of: lineage, in: contents, remembered: fulls, directory)
+        let hasQueue = try onDisk { () throws(DiskError) in try !directory.waiting().isEmpty }
+        let check: QueueCheck? = contents == nil || hasQueue ? QueueCheck(directory) : nil
+        queueCheck = check
         let last = directory.observation()
         let start = LogStart(
             in: spec.place ?? "",
@@ -93,10 +99,15 @@ final class DeltaWriter: Sendable {
         starts = start.revisions
         var seen = start.seen
         seen.uploads = nil
+        // Segments that are written again lack the reads that they had.
+        let sampled = last?.incarnation == record.incarnation ? last?.sampled : nil
+        seen.sampled = sampled.flatMap { $0.last.revision < start.revisions[0] ? $0 : nil }
         state = Mutex(State(seen: seen, previous: start.previous, awaitsFirstBackup: fulls.isEmpty))
         let isPair = spec.secondary.store.isThere
         heartbeats = LogHeartbeats(record, cluster.backups, fence, saved: seen.revision)
-        pair = isPair ? PairUploader(of: record.cluster, spec, directory, fence, heartbeats) : nil
+        pair =
+            isPair
+            ? PairUploader(of: record.cluster, spec, directory, fence, heartbeats, check) : nil
         self.cluster = record.cluster
         self.directory = directory
         self.spec = spec
@@ -143,19 +154,26 @@ final class DeltaWriter: Sendable {
 
     /// The last clock sample before `revision`; nil if unknown.
     func look(before revision: Int64) -> Moment? {
-        state.withLock(\.look).flatMap { $0.revision == revision - 1 ? $0 : nil }
+        guard let last = state.withLock({ $0.seen.sampled?.last }), last.revision == revision - 1
+        else { return nil }
+        var look = Moment()
+        look.revision = last.revision
+        (look.begun, look.ended) = (last.time.milliseconds, last.time.milliseconds)
+        return look
     }
 
     /// Keeps a clock sample for the next watch, which starts without one.
     func remember(_ look: Moment) {
         state.withLock { state in
             let saved = max(state.seen.saved ?? 0, state.seen.revision)
-            if look.revision <= saved { state.look = look }
+            guard look.revision <= saved else { return }
+            state.seen.sampled = SampledSpan(.init(look), after: state.seen.sampled)
         }
     }
 
     /// Queues a segment for upload. It is durable when this returns.
     func add(_ delta: Delta) throws(OperatorError) {
+        try onDisk { () throws(DiskError) in try directory.extendTail(of: lineage, with: delta) }
         let content = try delta.encoded()
         let ring = try spec.keyRing()
         let part = DeltaObject(
@@ -167,7 +185,12 @@ final class DeltaWriter: Sendable {
         )
         let packed = part.pack(content, ring, of: cluster)
         try onDisk { () throws(DiskError) in try directory.add(part, packed) }
-        state.withLock { ($0.previous, $0.seen.saved) = (part.hash, part.last) }
+        state.withLock { state in
+            (state.previous, state.seen.saved) = (part.hash, part.last)
+            for moment in delta.moments {
+                state.seen.sampled = SampledSpan(.init(moment), after: state.seen.sampled)
+            }
+        }
     }
 
     enum Sent: Sendable {
@@ -220,6 +243,9 @@ final class DeltaWriter: Sendable {
         }
         if isNews { try tell() }
     }
+
+    /// Set once a store has contradicted the queued segments.
+    var revert: String? { queueCheck == nil ? nil : directory.revert(of: lineage) }
 
     /// One of two stores keeps failing.
     var hasFailingStore: Bool { pair?.hasFailingStore ?? false }
@@ -276,6 +302,7 @@ final class DeltaWriter: Sendable {
         let isOurs = try storing { () throws(StoreError) in try series.admits(fence) }
         if !isOurs { return false }
         let ring = try spec.keyRing()
+        try queueCheck?.check(waiting, against: series, ring)
         for part in waiting {
             let packed = try onDisk { () throws(DiskError) in try directory.packed(part) }
             let sealed = part.sealed(packed, ring, of: cluster)

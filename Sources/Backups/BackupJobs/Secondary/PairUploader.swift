@@ -34,6 +34,7 @@ final class PairUploader: Sendable {
     private let spec: ClusterSpec.Backup
     private let directory: LogDirectory
     private let fence: Fence
+    private let queueCheck: QueueCheck?
     private let heartbeats: LogHeartbeats
     private let lanes = [Lane(), Lane()]
     private let state = Mutex(State())
@@ -45,13 +46,15 @@ final class PairUploader: Sendable {
         _ spec: ClusterSpec.Backup,
         _ log: LogDirectory,
         _ fence: Fence,
-        _ heartbeats: LogHeartbeats
+        _ heartbeats: LogHeartbeats,
+        _ queueCheck: QueueCheck?
     ) {
         self.heartbeats = heartbeats
         self.cluster = cluster
         self.spec = spec
         directory = log
         self.fence = fence
+        self.queueCheck = queueCheck
     }
 
     /// A store has failed several times in a row.
@@ -123,6 +126,7 @@ final class PairUploader: Sendable {
         let isAdmitted = try storing { () throws(StoreError) in try series.admitsAsOneOfTwo(fence) }
         if !isAdmitted { state.withLock { $0.isSuperseded = true } }
         let ring = try spec.keyRing()
+        if isAdmitted { try queueCheck?.check(waiting, against: series, ring) }
         for segment in waiting {
             // A higher epoch in either store stops the uploads to both (safety rule 29).
             if state.withLock({ $0.isSuperseded }) { return }

@@ -64,6 +64,7 @@ package struct StandbyCourse: Hashable, Sendable {
         if !isPartial, let next = contents.tip(of: timeline), next.id != timeline.id {
             warning = warning ?? "timeline \(next) has no backup yet"
         }
+        warning = warning ?? contents.strandedWrites(after: timeline.id)
         if contents.hasUntrustedRival(of: timeline) {
             let text =
                 "another cluster with that name may have other writes, but its newer backups are "

@@ -9,19 +9,20 @@ extension StepRun {
     func stageStandby(_ fetched: PreparedRestore?) async throws(OperatorError) -> Outcome {
         let member = record.members[0].name
         let update = fetched?.standby
-        let point: StandbyPoint?
+        let found: StandbyPoint?
         do throws(OperatorError) {
             if update?.isSnapshot == true { try await memberData.stamp(member, in: record) }
-            point = try await executor.standbyData.stage(fetched, for: member, in: record)
+            found = try await executor.standbyData.stage(fetched, for: member, in: record)
         } catch {
             memory.recordStandbyFailure(error, at: clocks.wallNow())
             throw error
         }
+        let point = found?.withoutSize
         await stageCopies(fetched, to: point)
         let now = clocks.wallNow()
         memory.updateStaged(at: now) { data in
             if data.point?.timeline != point?.timeline { data.synced = nil }
-            data.point = point
+            (data.point, data.size) = (point, found?.size)
             guard let update else {
                 data.checked = now
                 return
@@ -54,7 +55,8 @@ extension StepRun {
     ) async throws(OperatorError) {
         let (data, record) = (executor.standbyData, record)
         _ = try await copies.concurrentMap { name throws(OperatorError) in
-            if try await data.stage(fetched, for: name, in: record) == point { return }
+            let found = try await data.stage(fetched, for: name, in: record)
+            if found?.withoutSize == point { return }
             throw OperatorError(.state, "the data of \(name) is lost or differs from the standby's")
         }
     }
@@ -147,4 +149,13 @@ extension StepRun {
         return .changed(from: source, to: "cluster \(record.clusterID)")
     }
 
+}
+
+extension StandbyPoint {
+    /// Files with the same data may differ in size.
+    fileprivate var withoutSize: StandbyPoint {
+        var point = self
+        point.size = nil
+        return point
+    }
 }

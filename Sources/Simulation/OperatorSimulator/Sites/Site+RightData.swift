@@ -32,6 +32,7 @@ extension Site {
             stage.count(.dataLossChecked)
             if isRival, world.primary.source === self { stage.count(.oldPrimaryRestored) }
             checkRecovered(data, asOf: asked, restore.id)
+            checkRecoveredLog(in: data, restore, asOf: asked)
         }
         return .store
     }

@@ -58,6 +58,10 @@ extension Site {
             found.append(Untruth(text: "the cluster was Ready without a quorum", bound: 30))
         }
         if status.condition(.backupHealthy)?.status == .true { found += backupUntruths }
+        if hasUnloggedRecovery {
+            let text = "a recovered cluster took writes without a delta log"
+            found.append(Untruth(text: text, bound: Self.unloggedBound, checker: SiteChecker.data))
+        }
         found += excessAccess.map { Untruth(text: $0, bound: 90, checker: SiteChecker.access) }
         guard let leader else { return found }
         for user in userResources where user.status?.conditions.first?.status == .true {

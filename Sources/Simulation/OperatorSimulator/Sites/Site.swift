@@ -39,6 +39,8 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
     /// Since when each claim of the status has been untrue.
     var untrueSince: [String: Int] = [:]
     var hasLostMember = false
+    /// Its standby's database file appears this many bytes larger.
+    var standbyPadding: Int64 = 0
     /// When a person created or promoted its cluster.
     var foundedAt: Int
     /// When a person last tried to take the name over for it.
@@ -255,6 +257,7 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
         timelines.append(next)
         world.history.timelines[replica.clusterID] = next
         if origin == .store, isDoomed { loseDataSoon() }
+        if origin == .survivor { slowFirstBackup() }
     }
 
     func report(_ checker: String, _ text: String) {

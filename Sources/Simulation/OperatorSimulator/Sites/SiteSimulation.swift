@@ -10,7 +10,7 @@ package final class SiteSimulation {
         [
             SiteChecker.data, SiteChecker.access, SiteChecker.status, SiteChecker.versions,
             SiteChecker.leases, SiteChecker.lag, SiteChecker.source, SiteChecker.superseded,
-            SiteChecker.stop, SiteChecker.history,
+            SiteChecker.stop, SiteChecker.history, SiteChecker.points,
         ]
         + OperatorChecker.allNames.filter { !replacedCheckers.contains($0) }
 
@@ -60,6 +60,9 @@ package final class SiteSimulation {
         schedule.stop()
         for site in world.living { site.machine.run?.changesLeft = nil }
         checkConvergence()
+        for site in world.living where !hasEnded && site.unsettled == nil {
+            site.checkPoints { seconds, condition in run(for: seconds, until: condition) }
+        }
         let report = Report(stage, operations: world.writes)
         world.close()
         withExtendedLifetime(schedule) {}

@@ -76,6 +76,9 @@ extension ClusterView {
         if let problem = standby.failure {
             findings.note(.degraded, .standbyBehind, "cannot follow \(standby.source): \(problem)")
         }
+        if let shortfall = standby.quotaShortfall {
+            findings.note(.degraded, .noSpace, shortfall)
+        }
         if seen.promotionAsked != nil {
             let what = seen.fetching ?? "applying the last changes of \(standby.source)"
             findings.note(.underway, .standbyPromoting, what)

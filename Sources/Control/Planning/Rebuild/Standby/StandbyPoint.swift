@@ -17,6 +17,8 @@ package struct StandbyPoint: Hashable, Sendable, Codable {
     package var revision: Int64
     /// When the source saved `revision`.
     package var time: Timestamp
+    /// Carries `StagedData.size` from a member's volume to the operator, and is nil elsewhere.
+    package var size: Int64?
 
     package init(
         source: String,
@@ -103,6 +105,8 @@ package struct StandbyUpdate: Hashable, Sendable, Codable {
 package struct StagedData: Hashable, Sendable {
     /// Nil if there is no data.
     package var point: StandbyPoint?
+    /// The size of the database file in bytes; nil if unknown.
+    package var size: Int64?
     /// When this operator first looked.
     package let since: Timestamp
     /// When the last step ended.

@@ -86,6 +86,11 @@ final class StandbyView {
 
     private var notice: String? { seen.prepared?.standby?.notice }
 
+    /// Why a promoted cluster could not serve the data. The standby follows all the same.
+    var quotaShortfall: String? {
+        point == nil ? nil : seen.spec.quotaShortfall(forDatabaseOf: seen.staged?.size)
+    }
+
     private func backoff(after failures: Int) -> Duration {
         let usual: Duration = min(.seconds(300), StandbyView.interval * (1 << min(failures - 1, 6)))
         return seen.promotionAsked == nil ? usual : min(usual, .seconds(failures))
@@ -147,7 +152,8 @@ final class StandbyView {
     var caveat: String? {
         let users = point?.hasOldUsers == true ? "the last changes to users are missing" : nil
         let silence = hasFinalRevision ? nil : sourceProblem
-        let all = [isCaughtUp ? nil : reasonNotToWait, silence, notice, users].compactMap(\.self)
+        let all = [isCaughtUp ? nil : reasonNotToWait, silence, notice, users, quotaShortfall]
+            .compactMap(\.self)
         return all.isEmpty ? nil : all.joined(separator: "; ")
     }
 
@@ -164,7 +170,7 @@ final class StandbyView {
         var status = StandbyStatus(source: source)
         status.timeline = point?.timeline.description
         let stop = sourceState?.finalRevision.map { "the source stopped cleanly at revision \($0)" }
-        let notes = [sourceProblem ?? stop, notice].compactMap(\.self)
+        let notes = [sourceProblem ?? stop, quotaShortfall, notice].compactMap(\.self)
         status.message = failure ?? (notes.isEmpty ? nil : notes.joined(separator: "; "))
         status.backup = point?.backup
         status.revision = point?.revision
