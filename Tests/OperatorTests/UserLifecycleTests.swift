@@ -58,6 +58,15 @@ import Testing
         #expect(try files("cart", in: stage)["username"] == "cart")
     }
 
+    @Test func `a new operator lists the users while it reads their files`() async throws {
+        let first = try await runningStage()
+        first.declare(Self.spec, users: ["app": Self.read])
+        await first.pass(3)
+        let next = try restart(first) { _ in }
+        await next.pass()
+        #expect(try ready("app", in: next) != nil)
+    }
+
     @Test func `a second resource for one username is rejected until the first goes`() async throws
     {
         let stage = try await runningStage()

@@ -140,21 +140,13 @@ package struct StandbyPoll: Codable {
         let names =
             if let point = order.staged { try index(after: point, in: series) } else { [String]() }
         var contents = try series.recentContents(known: [])
-        if let point = order.staged, !point.isDetached,
-            contents.backups.contains(where: {
-                $0.timeline == point.timeline && $0.revision > point.revision
-            })
+        if let point = order.staged, let end = contents.omitted["\(point.timeline)"]?.before,
+            end > point.revision + 1
         {
-            // The listing may have left out the segments before that backup.
-            let start = contents.deltas.filter { $0.lineage == "\(point.timeline)" }.map(\.first)
-            let isSealed = series.hasKey && contents.hasEncryptedBackup(of: point.uid)
-            let end = start.min() ?? .max
-            if end > point.revision + 1 {
-                contents.deltas += try listedSegments(after: point, in: series).filter {
-                    $0.first < end && ($0.isSealed || !isSealed)
-                        && !contents.damagedDeltas.contains($0)
-                }
-            }
+            // These save loading the backup that follows them.
+            let needsSeal = series.hasKey && contents.hasEncryptedBackup(of: point.uid)
+            let earlier = try listedSegments(after: point, in: series)
+            contents.deltas += earlier.filter { $0.first < end && ($0.isSealed || !needsSeal) }
         }
         if let path = damaged?.path { contents.deltas.removeAll { $0.path == path } }
         let waits = now - (unsettledSince ?? now) < Self.firstBackupDelay && !order.isFinal
