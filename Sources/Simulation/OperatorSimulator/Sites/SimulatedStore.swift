@@ -47,7 +47,7 @@ final class Bucket {
         remove(name)
         let stamp = SiteWorld.wallTime(now).advanced(by: wallOffset)
         objects[name] = Object(bytes: bytes, storedAt: now, stamp: stamp, writer: site)
-        world.stage.note(.answer, -1) {
+        world.stage.note(folder == "timelines" ? .answer : .write, -1) {
             let shown = folder == "heartbeats" || folder == "timelines" ? bytes : []
             let content = String(decoding: shown.filter { $0 > 32 }, as: UTF8.self)
             return "site \(site.name): stores \(path)/\(name) \(content)"

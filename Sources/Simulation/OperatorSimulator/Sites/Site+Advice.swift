@@ -48,20 +48,27 @@ extension Site {
             machine.note(.fault, "it is sent to timeline \(timeline.lineage): \(message)")
             stage.count(.timelineNamed)
             spec.timeline = timeline.lineage
+        } else if message.contains("remove that field"),
+            source.timeline?.line.contains(where: { $0.lineage == spec.timeline }) == false
+        {
+            machine.note(.fault, "its spec no longer names a timeline: \(message)")
+            spec.timeline = nil
+        } else if message.contains("create the standby again"), world.hibernation == nil {
+            destroy()
         }
     }
 
     private func says(_ words: String) -> Bool {
-        guard let status = machine.status else { return false }
-        return status.standby?.message?.contains(words) == true
-            || status.conditions.contains { $0.message.contains(words) }
+        machine.status?.conditions.contains { $0.message.contains(words) } ?? false
     }
 
     /// Takes the name back, or after a revert takes a backup and restores it.
     private func repairBackups() {
         if actsAt == Int.max { return }
-        // A rival that was only turned off can no longer be deleted.
-        let isContested = world.rival == nil && world.standby?.says("--take-over") == true
+        // The warning says to delete the other cluster first.
+        let warnings: [String] = machine.status?.warnings ?? []
+        let isContested = world.rival == nil && warnings.contains { $0.contains("--take-over") }
+        // Without one of these causes, the advice is a bug that a take-over would hide.
         let hasCause = saysSuperseded || forgottenTime != nil || tookOverAt != nil
         let takesOver = isContested || hasCause && says("--take-over")
         let restores = timeline?.revert != nil && !hasOpenRequest && says("were reverted")

@@ -23,7 +23,7 @@ extension Site {
         stage.plan(in: generator.within(15...90) * 1_000_000) { [self] in
             awaitsRevert = false
             // The spec files go back too, which must not undo what other sites rely on.
-            guard !isDestroyed, !isRival, world.plannedStop == nil, actsAt == nil,
+            guard !isDestroyed, !isRival, world.hibernation == nil, actsAt == nil,
                 copiedAt > tookOverAt ?? 0, spec.promotes == old.promotes,
                 spec.stores == old.stores, spec.isEncrypted == old.isEncrypted,
                 spec.minor == old.minor

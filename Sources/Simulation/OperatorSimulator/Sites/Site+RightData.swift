@@ -75,7 +75,7 @@ extension Site {
         checkCleanStop(data, of: owner, saying: text)
         let time = foundedAt
         if !hasCaveat, spec.timeline == nil,
-            let later = stores.flatMap({ $0.decisions(after: owner) })
+            let later = stores.flatMap({ $0.laterDecisions(than: owner) })
                 .first(where: { $0.toldAt < time })
         {
             let sites = "site \(owner.name), although site \(later.site.name) was chosen later"
@@ -84,6 +84,15 @@ extension Site {
         if owner.isUnstartedRestore(data) { return }
         // A promoted cluster may have been lost before any member ran.
         if owner.timeline == nil, owner.seeds.values.contains(where: { $0.hash == data.hash }) {
+            return
+        }
+        // The timelines that a reverted machine has forgotten stay chosen until it takes over.
+        if let revert = owner.timelines.compactMap(\.revert).first,
+            revert.abandoned.dropFirst().contains(where: { $0.held(data) }),
+            !stores.flatMap(\.decisions).contains(where: {
+                $0.site === owner && $0.madeAt > revert.at && $0.toldAt < time
+            })
+        {
             return
         }
         for timeline in owner.timeline?.line ?? [] {
@@ -103,10 +112,17 @@ extension Site {
         report(SiteChecker.data, "the promotion brought \(what), and did not say what it lacks")
     }
 
-    /// Every promotion first says whether the source stopped cleanly. That is about writes which
-    /// never reached a store, and is no reason to lack any that did.
+    /// Every promotion first says whether the source stopped cleanly. Neither that nor a remark on
+    /// a silent source, a rival or users is a reason to lack keys that reached a store.
     private static func hasCaveat(_ text: String) -> Bool {
-        text.drop { $0 != "(" }.contains("; ")
+        let routine = [
+            "no heartbeat since", "has moved its backups", "put its new store", "was deleted at",
+            "went on saving", "the standby stays with", "changes to users", "are overdue since",
+        ]
+        return text.split(separator: ";").dropFirst().contains { remark in
+            remark.contains("later changes may be missing")
+                || !routine.contains(where: { remark.contains($0) })
+        }
     }
 
     /// The user has asked for this data, and its timeline has begun, although no member ran on it.

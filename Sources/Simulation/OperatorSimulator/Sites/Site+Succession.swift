@@ -12,7 +12,7 @@ struct Decision {
 
 extension Bucket {
     /// The decisions for other clusters since a site's was last chosen.
-    func decisions(after site: Site) -> [Decision] {
+    func laterDecisions(than site: Site) -> [Decision] {
         decisions.filter { $0.site !== site && $0.madeAt > site.chosenAt }
     }
 }
@@ -22,14 +22,17 @@ extension Site {
     /// A take-over that failed may still have reached a store.
     fileprivate var chosenAt: Int { tookOverAt ?? foundedAt }
 
-    var saysSuperseded: Bool { machine.status?.condition(.stalled)?.reason == "Superseded" }
+    /// Another problem may give `Stalled` its reason.
+    var saysSuperseded: Bool {
+        isTrue(.stalled) && machine.status?.condition(.backupHealthy)?.reason == "Superseded"
+    }
 
     /// What has replaced this cluster, as its first store has been told.
     var successor: String? {
         guard let timeline else { return nil }
         let store = buckets[0]
         let knownAt = store.decisions.first { $0.site === self }?.toldAt ?? Int.max
-        let later = store.decisions(after: self).first {
+        let later = store.laterDecisions(than: self).first {
             $0.isTakeOver ? knownAt < $0.madeAt : $0.site.predecessor === self
         }
         if let later { return "site \(later.site.name)" }
@@ -53,9 +56,11 @@ extension Site {
         }
         guard let successor, leader != nil, !buckets[0].isDown else { return [] }
         if isTrue(.backupHealthy) {
-            // It finds out while it logs, or else with the next scheduled backup.
+            // It finds out while it logs, or else with the next scheduled backup, which a
+            // clock that is set back delays by up to five minutes.
+            let schedule = clockSteps.count > 1 ? 600 : 300
             let text = "BackupHealthy was True, although \(successor) had replaced the cluster"
-            return untruth(text, bound: spec.isContinuous ? 210 : 300)
+            return untruth(text, bound: spec.isContinuous ? 210 : schedule)
         }
         // While backups fail, only the store check is sure to run.
         let text = "the cluster did not say that \(successor) had replaced it"
@@ -77,7 +82,7 @@ extension Site {
         if let followed, followed !== owner {
             let move = "from site \(followed.name) to site \(owner.name)"
             // A power loss can bring back an old status for a moment.
-            if store.decisions(after: owner).contains(where: { $0.site === followed }) {
+            if store.laterDecisions(than: owner).contains(where: { $0.site === followed }) {
                 return untruth("had gone back \(move) unasked", bound: 10)
             }
             if owner.spec.startsEmpty {
@@ -85,7 +90,7 @@ extension Site {
             }
         }
         followed = owner
-        guard isReady, !store.isDown, let later = store.decisions(after: owner).last,
+        guard isReady, !store.isDown, let later = store.laterDecisions(than: owner).last,
             // A standby with keys does not trust unencrypted backups.
             later.site.spec.isEncrypted || !spec.isEncrypted
         else { return [] }

@@ -59,9 +59,9 @@ extension SiteWorld {
     /// Only the surroundings fail while no primary is meant to run.
     private func allows(_ fault: Fault) -> Bool {
         let always: [Fault] = [.operatorKill, .operatorCrash, .storeOutage, .clockJump, .clockSkew]
-        guard let plannedStop else { return !primary.isDestroyed || always.contains(fault) }
+        guard let hibernation else { return !primary.isDestroyed || always.contains(fault) }
         let others: [Fault] = [.machinePowerLoss, .memberKill, .lostAnswer]
-        return !plannedStop.isUndisturbed && (always + others).contains(fault)
+        return !hibernation.isUndisturbed && (always + others).contains(fault)
     }
 
     /// A step of up to two minutes, or to anywhere within four hours of the true time.

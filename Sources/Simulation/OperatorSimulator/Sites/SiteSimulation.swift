@@ -118,7 +118,7 @@ package final class SiteSimulation {
 
     private func checkConvergence() {
         run(for: Self.timeToConverge) {
-            world.rival == nil && world.plannedStop == nil
+            world.rival == nil && world.hibernation == nil
                 && world.living.allSatisfy { $0.unsettled == nil }
         }
         // A bootstrap that was cut off before its first WAL is rightly left to the user.

@@ -16,7 +16,7 @@ final class SiteWorld: @unchecked Sendable {  // because one thread drives the w
     var abandonedObjects: Set<String> = []
     /// The cluster ID that first saved data in each timeline's directory, by its path.
     var authors: [String: String] = [:]
-    var plannedStop: PlannedStop?
+    var hibernation: Hibernation?
     private(set) var writes = 0
     /// Nil if all clocks start at the true time.
     private var skews: Generator?
@@ -62,7 +62,7 @@ final class SiteWorld: @unchecked Sendable {  // because one thread drives the w
         let command: Command = deletes ? .delete(key: key) : .put(key: key, value: "v\(writes)")
         if site.machine.propose(command, to: leader) {
             site.timeline?.acknowledgements.append((leader.story.revision, stage.now))
-            site.machine.note(.answer, "revision \(leader.story.revision) is acknowledged")
+            site.machine.note(.commit, "revision \(leader.story.revision) is acknowledged")
         }
         history.observe(leader)
     }

@@ -4,7 +4,7 @@ import SeededRandom
 import SimulationKit
 
 /// A user scales the primary to 0, and then promotes its standby or scales it up again.
-final class PlannedStop {
+final class Hibernation {
     fileprivate enum Phase {
         /// An undisturbed switchover first waits for earlier faults to heal.
         case settling(until: Int)
@@ -24,7 +24,8 @@ final class PlannedStop {
         self.site = site
         self.standby = standby
         phase = .settling(until: site.stage.now + 60_000_000)
-        isUndisturbed = generator.chance(0.5) && standby != nil
+        // Without a delta log, nothing saves the writes after the last full backup.
+        isUndisturbed = generator.chance(0.5) && standby != nil && site.spec.isContinuous
         self.generator = site.stage.seed.generator(for: 10_000 + UInt64(site.stage.now))
     }
 }
@@ -35,12 +36,12 @@ extension SiteWorld {
         guard fault == .hibernation || standby != nil, primary.isAtRest, primary.actsAt == nil,
             !primary.awaitsRevert, !primary.backups.isEmpty
         else { return false }
-        plannedStop = PlannedStop(of: primary, promoting: standby, &generator)
+        hibernation = Hibernation(of: primary, promoting: standby, &generator)
         return true
     }
 
     func continueStop() {
-        guard let stop = plannedStop else { return }
+        guard let stop = hibernation else { return }
         let site = stop.site
         switch stop.phase {
         case .settling(let limit):
@@ -66,7 +67,7 @@ extension SiteWorld {
             guard let standby = stop.standby else {
                 site.machine.note(.fault, "it is scaled up again")
                 site.spec.isStopped = false
-                plannedStop = nil
+                hibernation = nil
                 return
             }
             if stop.isUndisturbed, !standby.isTrue(.ready) {
@@ -79,7 +80,7 @@ extension SiteWorld {
             retire(site, in: delay, &stop.generator)
             stop.phase = .promoting
         case .promoting:
-            if stop.standby?.timeline != nil { plannedStop = nil }
+            if stop.standby?.timeline != nil { hibernation = nil }
         }
     }
 
@@ -98,7 +99,7 @@ extension SiteWorld {
     }
 
     /// A busy client, whose writes race with the stop.
-    private func write(during stop: PlannedStop, times: Int) {
+    private func write(during stop: Hibernation, times: Int) {
         guard times > 0, case .stopping = stop.phase else { return }
         write(to: stop.site, &stop.generator)
         stage.plan(in: stop.generator.within(20_000...600_000)) { [unowned self] in
