@@ -36,7 +36,7 @@ package struct AzureSharedKey {
             lines.append("\(name):\(value)")
         }
         lines.append("/\(account)\(URLParts(request.url).path)")
-        lines += query.sorted { $0.name < $1.name }.map { "\($0.name):\($0.value)" }
+        lines += query.sorted { $0.name < $1.name }.map { "\($0.name.lowercased()):\($0.value)" }
         let signature = hmacSHA256(of: Array(lines.joined(separator: "\n").utf8), key: key)
         return "SharedKey \(account):\(Data(signature).base64EncodedString())"
     }
