@@ -74,7 +74,9 @@ extension EndToEndTests {
             }
         }
 
-        @Test func `a standby with all members has a quorum from its first write`() async throws {
+        @Test func `a standby with all members starts with a quorum, and switches over`()
+            async throws
+        {
             try await sideBySide([Kind.ours, .current]) { kind in
                 let store = try TemporaryDirectory("etcd-operator-standby")
                 defer { store.remove() }
@@ -115,8 +117,50 @@ extension EndToEndTests {
                 let events = try await standby.operatorCommand("events", "quickstart").output
                 #expect(events.contains("StandbyPromoted") && !events.contains("LearnerAdded"))
                 #expect(!events.contains("MemberRestarted"))
-                await standby.stop()
+
+                // Switch over from three members, and back from one.
+                let next = try await Self.switchOver(from: standby, kind, backup)
+                try await Self.switchOver(from: next, kind, backup).stop()
             }
+        }
+
+        /// Scales a cluster to 0 under a client, and returns its promoted standby.
+        private static func switchOver(
+            from source: RunningCluster,
+            _ kind: Kind,
+            _ backup: String
+        ) async throws -> RunningCluster {
+            try await source.putAndAwaitLog("before")
+            let standby = try RunningCluster(
+                spec: try spec(kind, "\(backup)\n  standby: { cluster: quickstart }")
+            )
+            try await standby.awaitData(of: source)
+            let prefix = "/\(UUID().uuidString)/"
+            let endpoints = try source.endpoints().joined(separator: ",")
+            async let rounds = RunningCluster.putAndDelete(under: prefix, at: endpoints)
+            let user = UUID().uuidString
+            _ = try await source.etcdctl("user", "add", "\(user):secret")
+            let scale = try await source.operatorCommand("scale", "quickstart", "--replicas=0")
+            try #require(scale.status == 0, "\(scale.errors)")
+            try await eventually("the source hibernates", within: .seconds(90)) {
+                try source.field("phase") as? String == "Hibernated"
+            }
+            let promoted = String(decoding: try readFile(standby.spec), as: UTF8.self)
+                .replacing("cluster: quickstart", with: "cluster: quickstart, promote: true")
+            try Data(promoted.utf8).write(to: URL(fileURLWithPath: standby.spec), options: .atomic)
+            try await standby.waitUntilServing()
+
+            let (put, deleted) = await rounds
+            let keys: [Int] = try await standby.etcdctl("get", prefix, "--prefix", "--keys-only")
+                .split(separator: "\n").compactMap { Int($0.dropFirst(prefix.count)) }
+            #expect(keys.contains(put) && keys.allSatisfy { $0 > deleted })
+            #expect(try await standby.etcdctl("user", "list").contains(user))
+            let message = try standby.field("restore", "message") as? String
+            #expect(message?.contains("nothing was lost") == true, "\(message ?? "")")
+            let events = try await source.operatorCommand("events", "quickstart").output
+            #expect(events.contains("LastWritesSaved") && !events.contains("LogEnded"))
+            await source.stop()
+            return standby
         }
 
         @Test func `a standby reports a gap, and follows the second store when the first is gone`()
@@ -236,6 +280,26 @@ extension RunningCluster {
             let found = json.firstMatch(of: /"log"\s*:\s*\{[^}]*"revision"\s*:\s*(\d+)/)
             return found.flatMap { Int($0.1) } ?? 0 >= revision
         }
+    }
+
+    /// Puts a numbered key and deletes the one before, until a request fails. Returns the last
+    /// numbers that were acknowledged.
+    fileprivate static func putAndDelete(under prefix: String, at endpoints: String) async -> (
+        Int, Int
+    ) {
+        func write(_ arguments: String...) async -> Bool {
+            guard let program = installed("etcdctl") else { return false }
+            let all = ["--endpoints=\(endpoints)"] + arguments
+            let outcome = try? await Program.run(program, all, environment: ["ETCDCTL_API": "3"])
+            return outcome?.status == 0
+        }
+        var (put, deleted) = (0, -1)
+        while !Task.isCancelled, await write("put", "\(prefix)\(put + 1)", "x") {
+            put += 1
+            guard await write("del", "\(prefix)\(put - 1)") else { break }
+            deleted = put - 1
+        }
+        return (put, deleted)
     }
 
     fileprivate func awaitRestore(incarnation: Int) async throws {

@@ -78,6 +78,13 @@ final class FakeContainer: ProcessHost, RecoveryTools {
 
     func traits(of path: String) async throws(OperatorError) -> DatabaseTraits { DatabaseTraits() }
 
+    func tail(
+        of data: String,
+        export: (after: Int64, path: String)?
+    ) async throws(OperatorError) -> DatabaseEnd {
+        throw OperatorError(.process, "this test has no database")
+    }
+
     func enforcesAuthentication(_ binary: String) async throws(OperatorError) -> Bool { true }
 
     func stage(

@@ -1,6 +1,7 @@
 import Controller
 import DiskIO
 import Machine
+import Planning
 
 // What a test double does with the requests that its test is not about.
 
@@ -22,6 +23,13 @@ extension Members {
 
 extension RecoveryTools {
     func traits(of path: String) async throws(OperatorError) -> DatabaseTraits { DatabaseTraits() }
+
+    func tail(
+        of data: String,
+        export: (after: Int64, path: String)?
+    ) async throws(OperatorError) -> DatabaseEnd {
+        throw OperatorError(.process, "this test has no database")
+    }
 
     func enforcesAuthentication(_ binary: String) async throws(OperatorError) -> Bool { true }
 

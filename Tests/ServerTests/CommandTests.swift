@@ -7,6 +7,7 @@ import KeyspaceDoubles
 import Member
 import Server
 import StorageDoubles
+import SwiftProtobuf
 import TestKit
 import Testing
 
@@ -78,6 +79,21 @@ extension RunningMembers {
             _ = try SnapshotFile.write(try backend.openView(), to: file)
             file.close()
             #expect(try await run("inspect", "auth.db").output == "enabled, 3.7.0\n")
+        }
+
+        @Test func `tail reads the last changes of both database formats`() async throws {
+            try makeDatabase("bare.db")
+            _ = try await run("snapshot", "restore", "bare.db", "--data-dir=d", "--skip-hash-check")
+            for source in ["bare.db", "d"] {
+                let tail = try await run("tail", source, "--after=49", "--output=\(source).delta")
+                #expect(tail.output.hasPrefix("51, 1, "))
+                let bytes: [UInt8] = try FileDisk().read(path("\(source).delta"))
+                let delta = try Delta(serializedBytes: bytes)
+                #expect(delta.first == 50 && delta.last == 51)
+                #expect(delta.events.map(\.kv.modRevision) == [50, 51])
+            }
+            let refused = try await run("tail", "d", "--after=49")
+            #expect(refused.errors.contains("--after needs --output"))
         }
 
         @Test func `a database is restored once it is said that it has no checksum`() async throws {

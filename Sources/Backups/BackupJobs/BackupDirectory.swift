@@ -19,6 +19,7 @@ import SystemClock
 ///     safety/       what restores replaced, until the store has it
 ///     drill/        restores that are made only to see whether there could be one (`DrillJob`)
 ///     credentials/  the stores' temporary credentials, except in a work Pod
+///     stop/         the lock and the result of `StopJob`
 ///     rewind/       working copies and results of `RewindJob`
 package struct BackupDirectory: Sendable {
     package let path: String
@@ -284,6 +285,7 @@ extension ClusterDirectory {
         }
         seen.unknownZone = zones.first { clock(in: $0) == nil }
         seen.hasUnsaved = backups.hasUnsaved
+        seen.stop = backups.stopResult
         seen.underWay = backups.underWay()
         let log = LogDirectory(of: backups)
         seen.answered = memory.answered

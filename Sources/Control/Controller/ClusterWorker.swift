@@ -14,6 +14,8 @@ package actor ClusterWorker {
     package nonisolated let name: ClusterName
     /// The cluster was discarded or never created, or the worker was canceled.
     package internal(set) var isFinished = false
+    /// Why the last `down` or deletion may have left writes unsaved.
+    package private(set) var stopWarning: String?
 
     let specs: any SpecProvider
     let records: any Records
@@ -189,6 +191,7 @@ package actor ClusterWorker {
                 )
             }
         }
+        stopWarning = plan.notes.first { $0.reason == .lastWritesUnsaved }?.message
         commands.respond(
             plan,
             record,
@@ -226,6 +229,7 @@ package actor ClusterWorker {
 
         // First, because the probes need the operator's certificate.
         if case .read(let known) = record {
+            seen.stopStageAge = backupScheduler.stageAge(of: known.plannedStop, at: now.monotonic)
             seen.certificates = await executor.certificates?.reconcile(
                 known,
                 clients: clientSurvey,

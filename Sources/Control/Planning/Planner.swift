@@ -77,9 +77,11 @@ package struct Planner {
         var plan = distrust(seen, &findings) ?? choose(cluster, &findings)
         let response = cluster.respondToReplacement(beside: plan, &findings)
         plan.replacement = response
+        if let note = seen.stopNote { findings.add(note) }
         plan.notes = findings.notes
         plan.facts = facts
-        plan.jobs = cluster.backupJobs(beside: plan.steps)
+        let jobs = cluster.backupJobs(beside: plan.steps)
+        plan.jobs = cluster.jobsDuringStop(jobs, beside: plan.steps)
         if let order = cluster.standbyOrder(beside: plan.steps), seen.backupsAbsence == nil {
             plan.jobs.append(.follow(order))
         }

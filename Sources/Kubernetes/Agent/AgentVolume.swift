@@ -10,7 +10,7 @@ import StateFiles
 /// A member's volume, laid out as a state directory with one cluster and one member.
 struct AgentVolume: Sendable {
     /// Where `writeSnapshot` writes, relative to the cluster's directory.
-    static let receivedSnapshot = "recovery/received.db"
+    static let receivedSnapshot = LastWrites.receivedPath
 
     let directory: ClusterDirectory
     let member: String
@@ -75,6 +75,7 @@ struct AgentVolume: Sendable {
     /// Throws unless a recovery can have made a snapshot with this name, or it is a standby's data.
     func salvagedPath(_ name: String) throws(OperatorError) -> String {
         if name == Order.stagedFile { return "\(directory.member(member).path)/\(name)" }
+        if name == LastWrites.exportPath { return "\(directory.path)/\(name)" }
         let parts = name.split(separator: "/")
         // etcd's snapshot is the database in the copy of its data.
         let snapshots = ["salvaged.db", "data/member/snap/db"]

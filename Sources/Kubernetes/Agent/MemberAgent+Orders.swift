@@ -132,6 +132,12 @@ extension MemberAgent {
             result.state = volume.state(in: record)
         case .walEnd:
             result.walEnd = try await volumes.walEnd(of: member)
+        case .databaseEnd:
+            try await checkUnused()
+            result.databaseEnd = try await volumes.databaseEnd(of: member)
+        case .exportChanges(let revision):
+            try await checkUnused()
+            _ = try await volumes.exportChanges(of: member, after: revision)
         case .clusterVersion:
             result.version = try await volumes.clusterVersion(in: member)?.description
         case .verifyWAL(let record):
@@ -250,7 +256,7 @@ extension Order {
     /// It only reads, or frees space, and so goes ahead if its epoch cannot be saved.
     fileprivate var worksOnFullVolume: Bool {
         switch self {
-        case .checkUnused, .walEnd, .clearSeed, .clearRecoveryWork: true
+        case .checkUnused, .walEnd, .databaseEnd, .clearSeed, .clearRecoveryWork: true
         default: !isExclusive
         }
     }

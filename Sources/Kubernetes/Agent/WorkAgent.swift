@@ -248,6 +248,16 @@ package final class WorkAgent: Sendable {
         try volume.directory.createDirectory(path)
     }
 
+    /// See `BackupDirectory.requestLastFlush`.
+    func requestLastFlush(_ isWanted: Bool) {
+        logFailure("cannot signal the delta log") { () throws(OperatorError) in
+            try volume.directory.backups.requestLastFlush(isWanted)
+        }
+    }
+
+    /// A job is running that the Pod's termination should wait for.
+    var isSavingLastWrites: Bool { jobs.isRunning(.following) || jobs.isRunning(.announcing) }
+
     /// While no operator is in contact, follows rotated Secrets and restarts the delta log, which
     /// exits when no member serves for a few seconds.
     package func resumeIfUnattended() throws(OperatorError) {

@@ -23,6 +23,7 @@ package final class WorkDaemon: Sendable {
             credentialCache: WorkMounts.copiesPath + "-credentials"
         )
         agent = WorkAgent(identity, volume: root, work: work, clocks: .machine, logger: logger)
+        agent.requestLastFlush(false)
         let scratch = WorkMounts.scratchPath(on: root.root)
         do throws(DiskError) {
             // Commands that were killed with an earlier container leave their files there.
@@ -33,15 +34,27 @@ package final class WorkDaemon: Sendable {
         }
     }
 
-    /// Serves until `termination` returns. Jobs end with the container; each can be repeated.
+    /// Serves until `termination` returns and the delta log is flushed. Other jobs end with the
+    /// container; each can be repeated.
     ///
     /// - Parameter certificates: A directory with ca.crt, tls.crt and tls.key.
     package func run(certificates: String, until termination: () async -> Void) async throws {
         try await agent.endpoint.serve(certificates: certificates, readiness: nil) {
             // Not a child task: a hung volume must not delay the exit.
             let upkeep = Task { await OwnThread.run { await self.supervise() } }
-            defer { upkeep.cancel() }
             await termination()
+            upkeep.cancel()
+            await self.drain()
+        }
+    }
+
+    /// The cluster may have been deleted. Its members then serve for `serviceRoutingDelay`, and the
+    /// operator is about to order the last heartbeat.
+    private func drain() async {
+        _ = Task { await OwnThread.run { self.agent.requestLastFlush(true) } }
+        try? await Task.sleep(for: .seconds(1))
+        for _ in 0..<90 where agent.isSavingLastWrites {
+            try? await Task.sleep(for: .milliseconds(100))
         }
     }
 

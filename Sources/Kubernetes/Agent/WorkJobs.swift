@@ -36,6 +36,10 @@ final class WorkJobs: Sendable {
         return report
     }
 
+    func isRunning(_ kind: BackgroundJob.Kind) -> Bool {
+        state.withLock { state in state.running.contains { $0.job.kind == kind } }
+    }
+
     /// Runs `body` as the job, unless that is running already.
     func start(
         _ job: BackgroundJob,

@@ -67,7 +67,7 @@ struct WorkVolume: Sendable {
     /// The planner's conditions for starting the delta log, as far as this volume shows them. A log
     /// that has never run is left to the planner.
     func canResumeDeltaLog() -> Bool {
-        guard let record, record.permits(.backups) else { return false }
+        guard let record, record.permits(.backups), !record.isMeantToStop else { return false }
         let spec = record.accepted.spec
         guard spec.backup.continuous.isEnabled,
             let seen = directory.observedBackups(spec.backup), let log = seen.log

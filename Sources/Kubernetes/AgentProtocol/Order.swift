@@ -23,6 +23,10 @@ package indirect enum Order: Sendable, Codable {
     case state(record: ClusterRecord)
     /// Sets `walEnd`.
     case walEnd
+    /// Sets `databaseEnd`.
+    case databaseEnd
+    /// Writes `LastWrites.exportPath`, which can be read like a snapshot.
+    case exportChanges(after: Int64)
     /// Sets `version`, if etcd's database has one.
     case clusterVersion
     case verifyWAL(record: ClusterRecord)
@@ -98,6 +102,7 @@ package struct OrderResult: Sendable, Codable {
     package var flag: Bool?
     package var state: DirectoryState?
     package var walEnd: WALEnd?
+    package var databaseEnd: DatabaseEnd?
     package var version: String?
     package var salvaged: Recovery.Salvaged?
     package var chunk: SnapshotChunk?

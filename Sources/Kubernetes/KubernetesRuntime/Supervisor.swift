@@ -29,6 +29,7 @@ final class Supervisor: Sendable {
         /// The EtcdCluster's UID.
         let uid: String
         let worker: ClusterWorker
+        let runtime: PodRuntime
         let task: Task<Void, Never>
         let finished: Latch
     }
@@ -187,7 +188,7 @@ final class Supervisor: Sendable {
         let ordered = new.sorted { !isReady($0.value.resource) && isReady($1.value.resource) }
         for (index, (name, entry)) in ordered.enumerated() {
             let thread = threads[(existing.count + index) % threads.count]
-            let worker = makeWorker(for: entry.resource, in: entry.scope, on: thread)
+            let (worker, runtime) = makeWorker(for: entry.resource, in: entry.scope, on: thread)
             let finished = Latch()
             let task = Task(executorPreference: thread) {
                 // After a cancellation `run` only cleans up.
@@ -205,7 +206,13 @@ final class Supervisor: Sendable {
                 self.changed.ring()
             }
             let uid = entry.resource.uid
-            let running = Running(uid: uid, worker: worker, task: task, finished: finished)
+            let running = Running(
+                uid: uid,
+                worker: worker,
+                runtime: runtime,
+                task: task,
+                finished: finished
+            )
             workers.withLock { $0[name] = running }
             // The first reconcile may have missed a change while the worker was not listed.
             worker.trigger()
@@ -216,6 +223,7 @@ final class Supervisor: Sendable {
 
     private func clusterChanged(_ old: Object?, _ new: Object?) {
         if let old, new == nil { deletion.noteDeletion(of: old) }
+        if let old, new?.isTerminating ?? true { announceDeletion(of: new ?? old) }
         guard let old, let new, old.uid == new.uid, !new.isTerminating else {
             return changed.ring()
         }
@@ -223,6 +231,15 @@ final class Supervisor: Sendable {
         if old.generation != new.generation || old.annotations != new.annotations {
             trigger(new.clusterName)
         }
+    }
+
+    /// Orphaned Pods go on serving.
+    private func announceDeletion(of resource: Object) {
+        guard let running = allWorkers[resource.clusterName], running.uid == resource.uid,
+            !running.task.isCancelled, resource[Informer.finalStateUnknown].boolValue != true,
+            !resource["metadata", "finalizers"].items.contains(.string("orphan"))
+        else { return }
+        Task { await running.runtime.announceDeletion() }
     }
 
     private func memberChanged(_ object: Object?) {
@@ -250,7 +267,7 @@ final class Supervisor: Sendable {
         for resource: Object,
         in scope: Scope,
         on thread: WorkerThread
-    ) -> ClusterWorker {
+    ) -> (ClusterWorker, PodRuntime) {
         let name = resource.clusterName
         let group = name.description
         let uid = resource.uid
@@ -317,7 +334,7 @@ final class Supervisor: Sendable {
         var specs = ResourceSpecs(records: records, logger: logger, resource: current)
         specs.backupRequests = context.backupRequests
         specs.users = { DeclaredUsers(of: name, in: scope.users) }
-        return ClusterWorker(
+        let worker = ClusterWorker(
             specs: specs,
             executor: executor,
             backups: WorkPodBackups(runtime),
@@ -328,5 +345,6 @@ final class Supervisor: Sendable {
             progress: progress,
             background: { body in _ = Task(executorPreference: thread) { await body() } }
         )
+        return (worker, runtime)
     }
 }

@@ -326,8 +326,9 @@ package final class LocalOperator: Sendable {
         )
     }
 
+    /// Returns a warning for the user.
     private func perform(_ command: ClusterCommand, on name: ClusterName)
-        async throws(OperatorError)
+        async throws(OperatorError) -> String?
     {
         guard let worker = workers.withLock({ $0[name]?.worker }) else {
             throw OperatorError(.notFound, "cluster \(name) not found")
@@ -345,6 +346,7 @@ package final class LocalOperator: Sendable {
         await answered.wait()
         guard answered.isOpen else { throw OperatorError(.control, "the operator is stopping") }
         try await answer.value.get()
+        return command == .down || command == .delete ? await worker.stopWarning : nil
     }
 
     /// Others see by the time of a file that the operator is at work.

@@ -67,6 +67,9 @@ package struct BackupProcess: BackupWork {
         case .follow(let order):
             let text = String(decoding: JSON.encode(order, pretty: false), as: UTF8.self)
             try await run("stand-by", ["--order", text])
+        case .announce(let order):
+            let text = String(decoding: JSON.encode(order, pretty: false), as: UTF8.self)
+            try await run("announce", ["--order", text])
         case .drill: try await run("verify", ["latest", "--restore", "--scheduled"], niceness: 19)
         }
     }

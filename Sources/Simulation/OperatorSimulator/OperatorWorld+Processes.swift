@@ -47,6 +47,8 @@ extension OperatorWorld {
             isHidden: isHidden
         )
         processes.append(process)
+        // Each start begins a new log.
+        if site != nil, parent > 0 { write("", of: process) }
         note(.start, "process \(process.id) of \(process.name) starts on \(data)")
         stage.plan(in: stage.generator.within(5_000...300_000)) { [unowned self] in
             if processes.contains(where: { $0 === process }) { boot(process) }
@@ -58,7 +60,9 @@ extension OperatorWorld {
     func terminate(_ process: SimulatedProcess) {
         stage.plan(in: stage.generator.within(1_000...400_000)) { [unowned self] in
             guard processes.contains(where: { $0 === process }), !process.isStopped else { return }
-            end(process, .code(0))
+            // Only a cluster with a backup store reads what a graceful shutdown leaves.
+            let isClosed = site != nil && (try? process.replica?.flush()) != nil
+            end(process, .code(0), isClosed ? #"{"msg":"stopped"}"# : "")
         }
     }
 

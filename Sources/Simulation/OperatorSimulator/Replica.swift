@@ -181,6 +181,9 @@ package final class Replica {
         try wal.sync()
     }
 
+    /// Persists the commit index, which stands for the last commit of the database.
+    func flush() throws(WALError) { try promise(term, vote: state.vote.rawValue) }
+
     /// Appends entries, truncating any conflicting ones.
     ///
     /// - Parameter decided: The sender's commit index.

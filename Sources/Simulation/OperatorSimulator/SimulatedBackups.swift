@@ -57,6 +57,7 @@ struct SimulatedBackups: BackupWork {
         case .fetch(let wanted): try await restore.run(wanted)
         case .follow(let order): try await StandbyJob(order, using: restore).run()
         case .rewind(let order): try await RewindJob(of: cluster, order, memberBinary: nil).run()
+        case .announce(let order): try await StopJob(of: cluster, order).run()
         case .drill: fatalError("restore drills are not simulated")
         }
     }

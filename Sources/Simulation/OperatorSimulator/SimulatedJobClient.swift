@@ -116,7 +116,7 @@ private struct SimulatedJobClient: JobClient {
 }
 
 extension EtcdProto.Event {
-    fileprivate init?(_ command: Command, at revision: Int64) {
+    init?(_ command: Command, at revision: Int64) {
         self.init()
         kv.modRevision = revision
         switch command {

@@ -1,11 +1,13 @@
 package import ClusterAPI
 package import Controller
 package import DiskIO
+import EtcdProto
 package import Machine
 package import Planning
 import Raft
 package import SimulationKit
 import Storage
+import SwiftProtobuf
 
 /// Simulates the offline data tools and the store of binaries.
 package struct SimulatedTools: RecoveryTools, ProgramStore {
@@ -105,6 +107,43 @@ package struct SimulatedTools: RecoveryTools, ProgramStore {
         traits.users = SnapshotUsers(declared: own.keys.sorted(), authRevision: auth.revision)
         traits.leases = Int64(story.leases.count)
         return traits
+    }
+
+    /// A simulated database holds the entries that the WAL shows as committed.
+    package func tail(
+        of data: String,
+        export: (after: Int64, path: String)?
+    ) async throws(OperatorError) -> DatabaseEnd {
+        do {
+            let contents = try WAL.read(on: disk, directory: Replica.folder(data))
+            var story = Replica.Story()
+            var delta = Delta()
+            delta.first = (export?.after ?? 0) + 1
+            for entry in contents.entries where entry.index <= contents.hardState.commit {
+                let command = Command(entry.data)
+                story.apply(command)
+                if case .begin = command {
+                    delta.first = max(delta.first, story.revision + 1)
+                    delta.events = []
+                }
+                guard story.revision >= delta.first,
+                    let event = EtcdProto.Event(command, at: story.revision)
+                else { continue }
+                delta.events.append(event)
+            }
+            delta.last = story.revision
+            if let export {
+                let bytes: [UInt8] = try delta.serializedBytes()
+                try disk.replace(export.path, with: bytes)
+            }
+            return DatabaseEnd(
+                revision: story.revision,
+                authRevision: story.auth.revision,
+                appliedIndex: contents.hardState.commit.rawValue
+            )
+        } catch {
+            throw OperatorError(.process, "cannot read the database: \(error)")
+        }
     }
 
     package func enforcesAuthentication(_ binary: String) async throws(OperatorError) -> Bool {

@@ -58,7 +58,7 @@ package struct Command: Sendable {
         PastCommand.snapshot, StageCommand.stage, ContentCommands.get, ContentCommands.diff,
         UsageCommand.usage,
         HashCommand.hashKV, InspectCommand.inspect, CheckCommands.log, CheckCommands.store,
-        CheckCommands.snapshot, LogCommands.raiseCommit,
+        CheckCommands.snapshot, LogCommands.raiseCommit, TailCommand.tail,
     ]
 
     /// The entries of `etcd-member --help`.

@@ -29,8 +29,8 @@ enum InspectCommand {
         return .stopped
     }
 
-    /// The users that the operator has made for EtcdUsers are known by their roles.
-    private static func users(in view: any BackendView) throws(Fatal) -> [OutputRow.Value] {
+    /// Without the roles.
+    static func authStore(in view: any BackendView) throws(Fatal) -> AuthStore {
         var rows: [Bucket: AuthStore.Rows] = [:]
         for bucket in [Bucket.auth, .authUsers] {
             do throws(BackendError) {
@@ -43,12 +43,16 @@ enum InspectCommand {
                 throw .backend(error)
             }
         }
-        let auth: AuthStore
         do throws(KeyspaceError) {
-            auth = try AuthStore(rows: rows)
+            return try AuthStore(rows: rows)
         } catch {
             throw Fatal(.configuration, "\(error)", remedy: "use another copy of the data")
         }
+    }
+
+    /// The users that the operator has made for EtcdUsers are known by their roles.
+    private static func users(in view: any BackendView) throws(Fatal) -> [OutputRow.Value] {
+        let auth = try authStore(in: view)
         let names = auth.names(withOwnRole: "etcd-operator.dev/").filter { !$0.contains(",") }
         return [
             OutputRow.Value("auth revision", "authRevision", Int64(clamping: auth.revision)),

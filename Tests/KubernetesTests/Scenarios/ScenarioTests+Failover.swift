@@ -22,8 +22,20 @@ extension ScenarioTests {
                 try await drill.promote(away, afterDeathAt: death)
 
                 try await drill.declareStandby(in: home, of: away, replicas: replicas)
-                try await drill.shutDown(away, onceCopiedTo: home)
+                try await drill.shutDown(away)
                 try await drill.promote(home, afterDeathAt: nil)
+            }
+        }
+    }
+
+    /// Stops a cluster of one, and then a cluster of three.
+    @Test(.allScenarios, .kubeLab)
+    func `a switchover and its way back lose no write of a client that never stops`() async throws {
+        try await FailoverDrill.run("switchover") { drill in
+            for (source, target) in [(drill.home, drill.away), (drill.away, drill.home)] {
+                try await drill.declareStandby(in: target, of: source, replicas: 3)
+                try await drill.shutDown(source)
+                try await drill.promote(target, afterDeathAt: nil)
             }
         }
     }
@@ -174,20 +186,17 @@ private final class FailoverDrill {
         return death
     }
 
-    /// The steps of the manual's "Go back" that come before the promotion.
-    func shutDown(_ site: ScenarioNamespace, onceCopiedTo standby: ScenarioNamespace) async throws {
+    /// The first edit of the manual's "Switch over". The application goes on writing.
+    func shutDown(_ site: ScenarioNamespace) async throws {
         let start = ContinuousClock.now
-        try await stopWriter()
-        try await pollKubernetes("the standby has the serving cluster's revision") {
-            let copied = try await standby.get(ScenarioCluster.object, "{.status.standby.revision}")
-            let serving = try await site.get(ScenarioCluster.object, "{.status.revision}")
-            return !copied.isEmpty && copied == serving
-        }
         try await site.kubectl("scale", ScenarioCluster.object, "--replicas=0")
-        try await pollKubernetes("all member Pods are gone") {
-            try await site.pods(ScenarioCluster.selector + ",etcd-operator.dev/member").isEmpty
+        try await pollKubernetes("\(site.name) hibernates") {
+            try await site.get(ScenarioCluster.object, "{.status.phase}") == "Hibernated"
         }
-        ScenarioCluster.report("stop the client and scale \(site.name) to 0", since: start)
+        ScenarioCluster.report("scale \(site.name) to 0", since: start)
+        let warnings = try await site.get(ScenarioCluster.object, "{.status.warnings}")
+        if warnings.contains("last writes") { throw ScenarioFailure(warnings) }
+        try checkLogins()
     }
 
     // MARK: - Promoting
@@ -225,6 +234,10 @@ private final class FailoverDrill {
             "kubernetes: \(title): \(rejected.count) logins were rejected, for \(seconds(span))"
         )
         try await checkLoss(among: written, afterDeathAt: death, title: title)
+        let message = try await site.get(ScenarioCluster.object, "{.status.restore.message}")
+        guard message.contains("nothing was lost") == (death == nil) else {
+            throw ScenarioFailure("\(title) reports: \(message)")
+        }
 
         try await patchStandby(of: site, with: "null")
         try await site.plugin("rollout status quickstart --timeout=3m")
@@ -267,14 +280,18 @@ private final class FailoverDrill {
     private func startWriter(at site: ScenarioNamespace) {
         let writer = self.writer
         writer.move(to: site)
-        writing = Task { await writer.run() }
+        if writing == nil { writing = Task { await writer.run() } }
     }
 
-    /// Throws if the serving site has rejected a login since its EtcdUser was Ready.
     private func stopWriter() async throws {
         writing?.cancel()
         await writing?.value
         writing = nil
+        try checkLogins()
+    }
+
+    /// Throws if the serving site has rejected a login since its EtcdUser was Ready.
+    private func checkLogins() throws {
         guard let ready = userReadyAt else { return }
         let late: Int = writer.rejections.withLock { times in times.filter { $0 > ready }.count }
         if late > 0 { throw ScenarioFailure("\(late) logins were rejected for a Ready EtcdUser") }

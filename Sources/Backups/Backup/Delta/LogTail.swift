@@ -47,6 +47,14 @@ package struct LogTail: Hashable, Sendable, Codable {
         changes = Array(changes.suffix(Self.length))
         last = delta.last
     }
+
+    /// The first revision that both have, with different changes.
+    package func firstDifference(from delta: Delta) -> Int64? {
+        let (start, end) = (max(first, delta.first), min(last, delta.last))
+        guard start <= end else { return nil }
+        let found = delta.changes(from: start, to: end)
+        return (start...end).first { found[Int($0 - start)] != changes[Int($0 - first)] }
+    }
 }
 
 extension Delta {

@@ -35,6 +35,7 @@ package struct DeltaJob: Sendable {
         guard let record = try cluster.record(), record.phase == .bootstrapped else {
             throw OperatorError(.notFound, "\(cluster.name) is not bootstrapped yet")
         }
+        if record.isPastLastFlush { return }
         let lock = try directory.place.hold(
             "another process is already writing the delta log of \(cluster.name)"
         )
@@ -42,9 +43,10 @@ package struct DeltaJob: Sendable {
         do throws(OperatorError) {
             try await follow(record)
         } catch {
-            // A restore or a recovery stops the members, and so ends the log.
+            // A restore, a recovery or a planned stop ends the members, and so the log.
             if let now = try? cluster.record(),
                 now.recovery != nil || now.incarnation != record.incarnation
+                    || now.isMeantToStop && error.code == .member
             {
                 return
             }
@@ -69,6 +71,8 @@ package struct DeltaJob: Sendable {
             guard let now = try cluster.record(), now.uid == record.uid,
                 now.incarnation == record.incarnation
             else { return }
+            // `StopJob` needs the lock, and saves the rest.
+            if now.isMeantToStop, losses > 0 || now.isPastLastFlush { return }
             let source: BackupSource
             do throws(OperatorError) {
                 source = try await .choose(of: now, members)
@@ -142,5 +146,12 @@ package struct DeltaJob: Sendable {
         request.key = Data([0])
         request.countOnly = true
         return try? await client.range(request).header.revision
+    }
+}
+
+extension ClusterRecord {
+    /// A planned stop no longer keeps the members serving for the delta log.
+    var isPastLastFlush: Bool {
+        isMeantToStop && (plannedStop?.stage ?? .flushing) != .flushing
     }
 }

@@ -15,7 +15,7 @@ struct DeltaSession: Sendable {
         case flaw(DeltaBuilder.Flaw)
         /// The upload queue is full.
         case crowded
-        /// The cluster's incarnation, spec or operator has changed.
+        /// The cluster's incarnation, spec or operator has changed, or it is stopping.
         case changed
         case failed(OperatorError)
     }
@@ -75,6 +75,9 @@ struct DeltaSession: Sendable {
     /// No pause follows a batch of this many bytes, because the watch may be behind.
     private static let smallBatch: Int64 = 64 << 10
 
+    /// Seconds. A lease that has already expired gets a short TTL, so that it expires again soon.
+    static let endedLeaseTTL: Int64 = 5
+
     private func watch() async -> End {
         var why = "the member closed the watch"
         var flaw: DeltaBuilder.Flaw?
@@ -104,11 +107,14 @@ struct DeltaSession: Sendable {
     private func save() async -> End {
         let spec = record.accepted.spec.backup.continuous
         var last = host.clocks.monotonicNow()
-        var (looked, answered) = (last, last)
+        var answered = last
         var term: UInt64 = 0
         do throws(OperatorError) {
             try writer.tell()
             while !Task.isCancelled {
+                guard let now = try cluster.record(), isWanted(by: now) else { return .changed }
+                let stop = now.plannedStop?.stage == .flushing ? now.plannedStop : nil
+                let isLast = stop != nil || cluster.backups.wantsLastFlush
                 let read = await read(since: &term)
                 if let read {
                     if let evidence = revert(at: read.moment.revision) {
@@ -130,7 +136,7 @@ struct DeltaSession: Sendable {
                     guard await ask(about: lease) else { break }
                 }
                 let size = await collector.byteCount
-                if size >= spec.flushSize.bytes
+                if isLast || size >= spec.flushSize.bytes
                     || host.clocks.monotonicNow() - last >= spec.flushInterval
                 {
                     // If the key has been removed, these changes may follow an unencrypted full
@@ -151,15 +157,26 @@ struct DeltaSession: Sendable {
                     }
                     try writer.tell()
                 }
-                if host.clocks.monotonicNow() - looked >= .seconds(5) {
-                    looked = host.clocks.monotonicNow()
-                    guard try isWanted() else { return .changed }
+                if isLast, let read, await collector.saved >= read.moment.revision {
+                    try writer.noteFlush(for: stop)
+                    // A stop waits for that backup, and clients write meanwhile.
+                    if stop == nil || !writer.awaitsFullBackup(of: cluster) {
+                        await waitForUploads()
+                        return .changed
+                    }
                 }
                 await host.sleep(.seconds(1), nil)
             }
             return .changed
         } catch {
             return .failed(error)
+        }
+    }
+
+    /// What the store does not take in time stays queued.
+    private func waitForUploads() async {
+        for _ in 0..<60 where writer.isUploading && !Task.isCancelled {
+            await host.sleep(DeltaSession.batchPause, nil)
         }
     }
 
@@ -182,11 +199,10 @@ struct DeltaSession: Sendable {
         try cluster.record()?.accepted.spec.backup == record.accepted.spec.backup
     }
 
-    /// Whether the cluster, its desired state and its backup and pause settings are unchanged.
-    private func isWanted() throws(OperatorError) -> Bool {
-        guard let now = try cluster.record() else { return false }
-        return now.uid == record.uid && now.incarnation == record.incarnation
-            && now.desired == record.desired
+    /// Whether the cluster, and its backup and pause settings, are unchanged and it still serves.
+    private func isWanted(by now: ClusterRecord) -> Bool {
+        now.uid == record.uid && now.incarnation == record.incarnation
+            && !now.isPastLastFlush
             && now.accepted.spec.backup == record.accepted.spec.backup
             && now.accepted.spec.paused == record.accepted.spec.paused
     }
@@ -213,8 +229,7 @@ struct DeltaSession: Sendable {
         guard let answer = try? await client.timeToLive(of: lease) else { return false }
         var term = LeaseTerm()
         term.id = lease
-        // A lease that has already expired gets a short TTL, so that it expires again soon.
-        term.ttl = answer.ttl > 0 ? answer.grantedTtl : 5
+        term.ttl = answer.ttl > 0 ? answer.grantedTtl : Self.endedLeaseTTL
         await collector.add(term)
         return true
     }

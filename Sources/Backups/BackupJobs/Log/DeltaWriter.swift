@@ -250,6 +250,12 @@ final class DeltaWriter: Sendable {
     /// One of two stores keeps failing.
     var hasFailingStore: Bool { pair?.hasFailingStore ?? false }
 
+    /// An upload is in progress or still to come, and the last one has not failed.
+    var isUploading: Bool {
+        let (isSending, hasFailed) = state.withLock { ($0.isSending, $0.seen.failure != nil) }
+        return !hasFailed && (isSending || (try? directory.waiting(of: lineage))?.isEmpty == false)
+    }
+
     /// Whether the upload queue is full.
     var isCrowded: Bool {
         let waiting = (try? directory.waiting(of: lineage)) ?? []
@@ -373,6 +379,18 @@ final class DeltaWriter: Sendable {
             return state.seen.note(authRevision: revision, backedUp: first?.authRevision)
         }
         if isNews { try ask(forFull: "users or roles have changed") }
+    }
+
+    func noteFlush(for stop: PlannedStop?) throws(OperatorError) {
+        state.withLock { $0.seen.flushedFor = stop?.began }
+        try tell()
+    }
+
+    /// The timeline has no full backup yet, or the log has asked for one that is still to come.
+    func awaitsFullBackup(of cluster: ClusterDirectory) -> Bool {
+        let memory = cluster.backups.memory().forStores(of: spec)
+        let seen = state.withLock(\.seen)
+        return !memory.hasBackedUp(lineage) || seen.needsFull != nil && seen.need != memory.answered
     }
 
     /// Requests a full backup, which the delta log needs in order to continue.

@@ -1,6 +1,7 @@
 import Backup
 import ClusterAPI
 import Controller
+import EtcdProto
 import Machine
 import Planning
 
@@ -41,17 +42,18 @@ struct SavedHistory: Sendable {
 
     private var logEnd: Int64 { segments.last?.last ?? 0 }
 
-    func check(
-        _ record: ClusterRecord,
-        on source: BackupSource,
-        _ members: any JobMembers
-    ) async throws(OperatorError) -> HistoryVerdict {
-        if let astray { return .reverted("backup \(astray.name) does not continue the delta log") }
-        if let evidence = directory.revert(of: record.lineage) { return .reverted(evidence) }
+    private func knownRevert(of record: ClusterRecord) -> String? {
+        if let astray { return "backup \(astray.name) does not continue the delta log" }
+        return directory.revert(of: record.lineage)
+    }
+
+    /// With the highest revision that was saved; nil if there is nothing to compare.
+    private func newestChanges(of record: ClusterRecord) throws(OperatorError) -> (LogTail, Int64)?
+    {
         var tail = directory.tail(of: record.lineage)
         let end: Int64 = max(tail.last, logEnd, backup?.revision ?? 0)
         // Every copy of the disks has the data that the timeline began with.
-        guard end > max(1, record.origin?.firstRevision ?? 0) else { return .same }
+        guard end > max(1, record.origin?.firstRevision ?? 0) else { return nil }
         if tail.last < end, logEnd == end {
             let spec = record.accepted.spec.backup
             let series = try BackupSeries(of: record.cluster, spec, timeout: .seconds(10))
@@ -60,6 +62,23 @@ struct SavedHistory: Sendable {
             }
             if stored.last > tail.last { tail = stored }
         }
+        return (tail, end)
+    }
+
+    /// What shows that the last changes of a stopped member are of another history.
+    func revert(shownBy changes: Delta, of record: ClusterRecord) throws(OperatorError) -> String? {
+        if let evidence = knownRevert(of: record) { return evidence }
+        let revision = try newestChanges(of: record)?.0.firstDifference(from: changes)
+        return revision.map { "its revision \($0) differs from the delta log's" }
+    }
+
+    func check(
+        _ record: ClusterRecord,
+        on source: BackupSource,
+        _ members: any JobMembers
+    ) async throws(OperatorError) -> HistoryVerdict {
+        if let evidence = knownRevert(of: record) { return .reverted(evidence) }
+        guard let (tail, end) = try newestChanges(of: record) else { return .same }
         let others = record.voters.map(\.clientURL).filter { $0 != source.url }
         let comparison = HistoryCheck(tail: tail, backup: backup, end: end)
         do throws(MemberError) {

@@ -35,11 +35,24 @@ final class BackupScheduler {
     private var deltaLogBackoff = Duration.seconds(1)
     /// The rewind that failed last, and how long it waits.
     private var failedRewind: (order: RewindOrder, backoff: Duration)?
+    /// The record's planned stop, and since when it is unchanged.
+    private var stop: (value: PlannedStop?, since: Duration) = (nil, .zero)
+    private var announcementBackoff = Duration.seconds(1)
 
     init(cluster: ClusterName, backups: (any BackupReader)?, fleet: Fleet) {
         self.cluster = cluster
         self.backups = backups
         self.fleet = fleet
+    }
+
+    /// How long a planned stop has been in its stage. No backoff outlasts a stage, which is short.
+    func stageAge(of planned: PlannedStop?, at now: Duration) -> Duration {
+        if planned != stop.value {
+            stop = (planned, now)
+            notBefore = [:]
+            announcementBackoff = .seconds(1)
+        }
+        return now - stop.since
     }
 
     /// Returns the jobs that may start now. Each blocks its kind until `complete` is called.
@@ -120,6 +133,13 @@ final class BackupScheduler {
             let ranLong = now - deltaLogStarted >= .seconds(60)
             deltaLogBackoff = ranLong ? .seconds(1) : min(deltaLogBackoff * 2, .seconds(60))
             return failure(.logEnded, error, backoff: deltaLogBackoff)
+        case .announce(let order):
+            guard order == stop.value?.order else { return Completion() }
+            // The planner reports a problem that the job recorded. Saving lists the whole store.
+            let limit = Duration.seconds(order.state == .starting ? 15 : 600)
+            announcementBackoff = min(announcementBackoff * 2, limit)
+            guard let error else { return Completion(backoff: announcementBackoff) }
+            return failure(.backupFailed, error, backoff: announcementBackoff)
         case .fetch(let restore): return await evaluateFetch(of: restore, error)
         case .follow:
             // The planner reports a failure that the job recorded, and backs off after it.

@@ -256,7 +256,11 @@ extension Step {
 
     /// Blocks the reconcile for a time that grows with the database.
     fileprivate var scalesWithData: Bool {
-        if case .rebuild(let step) = self { step.scalesWithData } else { false }
+        switch self {
+        case .readLastWrites: true
+        case .rebuild(let step): step.scalesWithData
+        default: false
+        }
     }
 
     fileprivate var changesAuth: Bool {

@@ -38,6 +38,8 @@ final class StepRun {
             try await begin()
         case .markBootstrapped: try await changeMembers { $0.activity = .serving }
         case .setDesiredState(let desired): try await change { $0.want(desired) }
+        case .setPlannedStop(let stop): try await changeMembers { $0.plannedStop = stop }
+        case .readLastWrites(let saved): return try await readLastWrites(after: saved)
 
         case .start(let name, let state): return try await start(name, state)
         case .resetFailedStart(let name): return try await resetFailedStart(of: name)

@@ -198,10 +198,11 @@ final class ClusterObserver {
         }
     }
 
-    /// Whether a restore has told all members but one to stop. Probes would then wait for a quorum
-    /// until they time out, which prolongs the outage.
+    /// Whether a restore or a planned stop has told all members but one to stop. Probes would then
+    /// wait for a quorum until they time out, which prolongs the outage.
     private func isStoppingLastMember(_ seen: Observation, _ record: ClusterRecord) -> Bool {
-        guard record.recovery?.restore != nil, record.recovery?.phase == .stopping,
+        let isRestore = record.recovery?.restore != nil && record.recovery?.phase == .stopping
+        guard isRestore || record.isMeantToStop && record.plannedStop?.stage == .stopping,
             seen.members.count > 1, seen.members.contains(where: \.isRunning),
             !seen.members.contains(where: { $0.process == .unreachable })
         else { return false }
@@ -211,7 +212,7 @@ final class ClusterObserver {
     /// Keeps the last known leader, because it must be stopped after its followers.
     private func assumeLostQuorum(_ seen: inout Observation) {
         for index in seen.members.indices where seen.members[index].isRunning {
-            var probe = Probe(.noLeader, message: "the members are stopping for a restore")
+            var probe = Probe(.noLeader, message: "the members are stopping")
             probe.leaderID = self[seen.members[index].name].lastProbe.leaderID
             seen.members[index].probe = probe
         }

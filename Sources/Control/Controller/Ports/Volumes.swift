@@ -28,6 +28,9 @@ package protocol VolumeReader: Sendable {
     /// Where the WAL of a stopped member ends. Throws `.damaged` if the WAL is corrupt.
     func walEnd(of member: String) async throws(OperatorError) -> WALEnd
 
+    /// Where the database of a stopped member ends.
+    func databaseEnd(of member: String) async throws(OperatorError) -> DatabaseEnd
+
     /// Whether an embedded member's data has authentication enabled. The member may be running.
     func isAuthenticationEnabled(in member: String) async throws(OperatorError) -> Bool
 }
@@ -150,7 +153,7 @@ package protocol VolumeTrash: Sendable {
     func purge(_ trash: String) async throws(OperatorError)
 }
 
-/// Takes snapshots of the data that a recovery or restore replaces.
+/// Takes snapshots of the data that a recovery or restore replaces, or a stop leaves unsaved.
 package protocol Salvager: Sendable {
     /// Throws unless there is free space for a recovery from this member (safety rule 9).
     func checkSpaceToSalvage(_ member: String) async throws(OperatorError)
@@ -160,6 +163,12 @@ package protocol Salvager: Sendable {
     ///
     /// - Parameter etcd: The member's binary; nil for an embedded member.
     func salvage(_ member: String, etcd: String?) async throws(OperatorError) -> Recovery.Salvaged
+
+    /// Hands a stopped member's changes after a revision to the backup jobs.
+    func exportChanges(
+        of member: String,
+        after revision: Int64
+    ) async throws(OperatorError) -> LastWrites.File
 
     /// Takes what a recovery still needs from the volumes of members that are to lose their Pods.
     func evacuate(_ members: [String], in record: ClusterRecord) async throws(OperatorError)

@@ -16,6 +16,8 @@ package indirect enum BackgroundJob: Hashable, Sendable, Codable {
     case rewind(RewindOrder)
     /// Fetch what a standby lacks from its source's store.
     case follow(StandbyOrder)
+    /// Store the last writes of a planned stop and its heartbeat, or withdraw that.
+    case announce(StopOrder)
 
     /// A cluster runs one job of each kind at a time.
     package enum Kind: Hashable, Sendable {
@@ -24,6 +26,7 @@ package indirect enum BackgroundJob: Hashable, Sendable, Codable {
         case fetching
         case drilling
         case rewinding
+        case announcing
     }
 
     package var kind: Kind {
@@ -33,6 +36,7 @@ package indirect enum BackgroundJob: Hashable, Sendable, Codable {
         case .fetch, .follow: .fetching
         case .drill: .drilling
         case .rewind: .rewinding
+        case .announce: .announcing
         }
     }
 }
@@ -45,6 +49,7 @@ extension BackgroundJob: CustomStringConvertible {
         case .writeDeltaLog: "start the delta log"
         case .fetch(let restore): "fetch the snapshot for restore \(restore.id)"
         case .follow: "fetch the changes of the standby's source"
+        case .announce(let order): "tell the backup store that the cluster is \(order.state)"
         case .drill: "run a restore drill"
         case .rewind(let order): "rewind the keys of user \(order.user) (\(order.restore.id))"
         }

@@ -86,6 +86,8 @@ package struct BackupObservation: Hashable, Sendable, Codable {
     package var answered: UInt32?
     /// A job is writing the delta log.
     package var isFollowed = false
+    /// The last attempt to tell the stores of a stop or a start.
+    package var stop: StopResult?
     /// The last restore that was only made to see whether there could be one.
     package var drill: DrillObservation?
     /// The first time after it that the schedule of those names.

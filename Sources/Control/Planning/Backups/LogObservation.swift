@@ -29,6 +29,8 @@ package struct LogObservation: Hashable, Sendable, Codable {
     package var needsFull: String?
     /// Tells that need from others: clocks may be set back.
     package var need: UInt32?
+    /// `PlannedStop.began` of the last stop that the log was flushed for.
+    package var flushedFor: Timestamp?
     /// Why revisions are missing between what was saved and the full backup that the log has gone
     /// on with.
     package var gap: String?

@@ -77,6 +77,9 @@ extension Observation {
         if let absence = backupsAbsence, !absence.isTransient || backups.last == nil {
             return (absence.isTransient ? .unknown : .false, .backupUnavailable, absence.message)
         }
+        if spec.backup.continuous.isEnabled, let note = stopNote {
+            return (.false, note.reason, note.message)
+        }
         var trouble = backups.failure.map { ": \($0)" } ?? ""
         if let failure = backups.failure, backups.last != nil {
             let when = backups.tried.map { " at \(Timestamp(seconds: $0.seconds))" } ?? ""

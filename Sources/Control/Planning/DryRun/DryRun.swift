@@ -159,6 +159,7 @@ package struct DryRun {
             }
             change { $0.finishRollout() }
         case .start(let name, _): start(name)
+        case .setPlannedStop(let stop): change { $0.plannedStop = stop }
         case .moveLeader(let name):
             let id = record.member(name)?.id
             for index in seen.members.indices where seen.members[index].probe.isServing {

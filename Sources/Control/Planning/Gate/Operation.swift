@@ -49,6 +49,7 @@ extension ClusterRecord {
     package func obstacle(to operation: Operation, under spec: ClusterSpec) -> Obstacle? {
         if spec.paused { return (.paused, "the cluster is paused") }
         guard activity.permits(operation) else { return activity.obstacle }
+        if operation == .backups, plannedStop?.stage == .flushing { return nil }
         // A cluster that is down can be restored.
         let isWanted = desired == .up || desired == .down && operation == .restore
         return isWanted || operation == .shutdown ? nil : (.notServing, "the cluster is down")

@@ -9,7 +9,7 @@ extension ClusterView {
                 "the cluster was stopped with `etcd-operator down`; `etcd-operator up` starts it "
                 + "again"
         } else if spec.replicas > 0 {
-            return []
+            return withdrawStop()
         } else if !permits(.shutdown) {
             let message =
                 "cannot scale to 0 during adoption: the operator cannot stop the cluster's "
@@ -21,7 +21,7 @@ extension ClusterView {
         }
         let phase: Plan.Phase = record.desired == .down ? .stopped : .hibernated
         let stopped = Plan(reason: why, phase: phase, recheckAfter: .seconds(10))
-        return [stopAll(because: why, .stopping) ?? Proposal(stopped)]
+        return [saveAndStopAll(because: why, .stopping) ?? Proposal(stopped)]
     }
 
     /// The next step toward a cluster whose data no process uses; nil once that holds. The leader

@@ -62,6 +62,8 @@ package struct Observation: Hashable, Sendable {
     @Shared package var backups: BackupObservation?
     /// Why no backup job can run now. Meanwhile `backups` is stale or empty, and proves nothing.
     package var backupsAbsence: Absence?
+    /// How long this operator has seen the record's `plannedStop` unchanged.
+    package var stopStageAge = Duration.zero
     /// The names of the `EtcdBackup` resources declared for this cluster.
     package var backupRequests: [String] = []
     /// A user's request to replace a member, with its refusal if it has one already.

@@ -79,6 +79,8 @@ package struct ClusterRecord: Hashable, Sendable {
     @Shared package var inheritance: Inheritance?
     /// Every user that was declared for a promoted cluster; nil if it was never a standby.
     package var ownUsers: [String]?
+    /// Set from a stop of a cluster with backups until the stores know of the next start.
+    @Shared package var plannedStop: PlannedStop?
     /// Set until every member has the desired configuration.
     @Shared package var rollout: Rollout?
     /// The defaults of the operator version that first accepted the cluster. They are pinned
@@ -326,6 +328,7 @@ extension ClusterRecord: Codable {
         case rollout, defaults, objectDefaults, scheduleOffset, accepted, applied, retiringTLS
         case source, sourceFolder, origins, inheritance, ownUsers
         case unmanagedVoters = "strangers"
+        case plannedStop
     }
 
     package init(from decoder: any Decoder) throws {
@@ -379,6 +382,7 @@ extension ClusterRecord: Codable {
         adoption = try fields.optional(.adoption)
         lastDataLoss = try fields.optional(.lastDataLoss)
         rollout = try fields.optional(.rollout)
+        plannedStop = try fields.optional(.plannedStop)
         retiringTLS = try fields.optional(.retiringTLS)
         inheritance = try fields.optional(.inheritance)
     }
@@ -415,6 +419,7 @@ extension ClusterRecord: Codable {
         try fields.encodeIfPresent(inheritance, forKey: .inheritance)
         try fields.encodeIfPresent(ownUsers, forKey: .ownUsers)
         try fields.encodeIfPresent(rollout, forKey: .rollout)
+        try fields.encodeIfPresent(plannedStop, forKey: .plannedStop)
         try fields.encodeIfPresent(defaults, forKey: .defaults)
         try fields.encodeIfPresent(objectDefaults, forKey: .objectDefaults)
         try fields.encodeIfPresent(formerRestarts, forKey: .formerRestarts)

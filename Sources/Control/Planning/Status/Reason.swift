@@ -72,6 +72,8 @@ package enum Reason: String, Hashable, Sendable, CaseIterable, CustomStringConve
     case foreignMember = "ForeignMember"
     case foreignProcess = "ForeignProcess"
     case killed = "Killed"
+    case lastWritesSaved = "LastWritesSaved"
+    case lastWritesUnsaved = "LastWritesUnsaved"
     case latched = "Latched"
     case launchCorrected = "LaunchCorrected"
     case leaderMoved = "LeaderMoved"

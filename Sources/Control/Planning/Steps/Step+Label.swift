@@ -42,6 +42,10 @@ extension Step: CustomStringConvertible {
         case .setDesiredState(.down): ("SetDesiredState", .latched, "mark the cluster as down")
         case .setDesiredState(.deleted):
             ("SetDesiredState", .latched, "mark the cluster for deletion")
+        case .setPlannedStop(let stop?) where stop.stage == .ended && stop.problem == nil:
+            ("SetPlannedStop", .lastWritesSaved, "record that every write is backed up")
+        case .setPlannedStop(let stop): ("SetPlannedStop", nil, stop?.summary ?? "end the stop")
+        case .readLastWrites: ("ReadLastWrites", nil, "read the stopped members' last writes")
         case .discard: ("TrashCluster", .discarded, "move the cluster's files to the trash")
         case .markForRemoval(let member, _):
             ("MarkForRemoval", .memberGivenUp, "mark \(member) for removal")

@@ -24,6 +24,9 @@ package enum Step: Hashable, Sendable {
     /// Stop one member, which a later plan starts again.
     case restart(member: String)
     case setDesiredState(ClusterRecord.Desired)
+    indirect case setPlannedStop(PlannedStop?)
+    /// Record where the stopped members' data ends, and export the changes after this revision.
+    case readLastWrites(after: Int64?)
     /// Move all of the cluster's files to the trash.
     case discard
     /// Move a removed member's files to the trash, and drop it from the record.
@@ -133,7 +136,8 @@ package enum Step: Hashable, Sendable {
             .putBack, .allocateMember, .addLearner, .recordLearner, .promote, .recordVoter,
             .compareHashes, .compact, .disarm, .beginRollout, .reconfigure, .markUpdated,
             .haltRollout, .finishRollout, .enableAuthentication, .updateRootUsers,
-            .disableAuthentication, .enableDowngrade, .cancelDowngrade, .setAdoptionStage, .rebuild:
+            .disableAuthentication, .enableDowngrade, .cancelDowngrade, .setAdoptionStage, .rebuild,
+            .setPlannedStop, .readLastWrites:
             false
         }
     }

@@ -67,8 +67,12 @@ package struct ObjectState: Sendable {
 }
 
 extension ClusterRecord {
-    /// A recovery needs its agents until it has been canceled.
-    var wantsNoPods: Bool { recovery == nil && (desired != .up || accepted.spec.replicas == 0) }
+    /// A recovery needs its agents until it has been canceled, and a stop until it has read their
+    /// last writes.
+    var wantsNoPods: Bool {
+        recovery == nil && plannedStop?.readsMembers != true
+            && (desired != .up || accepted.spec.replicas == 0)
+    }
 
     /// During an adoption, deleting the EtcdCluster must not take voters from the original members.
     var ownsObjects: Bool { adoption?.isActive != true }

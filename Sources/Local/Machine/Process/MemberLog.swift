@@ -83,6 +83,13 @@ package struct MemberLog {
         return String(decoding: end, as: UTF8.self)
     }
 
+    /// Whether the run has logged that it closed its database, as either engine does at the level
+    /// `info`. Unlike an exit status, every operator can read this.
+    package var showsShutdown: Bool {
+        let end = tail()
+        return end.contains(#""msg":"stopped""#) || end.contains(#""msg":"closed etcd server""#)
+    }
+
     /// Frees the name `.1` by renumbering the rotated logs and deleting the oldest.
     private func shift() throws(DiskError) {
         let oldest = "\(path).\(kept)"

@@ -69,6 +69,26 @@ package struct MemberTools: RecoveryTools {
         try await DatabaseTraits.read(path, binary: programs.embeddedPath, runner: runner)
     }
 
+    package func tail(
+        of data: String,
+        export: (after: Int64, path: String)?
+    ) async throws(OperatorError) -> DatabaseEnd {
+        // A conversion to the embedded engine leaves a file in place of this directory.
+        let snap = try onDisk { () throws(DiskError) in try disk.status(data + "/member/snap") }
+        let database = snap?.isDirectory == true ? data + "/member/snap/db" : data
+        var arguments = ["tail", database, "--write-out=json"]
+        if let export { arguments += ["--after=\(export.after)", "--output=\(export.path)"] }
+        let text = try await runner.answer(
+            of: programs.embeddedPath,
+            arguments,
+            within: .seconds(10)
+        )
+        guard let line = text.split(separator: "\n").last(where: { $0.hasPrefix("{") }),
+            let end = try? JSON.decode(DatabaseEnd.self, from: Array(line.utf8))
+        else { throw OperatorError(.process, "`tail` printed no result: \(text.suffix(300))") }
+        return end
+    }
+
     package func enforcesAuthentication(_ binary: String) async throws(OperatorError) -> Bool {
         // All releases report the same etcd version, but this flag came with authentication.
         let arguments = ["snapshot", "restore", "--help"]

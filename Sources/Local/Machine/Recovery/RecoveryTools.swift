@@ -11,6 +11,14 @@ package protocol RecoveryTools: Sendable {
     /// Reads a snapshot file or an embedded member's data directory, which may be in use.
     func traits(of path: String) async throws(OperatorError) -> DatabaseTraits
 
+    /// Reads where the database in a stopped member's data directory ends.
+    ///
+    /// - Parameter export: Also writes the changes after a revision to a file, as a `Delta`.
+    func tail(
+        of data: String,
+        export: (after: Int64, path: String)?
+    ) async throws(OperatorError) -> DatabaseEnd
+
     /// False for an `etcd-member` release that ignores the authentication in its data.
     func enforcesAuthentication(_ binary: String) async throws(OperatorError) -> Bool
 

@@ -15,18 +15,22 @@ package struct ControlClient: Sendable {
     private let directory: StateDirectory
     private let limit: Duration
     private let waiting: @Sendable (String) -> Void
+    private let warn: @Sendable (String) -> Void
 
     /// - Parameters:
     ///   - limit: After how long to wait no more; the operator goes on with the command.
     ///   - waiting: Told what the operator waits for, when that takes longer than two seconds.
+    ///   - warn: Told if a stop may have left writes unsaved.
     package init(
         _ directory: StateDirectory,
         limit: Duration = .seconds(120),
-        waiting: @escaping @Sendable (String) -> Void = { _ in }
+        waiting: @escaping @Sendable (String) -> Void = { _ in },
+        warn: @escaping @Sendable (String) -> Void = { _ in }
     ) {
         self.directory = directory
         self.limit = limit
         self.waiting = waiting
+        self.warn = warn
     }
 
     /// Stops the members; returns when the last process has ended.
@@ -54,7 +58,10 @@ package struct ControlClient: Sendable {
         let request = ControlRequest(command: command, namespace: name.namespace, name: name.name)
         var attempts = 0
         while true {
-            if let reply = try await send(request, name) { return try reply.check() }
+            if let reply = try await send(request, name) {
+                if let warning = reply.warning { warn("\(name.argument): \(warning)") }
+                return try reply.check()
+            }
             let lock: StateLock
             do throws(OperatorError) {
                 lock = try directory.lock()
@@ -208,6 +215,14 @@ package struct ControlClient: Sendable {
             problems.append(error)
         }
         if command == .down { try await stop(record, cluster) }
+        if command == .down, record.accepted.spec.backup.isAutomatic,
+            record.phase == .bootstrapped, record.plannedStop?.stage != .ended
+        {
+            warn(
+                "\(name.argument): the last writes may not be backed up: no operator is running; "
+                    + "start one with `etcd-operator run`"
+            )
+        }
         // It is down, but would not stay so if the record were lost.
         if let problem = problems.first { throw problem }
     }

@@ -32,6 +32,7 @@ struct ControlReply: Hashable, Sendable, Codable {
     }
 
     var failure: Failure?
+    var warning: String?
 
     /// The error that the operator answered, as if it had happened here.
     func check() throws(OperatorError) {

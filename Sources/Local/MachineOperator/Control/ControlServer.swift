@@ -11,8 +11,9 @@ import StateFiles
 
 /// Takes commands of this user on a Unix socket.
 struct ControlServer {
+    /// Returns a warning for the user.
     typealias Perform =
-        @Sendable (ClusterName, ClusterCommand) async throws(OperatorError) -> Void
+        @Sendable (ClusterName, ClusterCommand) async throws(OperatorError) -> String?
 
     let path: String
     let group: MultiThreadedEventLoopGroup
@@ -124,8 +125,7 @@ struct ControlServer {
         }
         let name = ClusterName(namespace: request.namespace, name: request.name)
         do throws(OperatorError) {
-            try await perform(name, request.command)
-            return ControlReply()
+            return ControlReply(warning: try await perform(name, request.command))
         } catch {
             return ControlReply(failure: .init(error))
         }

@@ -12,7 +12,7 @@ extension BackupScope: BackupSource {
     static var jobs: [any ParsableCommand.Type] {
         [
             BackupPrepare.self, BackupStandBy.self, BackupLook.self, BackupFollow.self,
-            BackupRewind.self,
+            BackupRewind.self, BackupAnnounce.self,
         ]
     }
 

@@ -89,6 +89,25 @@ struct BackupFollow: AsyncParsableCommand {
     }
 }
 
+struct BackupAnnounce: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "announce",
+        abstract: "Tell the backup stores of a stop or a start (internal).",
+        shouldDisplay: false
+    )
+
+    @Argument var cluster: String
+    @Option var order: String
+    @Option var memberBinary: String?
+    @OptionGroup var namespace: NamespaceOptions
+    @OptionGroup var state: StateOptions
+
+    func run() async throws {
+        let order = try JSON.decode(StopOrder.self, from: Array(order.utf8))
+        try await StopJob(of: try state.open().cluster(namespace.name(cluster)), order).run()
+    }
+}
+
 struct BackupStandBy: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "stand-by",

@@ -10,7 +10,7 @@ struct Delete: AsyncParsableCommand {
         abstract: "Delete a cluster and move its data to the trash.",
         discussion: """
             Stops the members and moves the cluster's files to trash/ in the state directory, \
-            where they stay until you remove them.
+            where they stay until you remove them. The last writes are backed up as for `down`.
 
             Remove the cluster from its spec file first. A cluster that is still declared is not \
             deleted, because the operator would recreate it empty. Only a running operator can \
@@ -65,7 +65,7 @@ struct Delete: AsyncParsableCommand {
         )
         if ignoreNotFound, try directory.cluster(name).resource() == nil { return }
         _ = try directory.resource(name)
-        try await ControlClient(directory, waiting: Terminal.tellWaiting).delete(name)
+        try await ControlClient(reportingOn: directory).delete(name)
         print("\(name.argument) deleted; its data is in \(directory.root)/trash")
     }
 
@@ -118,7 +118,7 @@ struct Delete: AsyncParsableCommand {
             return try cluster.resource() == nil
         }
         guard try cluster.record() != nil else { return }
-        try await ControlClient(directory, waiting: Terminal.tellWaiting).delete(name)
+        try await ControlClient(reportingOn: directory).delete(name)
         Terminal.standardError.write("note: the data of \(name) is in \(directory.root)/trash\n")
     }
 }

@@ -1,5 +1,6 @@
 import ArgumentParser
 import ClusterAPI
+import Machine
 import MachineOperator
 import Verbs
 
@@ -9,6 +10,9 @@ struct Down: AsyncParsableCommand {
         discussion: """
             The members stay stopped, regardless of the spec, until you run `etcd-operator up`. If \
             no operator is running, this command stops them itself.
+
+            With scheduled or continuous backups, the operator also saves the last writes. The \
+            command warns if it could not.
 
             If the request is recorded but cannot be carried out yet, the command says so and \
             exits with 4; the operator completes it later.
@@ -31,8 +35,19 @@ struct Down: AsyncParsableCommand {
     func run() async throws {
         let directory = try state.open()
         try await selection.forEach(in: directory) { name in
-            try await ControlClient(directory, waiting: Terminal.tellWaiting).down(name)
+            try await ControlClient(reportingOn: directory).down(name)
             print("\(name.argument) is down; its data is kept")
         }
+    }
+}
+
+extension ControlClient {
+    /// A client that writes progress and warnings to standard error.
+    init(reportingOn directory: StateDirectory) {
+        self.init(
+            directory,
+            waiting: Terminal.tellWaiting,
+            warn: { Terminal.standardError.write("warning: \($0)\n") }
+        )
     }
 }

@@ -1,0 +1,101 @@
+import Backup
+import ClusterAPI
+package import Controller
+import Cryptography
+import DiskIO
+import EtcdProto
+import Machine
+import PlainText
+import Planning
+import StateFiles
+import SwiftProtobuf
+
+extension LogDirectory {
+    /// Queues the changes that were read from a stopped member, and deletes their file. The caller
+    /// holds the lock.
+    ///
+    /// - Throws: `.refused` if they cannot continue the delta log.
+    func queue(
+        _ writes: LastWrites,
+        of record: ClusterRecord,
+        in cluster: ClusterDirectory
+    ) throws(OperatorError) {
+        guard let file = writes.file, observation(of: record).isAstray != true else { return }
+        let path = "\(cluster.path)/\(file.path)"
+        let bytes = try onDisk { () throws(DiskError) -> [UInt8]? in
+            // An earlier attempt has queued them.
+            if try disk.status(path) == nil { return nil }
+            return try disk.read(path, maxSize: 64 << 20)
+        }
+        guard let bytes else { return }
+        var hash = SHA256()
+        hash.update(data: bytes)
+        let digest = hexadecimal(hash.finalize())
+        guard (file.sha256 ?? digest) == digest, let tail = try? Delta(serializedBytes: bytes),
+            let end = writes.end, tail.last == end.revision
+        else { throw OperatorError(.refused, "the copy of the last writes is damaged", at: path) }
+        let writer = try DeltaWriter(record, cluster, self)
+        if let evidence = try writer.history.revert(shownBy: tail, of: record) {
+            try writer.noteAstray()
+            throw OperatorError(reverted: record.cluster, evidence)
+        }
+        let compacted = DeltaBuilder.Flaw.compacted(writer.starts[0])
+        guard let start = writer.starts.first(where: { $0 >= tail.first }) else {
+            throw OperatorError(.refused, compacted.description)
+        }
+        if start != writer.starts[0] { writer.begin(at: start, after: compacted) }
+        var builder = try Self.builder(of: tail, from: start, record)
+        if let look = writer.look(before: start) { builder.add(look) }
+        var moment = Moment()
+        moment.revision = tail.last
+        moment.begun = writes.time.milliseconds
+        moment.ended = writes.time.milliseconds
+        builder.add(moment)
+        while var delta = builder.cut() {
+            delta.authRevision = writer.unknownAuthRevision == 0 ? 0 : end.authRevision
+            try writer.add(delta)
+        }
+        try writer.tell()
+        try onDisk { () throws(DiskError) in try disk.remove(path) }
+    }
+
+    /// The changes pass the same checks as those of a watch.
+    private static func builder(
+        of tail: Delta,
+        from start: Int64,
+        _ record: ClusterRecord
+    ) throws(OperatorError) -> DeltaBuilder {
+        var response = WatchResponse()
+        response.header.clusterID = UInt64(record.clusterID, radix: 16) ?? 0
+        response.events = tail.events.filter { $0.kv.modRevision >= start }
+        var builder = DeltaBuilder(of: response.header.clusterID, from: start)
+        do throws(DeltaBuilder.Flaw) {
+            try builder.add(response)
+        } catch {
+            throw OperatorError(.refused, error.description)
+        }
+        for term in tail.leases { builder.add(term) }
+        for lease in builder.unknownLeases {
+            var term = LeaseTerm()
+            term.id = lease
+            term.ttl = DeltaSession.endedLeaseTTL
+            builder.add(term)
+        }
+        return builder
+    }
+}
+
+extension BackupDirectory {
+    private var lastFlushFile: String { path + "/last-flush" }
+
+    var wantsLastFlush: Bool { ((try? disk.status(lastFlushFile)) ?? nil) != nil }
+
+    /// Asks the delta log's writer to store what the cluster has now and exit, or cancels that.
+    package func requestLastFlush(_ isWanted: Bool) throws(OperatorError) {
+        try onDisk { () throws(DiskError) in
+            guard try disk.status(path) != nil else { return }
+            guard isWanted else { return try disk.removeAll(lastFlushFile) }
+            try disk.replace(lastFlushFile, with: [], isDurable: false)
+        }
+    }
+}

@@ -1,0 +1,256 @@
+import Backup
+import ClusterAPI
+package import Controller
+import DiskIO
+package import Machine
+package import Planning
+import StateFiles
+
+/// Stores the last writes of a stopped cluster and its last heartbeat, or withdraws that heartbeat
+/// before a start. It needs no member, and can be repeated.
+package struct StopJob: Sendable {
+    private let cluster: ClusterDirectory
+    private let log: LogDirectory
+    private let order: StopOrder
+
+    package init(of cluster: ClusterDirectory, _ order: StopOrder) {
+        self.cluster = cluster
+        self.order = order
+        log = LogDirectory(of: cluster.backups)
+    }
+
+    /// Records a `StopResult`, and throws only if it cannot.
+    package func run() async throws(OperatorError) {
+        // An earlier operator's job must not report a stop after this one has withdrawn it.
+        guard let lock = try await enter(cluster.backups.stopPlace) else { return }
+        defer { lock.release() }
+        guard let record = try currentRecord() else { return }
+        var result: StopResult?
+        do throws(OperatorError) {
+            result = order.state == .starting ? withdraw(record) : try await save(record)
+        } catch {
+            result = StopResult(order, problem: error.description, isFinal: false)
+        }
+        guard let result, try currentRecord() != nil else { return }
+        try onDisk { () throws(DiskError) in
+            try log.disk.replace(cluster.backups.stopFile, with: StateFile.encode(result))
+        }
+    }
+
+    /// Nil if the order is out of date.
+    private func currentRecord() throws(OperatorError) -> ClusterRecord? {
+        guard let record = try cluster.record() else { return nil }
+        guard order.began != nil else { return record }
+        guard let stop = record.plannedStop, stop.order == order else { return nil }
+        return order.state == .starting || stop.incarnation == record.incarnation ? record : nil
+    }
+
+    /// Waits for a lock; nil if the order is out of date. The delta log writer of an earlier
+    /// release keeps its lock for about ten seconds after the members have stopped.
+    private func enter(_ place: WorkPlace) async throws(OperatorError) -> (any DiskLock)? {
+        let start = host.clocks.monotonicNow()
+        while try currentRecord() != nil, !Task.isCancelled {
+            if place.underWay() == nil || host.clocks.monotonicNow() - start >= .seconds(30) {
+                return try place.hold("an earlier backup job of \(cluster.name) has not exited")
+            }
+            await host.sleep(.milliseconds(200), nil)
+        }
+        return nil
+    }
+
+    private func stores(of record: ClusterRecord, timeout: Duration?) -> [BackupSeries] {
+        let spec = record.accepted.spec.backup
+        return zip(spec.stores, [ClusterSpec.StoreSlot.primary, .secondary]).map { store, slot in
+            // HTTP requests have timeouts of their own.
+            let limit: Duration? = timeout ?? (store.folder == nil ? nil : Duration.seconds(30))
+            let timed = store.timed(for: cluster.name, in: slot, timeout: limit)
+            var series = BackupSeries(of: cluster.name, in: timed)
+            series.hasKey = spec.keyFile != nil
+            return series
+        }
+    }
+
+    private func withdraw(_ record: ClusterRecord) -> StopResult {
+        // A new work volume has no fence, and this heartbeat promises nothing.
+        let fence = cluster.backups.memory().forStores(of: record.accepted.spec.backup).fence
+        var problem: String?
+        for series in stores(of: record, timeout: .seconds(4)) {
+            do throws(StoreError) {
+                if let fence, try !series.admits(fence) { continue }
+                guard let last = try series.heartbeatNumbers(of: record.uid).last else { continue }
+                let saved = log.observation(of: record).revision
+                try series.add(Heartbeat(.starting, of: record, saved: saved), after: last)
+            } catch {
+                problem = problem ?? error.description
+            }
+        }
+        return StopResult(order, problem: problem, isFinal: problem == nil)
+    }
+
+    private func save(_ record: ClusterRecord) async throws(OperatorError) -> StopResult? {
+        // With this lock, no heartbeat of the delta log can follow the last one.
+        guard let lock = try await enter(log.place) else { return nil }
+        defer { lock.release() }
+        let isBackingUp = cluster.backups.underWay() != nil
+        let memory = cluster.backups.memory().forStores(of: record.accepted.spec.backup)
+        guard let fence = memory.fence else {
+            return StopResult(order, problem: "the cluster has no backup", isFinal: !isBackingUp)
+        }
+        var unqueued: String?
+        do throws(OperatorError) {
+            if let writes = order.lastWrites { try log.queue(writes, of: record, in: cluster) }
+        } catch {
+            guard error.code == .refused else { throw error }
+            unqueued = error.description
+        }
+        let waiting = try onDisk { () throws(DiskError) in try log.waiting() }
+        let all = stores(of: record, timeout: nil)
+        var failure: OperatorError?
+        var lacks: [String] = []
+        for series in all {
+            do throws(OperatorError) {
+                try upload(waiting, to: series, fence, record)
+                if let lack = try announce(in: series, memory, record) { lacks.append(lack) }
+            } catch {
+                // A higher epoch in either store stops the uploads to both (safety rule 29).
+                if error.code == .refused { throw error }
+                failure = failure ?? error
+            }
+        }
+        if let failure { throw failure }
+        try release(waiting, of: record, isComplete: lacks.count < all.count)
+        guard let lack = lacks.first else { return StopResult(order, problem: nil, isFinal: true) }
+        // A backup may yet finish, and one store catches up with the other.
+        let isFinal = !isBackingUp && lacks.count == all.count
+        return StopResult(order, problem: unqueued ?? lack, isFinal: isFinal)
+    }
+
+    private func upload(
+        _ segments: [DeltaObject],
+        to series: BackupSeries,
+        _ fence: Fence,
+        _ record: ClusterRecord
+    ) throws(OperatorError) {
+        let spec = record.accepted.spec.backup
+        let isOurs = try storing { () throws(StoreError) in
+            spec.stores.count > 1 ? try series.admitsAsOneOfTwo(fence) : try series.admits(fence)
+        }
+        guard isOurs else {
+            let what = "another operator has taken over the backups of \(cluster.name)"
+            throw OperatorError(.refused, what)
+        }
+        let ring = try spec.keyRing()
+        try QueueCheck(log).check(segments, against: series, ring)
+        for segment in segments {
+            let packed = try onDisk { () throws(DiskError) in try log.packed(segment) }
+            let sealed = segment.sealed(packed, ring, of: cluster.name)
+            try storing { () throws(StoreError) in try series.add(sealed.part, sealed.packed) }
+        }
+    }
+
+    /// Writes one store's last heartbeat, and returns why the store may lack a write.
+    private func announce(
+        in series: BackupSeries,
+        _ memory: BackupMemory,
+        _ record: ClusterRecord
+    ) throws(OperatorError) -> String? {
+        let contents = try storing { () throws(StoreError) in
+            try series.contents(known: memory.stores == nil ? memory.backups : [], of: record.uid)
+        }
+        let fulls = contents.kept.filter { $0.lineage == record.lineage && $0.cause != .safety }
+        let newest = fulls.map(\.revision).max()
+        let full = fulls.last { $0.revision == newest }
+        let segments: [DeltaObject] = full.map { contents.deltas(after: $0) } ?? []
+        let saved: Int64 = segments.last?.last ?? newest ?? 0
+        let problem = lack(in: series.store.place, full, saved: saved, record)
+        var state: Heartbeat.State = problem == nil ? .stopped : .saved
+        if order.state == .deleted {
+            state = .deleted
+        } else if problem != nil, try claimsStop(series, record) {
+            // The store was away when the cluster last started.
+            state = .starting
+        }
+        var heartbeat = Heartbeat(state, of: record, saved: saved)
+        heartbeat.revision = order.lastWrites?.end?.revision
+        heartbeat.backup = full?.name
+        if !segments.isEmpty { heartbeat.segments = segments.suffix(10).map(\.fileName) }
+        if state == .deleted { heartbeat.isComplete = problem == nil }
+        guard try currentRecord() != nil else {
+            throw OperatorError(.refused, "the stop of \(cluster.name) is over")
+        }
+        _ = try storing { [heartbeat] () throws(StoreError) in try series.add(heartbeat) }
+        return problem
+    }
+
+    /// Whether standbys take the store for complete. A `saved` heartbeat does not change that.
+    private func claimsStop(
+        _ series: BackupSeries,
+        _ record: ClusterRecord
+    ) throws(OperatorError) -> Bool {
+        try storing { () throws(StoreError) -> Bool in
+            let numbers = try series.heartbeatNumbers(of: record.uid)
+            for number in numbers.suffix(BackupSeries.keptHeartbeats).reversed() {
+                do throws(StoreError) {
+                    let found = try series.heartbeat(number, of: record.uid)
+                    if let found, found.state != .saved { return found.isFinal }
+                } catch {
+                    guard error.kind == .damaged else { throw error }
+                }
+            }
+            return false
+        }
+    }
+
+    /// Nil if the backup and the segments that lead to `saved` have every acknowledged write.
+    private func lack(
+        in place: String,
+        _ full: Backup?,
+        saved: Int64,
+        _ record: ClusterRecord
+    ) -> String? {
+        if let doubt = order.lastWrites?.doubt { return doubt }
+        guard let end = order.lastWrites?.end else { return "the members were not stopped first" }
+        guard let full else { return "\(place) has no full backup of timeline \(record.lineage)" }
+        if log.observation(of: record).isAstray == true || log.revert(of: record.lineage) != nil {
+            return "the cluster has diverged from its delta log"
+        }
+        guard saved == end.revision else {
+            return "the cluster stopped at revision \(end.revision), and \(place) ends at \(saved)"
+        }
+        // etcd 3.4 does not report its auth revision, which is 1 until the first change.
+        guard (full.authRevision ?? 1) >= end.authRevision else {
+            return "users or roles may have changed since backup \(full.name)"
+        }
+        return nil
+    }
+
+    /// Records that every store has these segments, and removes them from the queue.
+    private func release(
+        _ segments: [DeltaObject],
+        of record: ClusterRecord,
+        isComplete: Bool
+    ) throws(OperatorError) {
+        try onDisk { () throws(DiskError) in
+            if var seen = log.observation(), seen.incarnation == record.incarnation {
+                let last = segments.last { $0.lineage == record.lineage }
+                seen.revision = max(seen.revision, last?.last ?? 0)
+                (seen.failure, seen.uploads) = (nil, nil)
+                if isComplete, seen.revision == order.lastWrites?.end?.revision {
+                    seen.time = order.lastWrites?.time
+                }
+                try log.save(seen)
+            }
+            for segment in segments { try log.remove(segment) }
+        }
+    }
+}
+
+extension BackupDirectory {
+    fileprivate var stopPlace: WorkPlace { WorkPlace(path: path + "/stop", disk: disk) }
+    fileprivate var stopFile: String { path + "/stop/state.json" }
+
+    /// If it cannot be read, the job runs again.
+    var stopResult: StopResult? {
+        (try? StateFile.load(StopResult.self, at: stopFile, on: disk)) ?? nil
+    }
+}

@@ -1,0 +1,108 @@
+package import ClusterAPI
+
+/// How far `replicas: 0`, `down` or a deletion has got with saving the cluster's last writes.
+///
+/// Nothing keeps clients from writing until the members exit. So the last writes are read from a
+/// stopped member's database, and appended to the delta log.
+package struct PlannedStop: Hashable, Sendable, Codable {
+    package enum Stage: String, Hashable, Sendable, Codable {
+        /// The members serve, while the delta log is flushed or a full backup is taken.
+        case flushing
+        /// The members exit, and their databases are read.
+        case stopping
+        /// A job stores the last writes, and the last heartbeat.
+        case saving
+        case ended
+        /// The cluster is to run again, and the stores may still say that it has stopped.
+        case withdrawing
+    }
+
+    package var stage = Stage.flushing
+    /// Tells this stop from others. No time limit depends on it.
+    package var began: Timestamp
+    package var incarnation: Int
+    package var isDeletion = false
+    /// `BackupObservation.tried` when the stop began.
+    package var earlierAttempt: Timestamp?
+    /// The members that may have been running when a quorum last served; nil if none served.
+    package var lastRunning: [String]?
+    /// The members that had a CORRUPT alarm then.
+    package var suspects: [String] = []
+    @Shared package var lastWrites: LastWrites?
+    /// Why an ended stop may have left writes unsaved.
+    package var problem: String?
+
+    package init(began: Timestamp, incarnation: Int) {
+        (self.began, self.incarnation) = (began, incarnation)
+    }
+
+    /// On Kubernetes, the members' Pods must stay.
+    package var readsMembers: Bool { stage == .flushing || stage == .stopping }
+
+    /// What the stores have yet to be told.
+    package var order: StopOrder? {
+        switch stage {
+        case .saving: StopOrder(isDeletion ? .deleted : .stopped, began: began, lastWrites)
+        case .withdrawing: StopOrder(.starting, began: began, nil)
+        case .flushing, .stopping, .ended: nil
+        }
+    }
+
+    func moved(to stage: Stage) -> PlannedStop {
+        var next = self
+        next.stage = stage
+        return next
+    }
+
+    var summary: String {
+        switch stage {
+        case .flushing: "back up the latest writes"
+        case .stopping: "prepare to stop the members"
+        case .saving: "save the last writes"
+        case .ended: "complete the stop"
+        case .withdrawing: "prepare to start the members"
+        }
+    }
+}
+
+/// Has a job tell the stores about a stop, or about the start after one.
+package struct StopOrder: Hashable, Sendable, Codable {
+    package enum State: String, Hashable, Sendable, Codable {
+        case stopped, deleted, starting
+    }
+
+    package var state: State
+    /// That of the `PlannedStop`; nil for a deletion on Kubernetes, which the record does not show.
+    package var began: Timestamp?
+    @Shared package var lastWrites: LastWrites?
+
+    package init(_ state: State, began: Timestamp?, _ lastWrites: LastWrites?) {
+        (self.state, self.began) = (state, began)
+        self.lastWrites = lastWrites
+    }
+}
+
+/// What became of a `StopOrder`.
+package struct StopResult: Hashable, Sendable, Codable {
+    package var order: StopOrder
+    /// Nil if every store has all that the order asks for.
+    package var problem: String?
+    /// Another attempt would change nothing.
+    package var isFinal: Bool
+
+    package init(_ order: StopOrder, problem: String?, isFinal: Bool) {
+        (self.order, self.problem, self.isFinal) = (order, problem, isFinal)
+    }
+}
+
+extension ClusterRecord {
+    /// `down`, a deletion or `replicas: 0` asks for the members to stop.
+    package var isMeantToStop: Bool {
+        desired != .up || accepted.spec.replicas == 0 && activity.permits(.shutdown)
+    }
+}
+
+extension ClusterSpec.Backup {
+    /// The operator saves writes without being asked.
+    package var isAutomatic: Bool { store.isThere && (continuous.isEnabled || schedule != nil) }
+}

@@ -1,0 +1,43 @@
+import AgentProtocol
+import ClusterAPI
+package import Controller
+package import Planning
+import Synchronization
+
+extension PodRuntime {
+    package func databaseEnd(of member: String) async throws(OperatorError) -> DatabaseEnd {
+        try await send(.databaseEnd, to: member).required(\.databaseEnd)
+    }
+
+    package func exportChanges(
+        of member: String,
+        after revision: Int64
+    ) async throws(OperatorError) -> LastWrites.File {
+        _ = try await send(.exportChanges(after: revision), to: member)
+        let path = LastWrites.exportPath
+        let digest = try await copySnapshot(path, from: .member(member), to: [.work])
+        do throws(OperatorError) {
+            _ = try await send(.clearRecoveryWork, to: member)
+        } catch {
+            context.warn("cannot delete the copy of the last writes", error)
+        }
+        return LastWrites.File(path: LastWrites.receivedPath, sha256: digest)
+    }
+
+    /// Has the terminating work Pod tell the stores that the EtcdCluster was deleted. There is no
+    /// finalizer, so this is tried once, and nothing waits for it.
+    func announceDeletion() async {
+        guard let known = record.withLock({ $0 }), known.phase == .bootstrapped, known.ownsObjects,
+            known.accepted.spec.backup.store.isThere
+        else { return }
+        var writes: LastWrites?
+        if let stop = known.plannedStop, stop.incarnation == known.incarnation {
+            writes = stop.stage == .withdrawing ? nil : stop.lastWrites
+        }
+        do throws(OperatorError) {
+            try await work.send(.startJob(job: .announce(StopOrder(.deleted, began: nil, writes))))
+        } catch {
+            context.warn("cannot tell the backup store that the cluster was deleted", error)
+        }
+    }
+}

@@ -1,0 +1,140 @@
+import ClusterAPI
+import Planning
+import Testing
+
+@Suite struct PlannedStopTests {
+    private static let names = ["orders-0", "orders-1", "orders-2"]
+
+    /// Scaled to 0 at revision 5, with a backup of revision 3 and a log flushed to revision 4.
+    private func stopping(_ stage: PlannedStop.Stage?, running: Bool) -> Observation {
+        var record = Orders.record(.bootstrapped)
+        if let stage {
+            record.plannedStop = PlannedStop(began: Orders.now.wall, incarnation: 1)
+            record.plannedStop?.stage = stage
+        }
+        var seen = Orders.cluster(record, running: running)
+        seen.spec.replicas = 0
+        seen.spec.backup.store.folder = "/backups"
+        seen.spec.backup.continuous.isEnabled = true
+        var backups = BackupObservation(store: "/backups")
+        backups.last = BackupTests.last(ago: 60)
+        backups.last?.revision = 3
+        backups.looked = Orders.now.wall
+        backups.log = LogObservation(incarnation: 1, first: 3, revision: 4)
+        backups.log?.saved = 4
+        backups.log?.flushedFor = Orders.now.wall
+        seen.backups = backups
+        return seen
+    }
+
+    private func next(_ seen: Observation) -> PlannedStop? {
+        guard case .setPlannedStop(let stop)? = plan(seen).steps.first else { return nil }
+        return stop
+    }
+
+    private func warning(_ seen: Observation) -> String? {
+        plan(seen).notes.first { $0.reason == .lastWritesUnsaved }?.message
+    }
+
+    @Test func `members serve until the log is flushed, for at most five seconds`() {
+        #expect(next(stopping(nil, running: true))?.stage == .flushing)
+        var seen = stopping(.flushing, running: true)
+        #expect(next(seen)?.lastRunning == Self.names)
+        seen.backups?.log?.flushedFor = nil
+        #expect(plan(seen).steps.isEmpty && plan(seen).jobs == [.writeDeltaLog])
+        seen.stopStageAge = .seconds(5)
+        #expect(next(seen)?.stage == .stopping)
+    }
+
+    @Test func `a stop without a quorum waits for no flush`() {
+        var seen = stopping(.flushing, running: false)
+        seen.backups?.isFollowed = true
+        #expect(next(seen)?.stage == .stopping && next(seen)?.lastRunning == nil)
+    }
+
+    @Test func `down takes a backup first if users have changed, unless the store is dead`() {
+        var seen = stopping(.flushing, running: true).with { $0.want(.down) }
+        seen.backups?.log?.needsFull = "users or roles have changed"
+        seen.backups?.log?.need = 1
+        #expect(plan(seen).steps.isEmpty)
+        #expect(plan(seen).jobs == [.take(BackupOrder("the cluster is stopping"))])
+        seen.backups?.unusable = "connection refused"
+        #expect(next(seen)?.stage == .stopping)
+    }
+
+    @Test func `a busy cluster without a delta log gets one last backup`() throws {
+        var seen = stopping(.flushing, running: true)
+        seen.spec.backup.continuous.isEnabled = false
+        seen.spec.backup.schedule = try Schedule(parsing: "@hourly")
+        #expect(plan(seen).waitingFor == "a last full backup")
+        var idle = seen
+        idle.backups?.last?.revision = 5
+        #expect(next(idle)?.stage == .stopping)
+        seen.backups?.tried = Orders.now.wall
+        #expect(next(seen)?.stage == .stopping)
+    }
+
+    @Test func `the last writes are read once every member has exited`() {
+        let running = stopping(.stopping, running: true)
+        #expect(plan(running).steps == [.stop(members: ["orders-1", "orders-2"])])
+        #expect(plan(stopping(.stopping, running: false)).steps == [.readLastWrites(after: 4)])
+    }
+
+    @Test func `a silent store delays hibernation briefly, and is reported and retried`() throws {
+        var seen = stopping(.saving, running: false)
+        let order = try #require(seen.known.plannedStop?.order)
+        #expect(plan(seen).phase == .stopping && warning(seen) == nil)
+        seen.stopStageAge = .seconds(15)
+        #expect(plan(seen).phase == .hibernated && plan(seen).jobs.contains(.announce(order)))
+        let report = status(of: seen, plan: plan(seen), failure: nil, previous: nil)
+        #expect(report.condition(.backupHealthy)?.reason == "LastWritesUnsaved")
+        seen.backups?.stop = StopResult(order, problem: nil, isFinal: true)
+        #expect(next(seen)?.stage == .ended && warning(seen) == nil)
+    }
+
+    @Test func `deleting a stopped cluster tells the store, and warns if that fails`() throws {
+        var seen = stopping(.ended, running: false).undeclared.with { $0.want(.deleted) }
+        let stop = try #require(next(seen))
+        let order = try #require(stop.order)
+        seen = seen.with { $0.plannedStop = stop }
+        #expect(order.state == .deleted && plan(seen).steps.isEmpty)
+        seen.backups?.stop = StopResult(order, problem: "access denied", isFinal: false)
+        #expect(plan(seen).steps == [.discard] && plan(seen).jobs.isEmpty)
+        #expect(warning(seen)?.contains("access denied") == true)
+    }
+
+    @Test func `a start waits five seconds for the stop to be withdrawn`() throws {
+        var seen = stopping(.ended, running: false)
+        seen.spec.replicas = 3
+        let stop = try #require(next(seen))
+        let order = try #require(stop.order)
+        seen = seen.with { $0.plannedStop = stop }
+        #expect(order.state == .starting && plan(seen).steps.isEmpty)
+        seen.stopStageAge = .seconds(5)
+        #expect(plan(seen).steps.count == 3 && plan(seen).jobs.contains(.announce(order)))
+        seen.backups?.stop = StopResult(order, problem: nil, isFinal: true)
+        #expect(plan(seen).steps == [.setPlannedStop(nil)])
+    }
+
+    @Test func `only clean shutdowns or the WALs prove that no write is missing`() {
+        var record = stopping(.stopping, running: false).known
+        record.plannedStop?.lastRunning = Self.names
+        var evidence = StopEvidence(record)
+        for (name, index) in zip(Self.names, [8, 9, 7] as [UInt64]) {
+            var end = DatabaseEnd(revision: Int64(index), authRevision: 1, appliedIndex: index)
+            end.wasClosed = true
+            evidence.databases[name] = end
+        }
+        #expect(evidence.source?.member == "orders-1" && evidence.doubt == nil)
+        evidence.databases["orders-0"]?.wasClosed = false
+        #expect(evidence.doubt == "orders-0 is not known to have shut down cleanly")
+        evidence.wals["orders-0"] = WALEnd(term: 2, index: 12, commit: 8)
+        evidence.wals["orders-1"] = WALEnd(term: 2, index: 9, commit: 9)
+        // The third WAL decides whether entry 10 was committed.
+        #expect(evidence.doubt != nil)
+        evidence.wals["orders-2"] = WALEnd(term: 2, index: 10, commit: 7)
+        #expect(evidence.doubt != nil)
+        evidence.wals["orders-2"] = WALEnd(term: 2, index: 9, commit: 7)
+        #expect(evidence.doubt == nil)
+    }
+}
