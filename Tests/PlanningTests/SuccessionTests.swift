@@ -4,7 +4,7 @@ import Testing
 
 @Suite struct SuccessionTests {
     private func checked(_ change: (inout SuccessionObservation) -> Void) -> Observation {
-        var seen = Orders.cluster()
+        var seen = Orders.healthy()
         var succession = SuccessionObservation()
         change(&succession)
         seen.backups = BackupObservation(store: "/backups")

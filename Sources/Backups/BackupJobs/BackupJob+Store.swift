@@ -105,7 +105,7 @@ extension BackupJob {
         do throws(OperatorError) {
             let series = try BackupSeries(of: record.cluster, spec)
             let contents = try storing { () throws(StoreError) in
-                let all = try series.contents(known: memory.known, of: record.uid, checking: check)
+                let all = try memory.list(series, of: record, checking: check)
                 // One of two stores that was emptied is refilled instead.
                 if !isEmptied, series.secondary == nil {
                     let place = cluster.writerPlace.description

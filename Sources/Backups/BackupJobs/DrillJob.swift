@@ -150,7 +150,7 @@ extension BackupSeries.Contents {
     fileprivate func randomMoment(of uid: String) -> PointInTime? {
         guard let base = kept.filter({ $0.uid == uid }).randomElement() else { return nil }
         var moment = PointInTime(base.name)
-        let last = deltas(after: base).last?.last ?? base.revision
+        let last = replayEnd(from: base)
         if last > base.revision { moment.wanted.revision = .random(in: base.revision...last) }
         return moment
     }

@@ -8,7 +8,7 @@ extension Timeline {
     func line(among all: [Timeline]) -> [Timeline] {
         var line = [self]
         while let last = line.last {
-            let earlier = all.filter { $0.id.uid == last.id.uid && $0.id < last.id }
+            let earlier = all.filter(last.continues)
             let next =
                 earlier.max { $0.id < $1.id }
                 ?? all.first { $0.id == last.origin?.parent?.timeline }

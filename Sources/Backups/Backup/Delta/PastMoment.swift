@@ -27,7 +27,11 @@ extension BackupSeries {
     ) throws(StoreError) -> PastMoment {
         let fulls = contents.trusted.filter { $0.lineage == lineage }
         if let full = fulls.last(where: { $0.time == time }) { return PastMoment(full) }
-        let parts = contents.deltas.filter { $0.lineage == lineage }.sorted { $0.last < $1.last }
+        var parts = Array(contents.segments(of: lineage))
+        // Sorting copies the log, and only overlapping segments need it.
+        if zip(parts, parts.dropFirst()).contains(where: { $0.last > $1.last }) {
+            parts.sort { $0.last < $1.last }
+        }
         let reads = known + contents.reads(of: lineage)
         var refusal: StoreError?
         for index in BackupSeries.positions(of: time, among: parts) {

@@ -110,7 +110,7 @@ extension Timeline {
         origin?.skipped?.contains(incarnation) ?? false
     }
 
-    fileprivate func continues(_ other: Timeline) -> Bool {
+    package func continues(_ other: Timeline) -> Bool {
         id.uid == other.id.uid && other.id < id && !skips(other.id.incarnation)
     }
 }

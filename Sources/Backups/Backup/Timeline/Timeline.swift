@@ -26,7 +26,7 @@ package struct Timeline: Hashable, Sendable {
         origin: TimelineOrigin?,
         canRepeatOrigin: Bool,
         backups: [Backup],
-        segments: [DeltaObject],
+        segments: ArraySlice<DeltaObject>,
         limit: Timestamp?
     ) {
         func credible(_ time: Timestamp) -> Timestamp {
@@ -74,7 +74,6 @@ extension BackupSeries.Contents {
     /// people: only `TimelineChoice` tells which has the newest data.
     package var timelines: [Timeline] {
         let backups = Dictionary(grouping: present, by: \.timeline)
-        let segments = Dictionary(grouping: deltas, by: \.lineage)
         // A user may have removed a timeline's directory, and left its origin.
         let announced = origins.keys.filter { lineages.contains($0.description) }
         let ids = Set(backups.keys).union(announced).union([current].compactMap(\.self))
@@ -84,7 +83,7 @@ extension BackupSeries.Contents {
                 origin: origins[id],
                 canRepeatOrigin: backups[id] == nil && origins[id].map(canRepeat) == true,
                 backups: backups[id] ?? [],
-                segments: segments[id.description] ?? [],
+                segments: segments(of: id.description),
                 limit: limit
             )
             // The timeline that took over may have been pruned since.

@@ -98,6 +98,14 @@ final class DeltaWriter: Sendable {
         )
         starts = start.revisions
         var seen = start.seen
+        // The log reaches further back than was listed. Store checks find the gaps in that part.
+        if let listed = contents?.omitted[lineage]?.before,
+            contents?.segments(of: lineage).firstAfterHole == listed
+        {
+            let isKnown = last?.incarnation == record.incarnation && last?.store == seen.store
+            let first = isKnown ? last?.first : fulls.map(\.revision).min()
+            seen.first = min(seen.first, first ?? seen.first)
+        }
         seen.uploads = nil
         // Segments that are written again lack the reads that they had.
         let sampled = last?.incarnation == record.incarnation ? last?.sampled : nil
@@ -129,7 +137,7 @@ final class DeltaWriter: Sendable {
             // One of two stores that hangs must not delay the segments for the other.
             let series = try BackupSeries(of: record.cluster, spec, timeout: .seconds(10))
             let contents = try storing { () throws(StoreError) in
-                try series.contents(known: memory.backups, of: record.uid)
+                try series.recentContents(known: memory.backups, of: record.uid)
             }
             // The unreachable one of two stores may have the end of the log.
             let isIncomplete = contents.epochs[lineage] == nil || contents.outage != nil

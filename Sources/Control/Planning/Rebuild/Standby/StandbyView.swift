@@ -140,7 +140,8 @@ final class StandbyView {
     /// Why a promotion goes ahead without having caught up: the store may be lost with the source.
     private var reasonNotToWait: String? {
         guard let asked = seen.promotionAsked, pending == nil, seen.staged?.failure == nil,
-            now.since(max(asked, seen.staged?.updated ?? asked)) >= StandbyView.storeTimeout,
+            now.since(asked) >= StandbyView.storeTimeout,
+            hasPassed(StandbyView.storeTimeout, since: seen.staged?.updated ?? asked),
             failure != nil || seen.backupsAbsence != nil || seen.fetching == StandbyOrder.listing
         else { return nil }
         return "later changes may be missing: \(failure ?? "the store did not respond")"
