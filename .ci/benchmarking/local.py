@@ -7,7 +7,7 @@ import select
 import signal
 import subprocess
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from pathlib import Path
 
 from . import Failed, Json, progress
@@ -30,6 +30,7 @@ class Operator:
         # Part of the command line of each of its processes.
         self.marker = str(self.state)
         self.process: subprocess.Popen[bytes] | None = None
+        self.environment: Mapping[str, str] = os.environ
         self.specs.mkdir()
 
     def command(self, *arguments: str | Path) -> Command:
@@ -39,7 +40,8 @@ class Operator:
         return run(*self.command(*arguments))
 
     def start(self) -> int:
-        self.process = daemon(self.command("run", self.specs), self.log, os.environ, session=True)
+        command = self.command("run", self.specs)
+        self.process = daemon(command, self.log, self.environment, session=True)
         return self.process.pid
 
     def declare(self, specs: dict[str, Json], kind: str = "EtcdCluster") -> None:

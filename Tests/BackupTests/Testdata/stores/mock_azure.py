@@ -100,7 +100,7 @@ class Azure(MockStore):
         lines = [request.method] + [headers.get(name.lower(), "") for name in SIGNED_HEADERS]
         lines += [f"{name}:{headers[name]}" for name in sorted(headers) if name.startswith("x-ms-")]
         lines.append(f"/{ACCOUNT}{request.path}")
-        lines += [f"{name}:{value}" for name, value in sorted(request.query.items())]
+        lines += [f"{name.lower()}:{value}" for name, value in sorted(request.query.items())]
         return f"SharedKey {ACCOUNT}:{self.sign(lines)}"
 
     def permissions(self, request):
@@ -169,7 +169,13 @@ class Azure(MockStore):
         if key or request.query.get("restype") != "container":
             raise refusal(400, "InvalidUri")
         prefix = request.query.get("prefix", "")
-        keys, marker = self.page(prefix, request.query.get("marker", ""))
+        version = request.query.get("sv") or request.headers["x-ms-version"]
+        version = request.query.get("api-version", version)
+        if version > self.settings.get("version", version):
+            raise refusal(400, "InvalidHeaderValue")
+        first = request.query.get("startFrom", "") if version >= "2026-02-06" else ""
+        limit = int(request.query.get("maxresults", 5000))
+        keys, marker = self.page(prefix, request.query.get("marker", ""), first, limit)
         entries = "".join(self.entry(key, self.objects[key]) for key in keys)
         return xml_response(
             f'<EnumerationResults ServiceEndpoint="{self.url}/{ACCOUNT}" ContainerName="{BUCKET}">'

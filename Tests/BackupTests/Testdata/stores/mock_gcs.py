@@ -210,7 +210,8 @@ class GCS(MockStore):
         }
 
     def list_objects(self, request):
-        keys, token = self.page(request.query.get("prefix", ""), request.query.get("pageToken", ""))
+        wanted = (request.query.get(name, "") for name in ("prefix", "pageToken", "startOffset"))
+        keys, token = self.page(*wanted)
         items = [self.resource(key) for key in keys]
         page = {"kind": "storage#objects", "items": items, "nextPageToken": token}
         return json_response({name: value for name, value in page.items() if value})

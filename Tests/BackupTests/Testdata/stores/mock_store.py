@@ -1,4 +1,4 @@
-"""What the mocks of Azure Blob Storage and Google Cloud Storage share.
+"""What the mocks of S3, Azure Blob Storage and Google Cloud Storage share.
 
 A mock keeps one bucket or container, `backups`, in memory. Once it listens, it prints one line of
 JSON with its endpoint and credentials. Keys and certificates need the package `cryptography`.
@@ -14,11 +14,15 @@ A POST of a JSON object to /_mock injects faults, and returns the requests since
     {"hold": KEY}               make an object immutable
     {"revoke": true}            invalidate all access tokens
     {"pageSize": N}             list at most N objects in a response
+    {"ignoreStart": true}       list from the beginning, whatever name a request starts at
+    {"version": DATE}           Azure: refuse later API versions
+    {"add": [KEY, ...]}         store objects of one byte
     {"ignoreConditions": true}  overwrite an object even if the request forbids it
 """
 
 import argparse
 import base64
+import bisect
 import datetime
 import hashlib
 import http.server
@@ -98,12 +102,29 @@ def new_key():
     return key, pem.decode()
 
 
+class Objects(dict):
+    """Keeps its keys sorted too, so that listing a long delta log is fast."""
+
+    def __init__(self):
+        super().__init__()
+        self.names = []
+
+    def __setitem__(self, key, value):
+        if key not in self:
+            bisect.insort(self.names, key)
+        super().__setitem__(key, value)
+
+    def __delitem__(self, key):
+        super().__delitem__(key)
+        del self.names[bisect.bisect_left(self.names, key)]
+
+
 class MockStore:
     """Subclasses implement `handle(request)` and `credentials()`."""
 
     def __init__(self, url):
         self.url = url
-        self.objects = {}
+        self.objects = Objects()
         self.tokens = {}
         self.settings = {"pageSize": 1000}
         self.log = []
@@ -114,6 +135,8 @@ class MockStore:
             self.objects[changes.pop("archive")].is_archived = True
         if "hold" in changes:
             self.objects[changes.pop("hold")].is_held = True
+        for key in changes.pop("add", []):
+            self.objects[key] = Stored(b"x")
         if changes.pop("revoke", False):
             self.tokens.clear()
         self.settings.update(changes)
@@ -145,11 +168,12 @@ class MockStore:
         scheme, _, token = request.headers.get("Authorization", "").partition(" ")
         return self.tokens.get(token) if scheme == "Bearer" else None
 
-    def page(self, prefix, marker):
+    def page(self, prefix, marker, first="", limit=5000):
         """Returns the keys of one page, and the marker of the next or an empty string."""
-        start = base64.b64decode(marker).decode()
-        keys = sorted(key for key in self.objects if key.startswith(prefix) and key >= start)
-        size = self.settings["pageSize"]
+        first = "" if self.settings.get("ignoreStart") else first
+        names, size = self.objects.names, min(self.settings["pageSize"], limit)
+        start = bisect.bisect_left(names, max(prefix, first, base64.b64decode(marker).decode()))
+        keys = [key for key in names[start : start + size + 1] if key.startswith(prefix)]
         following = keys[size].encode() if len(keys) > size else b""
         return keys[:size], base64.b64encode(following).decode()
 
