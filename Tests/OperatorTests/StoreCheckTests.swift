@@ -1,0 +1,54 @@
+import Backup
+import BackupJobs
+import ClusterAPI
+import DiskIO
+import Machine
+import Planning
+import StateFiles
+import StorageDoubles
+import Testing
+
+@Suite struct StoreCheckTests {
+    @Test func `a reverted machine does not count the backups of a forgotten timeline`() throws {
+        let stores = try TwoStores()
+        var later = try stores.addBackup(at: 10, to: [0, 1])
+        (later.name, later.incarnation) = ("full-20", 2)
+        let object = try stores.disk.open("/full-10.object", .read)
+        for copy in stores.copies { try copy.add(later, object, .none) { _ in } }
+        let seen = try stores.check(catchesUp: false)
+        #expect(seen.last?.name == "full-10" && seen.count == 1 && seen.problems.isEmpty)
+    }
+
+    @Test func `a check skips old segments without shortening the log, until a new one is lost`()
+        throws
+    {
+        let stores = try TwoStores()
+        for revision: Int64 in [10, 180] { try stores.addBackup(at: revision, to: [0, 1]) }
+        let segments = try stride(from: Int64(11), to: 210, by: 10).map { first in
+            try stores.addSegment(from: first, to: [0, 1])
+        }
+        let path = stores.cluster.backups.path + "/log"
+        let log = LogObservation(incarnation: 1, first: 10, revision: 210)
+        try stores.disk.createDirectory(path)
+        try stores.disk.replace(path + "/state.json", with: StateFile.encode(log))
+        var host = JobHost()
+        host.store = { spec in
+            guard let store = try? FolderStore(spec.folder ?? "", pageSize: 4) else {
+                fatalError("cannot open the store")
+            }
+            return store
+        }
+        func check(without segment: DeltaObject?) throws -> BackupObservation {
+            if let segment {
+                for store in 0...1 {
+                    try FileDisk().remove(stores.path(segment.fileName, in: store))
+                }
+            }
+            return try JobHost.$current.withValue(host) { try stores.check(catchesUp: false) }
+        }
+        #expect(try check(without: nil).log?.first == 10)
+        let skipping = try check(without: segments[5])
+        #expect(skipping.log?.first == 10 && skipping.logLoss == nil)
+        #expect(try check(without: segments[18]).logLoss?.contains("191 to 200") == true)
+    }
+}
