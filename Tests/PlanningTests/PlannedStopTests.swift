@@ -112,6 +112,8 @@ import Testing
         #expect(order.state == .starting && plan(seen).steps.isEmpty)
         seen.stopStageAge = .seconds(5)
         #expect(plan(seen).steps.count == 3 && plan(seen).jobs.contains(.announce(order)))
+        seen.backups?.stop = StopResult(order, problem: "the former store is gone", isFinal: true)
+        #expect(plan(seen).steps.count == 3 && warning(seen)?.contains("former store") == true)
         seen.backups?.stop = StopResult(order, problem: nil, isFinal: true)
         #expect(plan(seen).steps == [.setPlannedStop(nil)])
     }

@@ -63,7 +63,11 @@ final class QueueCheck: Sendable {
         let key = "\(series.store.place) \(segment.lineage)"
         if let known = listings.withLock({ $0[key] }) { return known }
         let uid = TimelineID(segment.lineage)?.uid
-        let contents = try storing { () throws(StoreError) in try series.contents(of: uid) }
+        let contents = try storing { () throws(StoreError) in
+            let recent = try series.recentContents(of: uid)
+            let isEnough = recent.omitted[segment.lineage]?.before ?? 0 <= segment.first
+            return isEnough ? recent : try series.contents(of: uid)
+        }
         let found: [DeltaObject] = contents.deltas.filter {
             $0.lineage == segment.lineage && $0.last >= segment.first
         }

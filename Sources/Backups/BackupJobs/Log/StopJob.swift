@@ -84,7 +84,33 @@ package struct StopJob: Sendable {
                 problem = problem ?? error.description
             }
         }
-        return StopResult(order, problem: problem, isFinal: problem == nil)
+        let former = announceMove(record)
+        return StopResult(order, problem: problem ?? former, isFinal: problem == nil)
+    }
+
+    /// Tells the stores that the spec has dropped since the stop, and returns why that failed. They
+    /// may be gone for good, so it is not repeated.
+    private func announceMove(_ record: ClusterRecord) -> String? {
+        let kept = record.accepted.spec.backup.stores.map(\.place)
+        let path = cluster.backups.stoppedRecordFile
+        do throws(OperatorError) {
+            guard let old = try StateFile.load(ClusterRecord.self, at: path, on: log.disk) else {
+                return nil
+            }
+            var problem: String?
+            let former = zip(old.accepted.spec.backup.stores, stores(of: old, timeout: .seconds(4)))
+            for (store, series) in former where !kept.contains(store.place) {
+                do throws(StoreError) {
+                    guard let last = try series.heartbeatNumbers(of: old.uid).last else { continue }
+                    try series.add(Heartbeat(.moved, of: old, saved: 0), after: last)
+                } catch {
+                    problem = "\(error.naming(series.store.place)); give its standbys the new store"
+                }
+            }
+            return problem
+        } catch {
+            return error.description
+        }
     }
 
     private func save(_ record: ClusterRecord) async throws(OperatorError) -> StopResult? {
@@ -96,6 +122,7 @@ package struct StopJob: Sendable {
         guard let fence = memory.fence else {
             return StopResult(order, problem: "the cluster has no backup", isFinal: !isBackingUp)
         }
+        try StateFile.save(record, at: cluster.backups.stoppedRecordFile, on: log.disk)
         var unqueued: String?
         do throws(OperatorError) {
             if let writes = order.lastWrites { try log.queue(writes, of: record, in: cluster) }
@@ -155,7 +182,10 @@ package struct StopJob: Sendable {
         _ record: ClusterRecord
     ) throws(OperatorError) -> String? {
         let contents = try storing { () throws(StoreError) in
-            try series.contents(known: memory.stores == nil ? memory.backups : [], of: record.uid)
+            try series.recentContents(
+                known: memory.stores == nil ? memory.backups : [],
+                of: record.uid
+            )
         }
         let fulls = contents.kept.filter { $0.lineage == record.lineage && $0.cause != .safety }
         let newest = fulls.map(\.revision).max()
@@ -247,6 +277,8 @@ package struct StopJob: Sendable {
 
 extension BackupDirectory {
     fileprivate var stopPlace: WorkPlace { WorkPlace(path: path + "/stop", disk: disk) }
+    /// Names the stores that were told of the last stop.
+    fileprivate var stoppedRecordFile: String { path + "/stop/record.json" }
     fileprivate var stopFile: String { path + "/stop/state.json" }
 
     /// If it cannot be read, the job runs again.

@@ -135,7 +135,11 @@ extension ClusterView {
     func withdrawStop() -> [Proposal] {
         guard let stop = record.plannedStop else { return [] }
         let why = "the cluster is to run again"
-        if seen.backups == nil || stop.stage == .withdrawing && stopResult?.isFinal == true {
+        // The warning about a former store stays for a day.
+        let isOver = stopResult?.problem == nil || seen.stopStageAge >= .seconds(86_400)
+        if seen.backups == nil
+            || stop.stage == .withdrawing && stopResult?.isFinal == true && isOver
+        {
             return [.act(.setPlannedStop(nil), because: why)]
         }
         guard stop.stage == .withdrawing else {
