@@ -38,7 +38,7 @@ package struct ClusterDirectory: Sendable {
     package func record() throws(OperatorError) -> ClusterRecord? {
         let file = path + "/cluster.json"
         guard let bytes = try StateFile.read(file, on: disk) else { return nil }
-        let known = known(bytes)
+        let known = known(bytes) ?? encoder.lastRead(bytes)
         let found: ClusterRecord =
             if let known {
                 known
@@ -61,9 +61,7 @@ package struct ClusterDirectory: Sendable {
                 remedy: "restore it from a copy (cluster.json.previous is the previous version)"
             )
         }
-        // Cache this version's encoding, not the bytes read: another version may have omitted
-        // fields.
-        if known == nil { _ = encoder.encode(found) }
+        if known == nil { encoder.noteRead(found, from: bytes) }
         return found
     }
 

@@ -28,6 +28,16 @@ struct RecordCopy {
 final class RecordEncoder: Sendable {
     /// The two latest encodings: one for `cluster.json` and one for the copies.
     private let known = Mutex<[(record: ClusterRecord, bytes: [UInt8])]>([])
+    /// Kept apart from those, because another version may have omitted fields.
+    private let read = Mutex<(record: ClusterRecord, bytes: [UInt8])?>(nil)
+
+    func noteRead(_ record: ClusterRecord, from bytes: [UInt8]) {
+        read.withLock { $0 = (record, bytes) }
+    }
+
+    func lastRead(_ bytes: [UInt8]) -> ClusterRecord? {
+        read.withLock { $0?.bytes == bytes ? $0?.record : nil }
+    }
 
     func encode(_ record: ClusterRecord) -> [UInt8] {
         known.withLock { known in
