@@ -40,7 +40,7 @@ import Testing
         #expect(store.contents.backup("latest") == nil)
         let problem = store.contents.choice(.name).problem ?? ""
         #expect(problem.contains("at revision 25") && problem.contains("from revision 20"))
-        #expect(store.seen(by: "a-1").replacement?.contains("b-1") == true)
+        #expect(store.seen(by: "a-1").replacement?.text.contains("b-1") == true)
         #expect(store.seen(by: "b-1").replacement == nil)
         store.contents.notes.deleted = ["a"]
         #expect(latest(store) == "b-1 over a-1")
@@ -78,7 +78,7 @@ import Testing
         store.begin("a-1", .empty, at: 0)
         store.backup("a-1", 10, at: 100)
         store.begin("a-2", .restore, at: 200, from: ("a-1", 10))
-        #expect(store.seen(by: "a-1").replacement?.contains("reverted") == true)
+        #expect(store.seen(by: "a-1").replacement?.isForgotten == true)
         #expect(store.seen(by: "a-1").choice(.cluster("a")).timeline?.id.incarnation == 1)
         store.contents.notes.resumed[Histories.id("a-1")] = 2
         #expect(latest(store) == "a-1 or a-2")
@@ -88,6 +88,7 @@ import Testing
 
         store.begin("a-3", .restore, at: 300, from: ("a-1", 10)) { $0.skipped = [2] }
         #expect(latest(store) == "a-2 or a-3" && store.seen(by: "a-3").replacement != nil)
+        #expect(latest(store, .branch(Histories.id("a-1"))) == "a-3")
         store.takeOver(by: "a-3")
         #expect(latest(store) == "a-3" && store.seen(by: "a-3").replacement == nil)
     }

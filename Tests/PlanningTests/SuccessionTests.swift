@@ -12,13 +12,23 @@ import Testing
         return seen
     }
 
-    @Test func `a replaced cluster is stalled, and goes on serving`() {
-        let seen = checked { $0.replacement = "timeline b-1 has replaced a-1" }
+    @Test(arguments: [false, true])
+    func `a replaced cluster is stalled, and goes on serving`(isReverted: Bool) {
+        let seen = checked { ($0.replacement, $0.isReverted) = ("it was replaced", isReverted) }
         let report = status(of: seen, plan: plan(seen), failure: nil, previous: nil)
         #expect(plan(seen).steps.isEmpty && report.condition(.available)?.status == .true)
         #expect(report.condition(.stalled)?.reason == "Superseded")
         #expect(report.condition(.stalled)?.message.contains("--take-over") == true)
+        #expect(report.condition(.ready)?.status == (isReverted ? .true : .false))
         #expect(report.condition(.backupHealthy)?.status == .false)
+    }
+
+    @Test func `a clock that was set back causes one store check`() {
+        var seen = checked { _ in }
+        seen.backups?.tried = seen.now.wall.advanced(by: .seconds(7200))
+        #expect(plan(seen).jobs == [.checkStore])
+        seen.backups?.looked = seen.now.wall
+        #expect(plan(seen).jobs.isEmpty)
     }
 
     @Test func `a reverted record does not use a timeline's ID again`() {

@@ -91,7 +91,8 @@ extension BackupJob {
 
 extension SuccessionObservation {
     fileprivate mutating func judge(_ contents: BackupSeries.Contents) {
-        replacement = contents.replacement
+        let found = contents.replacement
+        (replacement, isReverted) = (found?.text, found?.isForgotten ?? false)
         conflict = replacement == nil ? contents.choice(.name).conflict : nil
     }
 }

@@ -36,8 +36,11 @@ package enum TimelineChoice: Hashable, Sendable {
             let own = all.filter { $0.uid == uid }
             self.init(among: [own.filter(\.tip.isCurrent), own].first { !$0.isEmpty } ?? all)
         case .branch(let id):
-            let exact = all.filter { $0.tip.id == id }
-            self.init(among: exact.isEmpty ? all.filter { $0.contains(id) } : exact)
+            // A timeline that a reverted machine has resumed stands for that machine's branch.
+            let next = TimelineID(uid: id.uid, incarnation: id.incarnation + 1)
+            let own = all.filter { $0.contains(id) }
+            let resumed = own.filter { !$0.contains(next) }
+            self.init(among: resumed.isEmpty ? own : resumed)
         case .line(let id, let revision): self.init(among: all.related(to: id.uid, at: revision))
         case .restored(let id):
             let own = all.filter { $0.timelines.contains { $0.restores.contains(id) } }
@@ -113,21 +116,22 @@ extension BackupSeries.Contents {
     }
 
     /// Says what has taken the place of the `current` timeline; nil if nothing has.
-    package var replacement: String? {
+    package var replacement: (text: String, isForgotten: Bool)? {
         let all = Branch.all(in: timelines)
         guard let own = all.first(where: \.tip.isCurrent) else { return nil }
         // The times of a release without origins are no decision.
         let successor = all.last { other in
             other.supersedes(own) && (other.tip.origin != nil || !other.tip.takeovers.isEmpty)
         }
-        if let successor { return "timeline \(successor.tip) has replaced \(own.tip.id)" }
+        if let successor { return ("timeline \(successor.tip) has replaced \(own.tip.id)", false) }
         let forgotten = all.last { other in
             other.uid == own.uid && !own.contains(other.tip.id) && !own.supersedes(other)
         }
-        return forgotten.map {
-            "the store has timeline \($0.tip) of this cluster, which its record lacks: this "
-                + "machine was reverted to an earlier state, or copied"
-        }
+        guard let forgotten else { return nil }
+        let text =
+            "the store has timeline \(forgotten.tip) of this cluster, which its record lacks: this "
+            + "machine was reverted to an earlier state, or copied"
+        return (text, true)
     }
 
     /// The other clusters that neither have replaced the `current` timeline nor were replaced by it.

@@ -116,7 +116,10 @@ package struct HeartbeatReader: Codable {
         guard let promise, promise.state != .unlogged else { return nil }
         var state = SourceState()
         let late = Int64(max(0, promise.lateSeconds ?? 0)) * 1000
-        let since = order.time(at: heard - late)
+        var since = order.time(at: heard - late)
+        if promise.timeline != timeline, let known = order.source?.behindSince ?? order.synced {
+            since = min(since, known)
+        }
         let stated = Timestamp(seconds: promise.time.seconds)
         if promise.isFinal, promise.timeline == timeline { state.finalRevision = promise.saved }
         if promise.state == .moved {

@@ -93,15 +93,17 @@ package struct StandbyCourse: Hashable, Sendable {
     ) -> Timeline? {
         let advice = "name the one to follow in spec.standby.timeline"
         func newest(continuing id: TimelineID) -> Timeline? {
-            let found = TimelineChoice(.branch(id), among: all).leaders
-            return found.count == 1 ? found[0] : all.first { $0.id == id && $0.isRestorable }
+            let found = TimelineChoice(.branch(id), among: all)
+            guard case .ambiguous = found else { return found.leaders.first }
+            warning = found.problem.map { "\($0); \(advice)" }
+            return nil
         }
         func line(of id: TimelineID, at revision: Int64) -> TimelineChoice {
             TimelineChoice(.line(of: id, revision: revision), among: all)
         }
         if let named {
             guard let own = TimelineID(named).flatMap(newest) else {
-                warning = "the store has no backup of spec.standby.timeline \(named)"
+                warning = warning ?? "the store has no backup of spec.standby.timeline \(named)"
                 return nil
             }
             let leaders = line(of: own.id, at: own.revision).leaders

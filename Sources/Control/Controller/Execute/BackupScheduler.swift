@@ -31,6 +31,8 @@ final class BackupScheduler {
     /// The start time of the last fetch that recorded a result.
     private var lastFetch: Timestamp?
     private var fetchesWithoutResult = 0
+    /// The planner dates checks by the job's clock. If that is wrong, one is always due.
+    private var lastCheck: Duration?
     private var deltaLogStarted = Duration.zero
     private var deltaLogBackoff = Duration.seconds(1)
     /// The rewind that failed last, and how long it waits.
@@ -60,13 +62,13 @@ final class BackupScheduler {
         if generation != seen.generation {
             // The edit may have corrected the cause of a failure, so no backoff outlasts it.
             generation = seen.generation
-            notBefore = [:]
+            (notBefore, lastCheck) = ([:], nil)
             fetchesWithoutResult = 0
         }
         if case .read(let record) = seen.record, incarnation != record.incarnation {
             // The jobs that a rebuild has interrupted must not delay those of the new timeline.
             incarnation = record.incarnation
-            notBefore = [:]
+            (notBefore, lastCheck) = ([:], nil)
         }
         var admitted: [BackgroundJob] = []
         for job in jobs where !running.contains(job.kind) {
@@ -74,7 +76,9 @@ final class BackupScheduler {
                 (failedRewind, notBefore[job.kind]) = (nil, nil)
             }
             if let time = notBefore[job.kind], now < time { continue }
+            if job == .checkStore, let lastCheck, now - lastCheck < .seconds(5) { continue }
             guard fleet.begin(job.kind, of: cluster, at: now) else { continue }
+            if job == .checkStore { lastCheck = now }
             running.insert(job.kind)
             if case .writeDeltaLog = job { deltaLogStarted = now }
             if case .fetch(let restore) = job {

@@ -104,13 +104,15 @@ extension ClusterView {
         guard let backups = seen.backups, backups.underWay == nil, !spec.paused,
             record.phase == .bootstrapped, record.desired != .deleted
         else { return false }
-        guard let last = [backups.looked, backups.tried].compactMap(\.self).max() else {
+        // Later times mean that the clock was set back.
+        let limit = seen.now.wall.advanced(by: .seconds(300))
+        let times = [backups.looked, backups.tried].compactMap(\.self).filter { $0 <= limit }
+        guard let last = times.max() else {
             return true
         }
         if backups.isCatchUpDue(lastCheck: last, at: seen.now.wall) { return true }
         let age = seen.now.wall.since(last)
-        // A negative age means that the clock was set back.
-        if age < .seconds(-300) || mayHaveSuccessor(backups, age: age) { return true }
+        if mayHaveSuccessor(backups, age: age) { return true }
         // The check tells the stores that a new timeline has replaced the data that they have.
         if let origin = record.origin, origin.cause != .empty, backups.claimed != record.lineage,
             backups.last?.incarnation != record.incarnation

@@ -4,6 +4,8 @@ import ClusterAPI
 package struct SuccessionObservation: Hashable, Sendable, Codable {
     /// What has taken its place; nil if nothing has.
     package var replacement: String?
+    /// That is a timeline of its own, which it has forgotten.
+    package var isReverted = false
     /// Why a new cluster could not restore `latest`, although nothing has replaced this one.
     package var conflict: String?
     /// The highest of this cluster's incarnations in the stores.
@@ -39,7 +41,11 @@ extension ClusterView {
     func reportSupersession(_ findings: inout Findings) -> [Proposal] {
         // After a switchover, the stopped primary is as its user wants it.
         if isMeantToRun, let message = seen.supersession {
-            findings.note(.unmet, .superseded, message)
+            // After a revert, no other cluster is meant to have the clients, so it stays ready.
+            let isReverted = seen.backups?.succession?.isReverted == true
+            var note = Note(isReverted ? .advice : .unmet, .superseded, message)
+            note.needsUser = true
+            findings.add(note)
         }
         return []
     }
