@@ -25,9 +25,9 @@ import Testing
 
     @Test func `a clock that was set back causes one store check`() {
         var seen = checked { _ in }
-        seen.backups?.tried = seen.now.wall.advanced(by: .seconds(7200))
+        seen.backups?.tried = Orders.now.wall.advanced(by: .seconds(7200))
         #expect(plan(seen).jobs == [.checkStore])
-        seen.backups?.looked = seen.now.wall
+        seen.backups?.looked = Orders.now.wall
         #expect(plan(seen).jobs.isEmpty)
     }
 

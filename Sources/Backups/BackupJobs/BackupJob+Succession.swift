@@ -39,6 +39,7 @@ extension BackupJob {
                 try copy.announce(record.origins ?? [], in: own)
             }
         }
+        try cluster.announceMoveOfBackups(record)
         if replaced.isEmpty { return }
         all.notes.takeovers.insert(takeover)
         seen.judge(all)

@@ -75,6 +75,8 @@ extension OperatorWorld {
         guard let index = processes.firstIndex(where: { $0 === process }) else { return }
         processes.remove(at: index)
         note(.end, "process \(process.id) of \(process.name) exits: \(status) \(lastWords)")
+        // It may have committed a write since the last observation.
+        if status == .code(0), let replica = process.active { site?.world.history.observe(replica) }
         process.replica?.close()
         process.lock?.release()
         // Another holder's lock would go when this is released again.

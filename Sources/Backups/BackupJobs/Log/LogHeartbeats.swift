@@ -108,32 +108,3 @@ final class LogHeartbeats: Sendable {
         }
     }
 }
-
-extension Heartbeat {
-    /// For a job other than the delta log's. A cluster without that log promises no next one.
-    init(_ state: State, of record: ClusterRecord, saved: Int64) {
-        let isUnlogged =
-            [.saved, .starting].contains(state) && !record.accepted.spec.backup.continuous.isEnabled
-        let now = host.clocks.wallNow()
-        self.init(isUnlogged ? .unlogged : state, of: record.timeline, saved: saved, at: now)
-    }
-}
-
-extension ClusterDirectory {
-    /// Tells the stores of a delta log that an edit of the spec has ended it. A store that cannot
-    /// be told must not delay the next log, and its standbys notice the silence.
-    ///
-    /// - Parameter old: The record that the log began with.
-    func announceEndOfLog(of old: ClusterRecord, _ fence: Fence) throws(OperatorError) {
-        guard let now = try record(), now.timeline == old.timeline else { return }
-        let spec = now.accepted.spec.backup
-        for store in old.accepted.spec.backup.stores {
-            let stays = spec.stores.contains { $0.place == store.place }
-            if stays, spec.continuous.isEnabled { continue }
-            let timed = store.timed(for: name, in: .primary, timeout: .seconds(3))
-            let series = BackupSeries(of: name, in: timed)
-            guard (try? series.admits(fence)) == true else { continue }
-            _ = try? series.add(Heartbeat(stays ? .unlogged : .moved, of: old, saved: 0))
-        }
-    }
-}

@@ -84,33 +84,9 @@ package struct StopJob: Sendable {
                 problem = problem ?? error.description
             }
         }
-        let former = announceMove(record)
+        // A former store may be gone for good, so its failure is final.
+        let former = cluster.announceMove(since: cluster.backups.stoppedRecordFile, to: record)
         return StopResult(order, problem: problem ?? former, isFinal: problem == nil)
-    }
-
-    /// Tells the stores that the spec has dropped since the stop, and returns why that failed. They
-    /// may be gone for good, so it is not repeated.
-    private func announceMove(_ record: ClusterRecord) -> String? {
-        let kept = record.accepted.spec.backup.stores.map(\.place)
-        let path = cluster.backups.stoppedRecordFile
-        do throws(OperatorError) {
-            guard let old = try StateFile.load(ClusterRecord.self, at: path, on: log.disk) else {
-                return nil
-            }
-            var problem: String?
-            let former = zip(old.accepted.spec.backup.stores, stores(of: old, timeout: .seconds(4)))
-            for (store, series) in former where !kept.contains(store.place) {
-                do throws(StoreError) {
-                    guard let last = try series.heartbeatNumbers(of: old.uid).last else { continue }
-                    try series.add(Heartbeat(.moved, of: old, saved: 0), after: last)
-                } catch {
-                    problem = "\(error.naming(series.store.place)); give its standbys the new store"
-                }
-            }
-            return problem
-        } catch {
-            return error.description
-        }
     }
 
     private func save(_ record: ClusterRecord) async throws(OperatorError) -> StopResult? {

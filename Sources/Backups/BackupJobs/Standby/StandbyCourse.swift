@@ -49,9 +49,9 @@ package struct StandbyCourse: Hashable, Sendable {
             let own = all.first { $0.id == point.timeline && $0.isRestorable }
             // The store may be behind the standby, or be one that the source has left.
             if own == nil, timeline.id.uid == point.uid, timeline.id < point.timeline {
-                warning =
-                    "the store lacks the standby's timeline \(point.timeline); to go back to "
-                    + "\(timeline), create the standby again"
+                let advice =
+                    contents.outage?.caveat ?? "to go back to \(timeline), create the standby again"
+                warning = "the store lacks the standby's timeline \(point.timeline); \(advice)"
                 return
             }
             if waits, timeline.backups.isEmpty {
