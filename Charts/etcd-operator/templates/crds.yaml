@@ -345,7 +345,7 @@ spec:
                     default: 100ms
                     x-kubernetes-validations:
                     - rule: '[(self.contains(''d'') ? timestamp(int(double(self.substring(0, self.indexOf(''d''))) * 86400.0)) - timestamp(0) + (self.endsWith(''d'') ? duration(''0s'') : duration(self.substring(self.indexOf(''d'') + 1))) : duration(self))].all(time, (time >= duration(''5ms'') && time <= duration(''10s'')))'
-                      message: must be a duration from 5ms to 10s in whole milliseconds, such as 100ms or 1m30s
+                      message: must be a duration from 5ms to 10s in whole milliseconds, such as 100ms or 5s
                   electionTimeout:
                     type: string
                     pattern: ^(0|([0-9]+(\.[0-9]{1,3})?d)?([0-9]+(\.[0-9]{1,3})?h|[0-9]+(\.[0-9]{1,3})?m|[0-9]+(\.[0-9]{1,3})?s|[0-9]+ms)*)$
@@ -355,7 +355,7 @@ spec:
                     default: 1s
                     x-kubernetes-validations:
                     - rule: '[(self.contains(''d'') ? timestamp(int(double(self.substring(0, self.indexOf(''d''))) * 86400.0)) - timestamp(0) + (self.endsWith(''d'') ? duration(''0s'') : duration(self.substring(self.indexOf(''d'') + 1))) : duration(self))].all(time, (time >= duration(''50ms'') && time <= duration(''50s'')))'
-                      message: must be a duration from 50ms to 50s in whole milliseconds, such as 100ms or 1m30s
+                      message: must be a duration from 50ms to 50s in whole milliseconds, such as 100ms or 5s
                   snapshotCount:
                     type: integer
                     format: int64
@@ -398,7 +398,7 @@ spec:
                         default: 1h
                         x-kubernetes-validations:
                         - rule: '[(self.contains(''d'') ? timestamp(int(double(self.substring(0, self.indexOf(''d''))) * 86400.0)) - timestamp(0) + (self.endsWith(''d'') ? duration(''0s'') : duration(self.substring(self.indexOf(''d'') + 1))) : duration(self))].all(time, (time >= duration(''1s'') && time <= duration(''8760h'')))'
-                          message: must be a duration from 1s to 365d in whole seconds, such as 100ms or 1m30s
+                          message: must be a duration from 1s to 365d in whole seconds, such as 5s or 1m30s
                       revisions:
                         type: integer
                         format: int64
@@ -534,7 +534,7 @@ spec:
                     default: 1m
                     x-kubernetes-validations:
                     - rule: '[(self.contains(''d'') ? timestamp(int(double(self.substring(0, self.indexOf(''d''))) * 86400.0)) - timestamp(0) + (self.endsWith(''d'') ? duration(''0s'') : duration(self.substring(self.indexOf(''d'') + 1))) : duration(self))].all(time, (time >= duration(''1s'') && time <= duration(''1h'')))'
-                      message: must be a duration from 1s to 1h in whole seconds, such as 100ms or 1m30s
+                      message: must be a duration from 1s to 1h in whole seconds, such as 5s or 1m30s
                   replaceAfter:
                     type: string
                     pattern: ^(0|([0-9]+(\.[0-9]{1,2})?d)?([0-9]+(\.[0-9]{1,2})?h|[0-9]+(\.[0-9])?m|[0-9]+s)*)$
@@ -544,7 +544,7 @@ spec:
                     default: 5m
                     x-kubernetes-validations:
                     - rule: '[(self.contains(''d'') ? timestamp(int(double(self.substring(0, self.indexOf(''d''))) * 86400.0)) - timestamp(0) + (self.endsWith(''d'') ? duration(''0s'') : duration(self.substring(self.indexOf(''d'') + 1))) : duration(self))].all(time, (time >= duration(''1s'') && time <= duration(''24h'')))'
-                      message: must be a duration from 1s to 1d in whole seconds, such as 100ms or 1m30s
+                      message: must be a duration from 1s to 1d in whole seconds, such as 5s or 1m30s
                   learnerTimeout:
                     type: string
                     pattern: ^(0|([0-9]+(\.[0-9]{1,2})?d)?([0-9]+(\.[0-9]{1,2})?h|[0-9]+(\.[0-9])?m|[0-9]+s)*)$
@@ -554,7 +554,7 @@ spec:
                     default: 10m
                     x-kubernetes-validations:
                     - rule: '[(self.contains(''d'') ? timestamp(int(double(self.substring(0, self.indexOf(''d''))) * 86400.0)) - timestamp(0) + (self.endsWith(''d'') ? duration(''0s'') : duration(self.substring(self.indexOf(''d'') + 1))) : duration(self))].all(time, (time >= duration(''10s'') && time <= duration(''24h'')))'
-                      message: must be a duration from 10s to 1d in whole seconds, such as 100ms or 1m30s
+                      message: must be a duration from 10s to 1d in whole seconds, such as 1m30s or 12h
                   nodeTimeout:
                     type: string
                     pattern: ^(0|([0-9]+(\.[0-9]{1,2})?d)?([0-9]+(\.[0-9]{1,2})?h|[0-9]+(\.[0-9])?m|[0-9]+s)*)$
@@ -563,7 +563,7 @@ spec:
                     description: How long a rollout or restore waits for an autoscaler to add a node, and a member for its volume to be attached. Lower it where no node will come. Defaults to 10m. Kubernetes only.
                     x-kubernetes-validations:
                     - rule: '[(self.contains(''d'') ? timestamp(int(double(self.substring(0, self.indexOf(''d''))) * 86400.0)) - timestamp(0) + (self.endsWith(''d'') ? duration(''0s'') : duration(self.substring(self.indexOf(''d'') + 1))) : duration(self))].all(time, (time >= duration(''15s'') && time <= duration(''24h'')))'
-                      message: must be a duration from 15s to 1d in whole seconds, such as 100ms or 1m30s
+                      message: must be a duration from 15s to 1d in whole seconds, such as 1m30s or 12h
                   leases:
                     type: string
                     enum:
@@ -591,7 +591,7 @@ spec:
                         default: 2m
                         x-kubernetes-validations:
                         - rule: '[(self.contains(''d'') ? timestamp(int(double(self.substring(0, self.indexOf(''d''))) * 86400.0)) - timestamp(0) + (self.endsWith(''d'') ? duration(''0s'') : duration(self.substring(self.indexOf(''d'') + 1))) : duration(self))].all(time, (time >= duration(''1s'') && time <= duration(''24h'')))'
-                          message: must be a duration from 1s to 1d in whole seconds, such as 100ms or 1m30s
+                          message: must be a duration from 1s to 1d in whole seconds, such as 5s or 1m30s
                     default: {}
                   dataLoss:
                     type: object
@@ -614,7 +614,7 @@ spec:
                         default: 2m
                         x-kubernetes-validations:
                         - rule: '[(self.contains(''d'') ? timestamp(int(double(self.substring(0, self.indexOf(''d''))) * 86400.0)) - timestamp(0) + (self.endsWith(''d'') ? duration(''0s'') : duration(self.substring(self.indexOf(''d'') + 1))) : duration(self))].all(time, (time >= duration(''1s'') && time <= duration(''24h'')))'
-                          message: must be a duration from 1s to 1d in whole seconds, such as 100ms or 1m30s
+                          message: must be a duration from 1s to 1d in whole seconds, such as 5s or 1m30s
                     default: {}
                 default:
                   unhealthyAfter: 1m
@@ -670,7 +670,7 @@ spec:
                     default: 10m
                     x-kubernetes-validations:
                     - rule: 'type(self) == int || [(self.contains(''d'') ? timestamp(int(double(self.substring(0, self.indexOf(''d''))) * 86400.0)) - timestamp(0) + (self.endsWith(''d'') ? duration(''0s'') : duration(self.substring(self.indexOf(''d'') + 1))) : duration(self))].all(time, time == duration(''0s'') || (time >= duration(''10s'') && time <= duration(''24h'')))'
-                      message: must be 0 or a duration from 10s to 1d in whole seconds, such as 100ms or 1m30s
+                      message: must be 0 or a duration from 10s to 1d in whole seconds, such as 1m30s or 12h
                 default: {}
               upgrade:
                 type: object
@@ -718,7 +718,7 @@ spec:
                     description: How long before its expiry a certificate is replaced in mode Auto. Defaults to 30d.
                     x-kubernetes-validations:
                     - rule: '[(self.contains(''d'') ? timestamp(int(double(self.substring(0, self.indexOf(''d''))) * 86400.0)) - timestamp(0) + (self.endsWith(''d'') ? duration(''0s'') : duration(self.substring(self.indexOf(''d'') + 1))) : duration(self))].all(time, (time >= duration(''1h'') && time <= duration(''4320h'')))'
-                      message: must be a duration from 1h to 180d in whole seconds, such as 100ms or 1m30s
+                      message: must be a duration from 1h to 180d in whole seconds, such as 12h or 7d
                   extraNames:
                     type: array
                     maxItems: 32
@@ -750,7 +750,7 @@ spec:
                     description: How long clients get to update their files in each of the first two stages of a CA rotation. Defaults to 7d.
                     x-kubernetes-validations:
                     - rule: '[(self.contains(''d'') ? timestamp(int(double(self.substring(0, self.indexOf(''d''))) * 86400.0)) - timestamp(0) + (self.endsWith(''d'') ? duration(''0s'') : duration(self.substring(self.indexOf(''d'') + 1))) : duration(self))].all(time, (time >= duration(''1s'') && time <= duration(''2160h'')))'
-                      message: must be a duration from 1s to 90d in whole seconds, such as 100ms or 1m30s
+                      message: must be a duration from 1s to 90d in whole seconds, such as 5s or 1m30s
                   waitForClients:
                     type: boolean
                     description: Set to false after a leak, so that a CA rotation drops the old CA even if that cuts off clients in status.tls.clients. Defaults to true.
@@ -1570,7 +1570,7 @@ spec:
                         default: "30d"
                         x-kubernetes-validations:
                         - rule: '[(self.contains(''d'') ? timestamp(int(double(self.substring(0, self.indexOf(''d''))) * 86400.0)) - timestamp(0) + (self.endsWith(''d'') ? duration(''0s'') : duration(self.substring(self.indexOf(''d'') + 1))) : duration(self))].all(time, (time >= duration(''1h'') && time <= duration(''87600h'')))'
-                          message: must be a duration from 1h to 3650d in whole seconds, such as 100ms or 1m30s
+                          message: must be a duration from 1h to 3650d in whole seconds, such as 12h or 7d
                     default: {}
                   encryption:
                     type: object
@@ -1616,7 +1616,7 @@ spec:
                         default: 0s
                         x-kubernetes-validations:
                         - rule: 'type(self) == int || [(self.contains(''d'') ? timestamp(int(double(self.substring(0, self.indexOf(''d''))) * 86400.0)) - timestamp(0) + (self.endsWith(''d'') ? duration(''0s'') : duration(self.substring(self.indexOf(''d'') + 1))) : duration(self))].all(time, time == duration(''0s'') || (time >= duration(''10s'') && time <= duration(''8760h'')))'
-                          message: must be 0 or a duration from 10s to 365d in whole seconds, such as 100ms or 1m30s
+                          message: must be 0 or a duration from 10s to 365d in whole seconds, such as 1m30s or 12h
                       rto:
                         anyOf:
                         - type: integer
@@ -1630,7 +1630,7 @@ spec:
                         default: 0s
                         x-kubernetes-validations:
                         - rule: 'type(self) == int || [(self.contains(''d'') ? timestamp(int(double(self.substring(0, self.indexOf(''d''))) * 86400.0)) - timestamp(0) + (self.endsWith(''d'') ? duration(''0s'') : duration(self.substring(self.indexOf(''d'') + 1))) : duration(self))].all(time, time == duration(''0s'') || (time >= duration(''1s'') && time <= duration(''8760h'')))'
-                          message: must be 0 or a duration from 1s to 365d in whole seconds, such as 100ms or 1m30s
+                          message: must be 0 or a duration from 1s to 365d in whole seconds, such as 5s or 1m30s
                     default: {}
                   continuous:
                     type: object
@@ -1649,7 +1649,7 @@ spec:
                         default: 10s
                         x-kubernetes-validations:
                         - rule: '[(self.contains(''d'') ? timestamp(int(double(self.substring(0, self.indexOf(''d''))) * 86400.0)) - timestamp(0) + (self.endsWith(''d'') ? duration(''0s'') : duration(self.substring(self.indexOf(''d'') + 1))) : duration(self))].all(time, (time >= duration(''1s'') && time <= duration(''1h'')))'
-                          message: must be a duration from 1s to 1h in whole seconds, such as 100ms or 1m30s
+                          message: must be a duration from 1s to 1h in whole seconds, such as 5s or 1m30s
                       flushSize:
                         anyOf:
                         - type: integer
@@ -1991,7 +1991,7 @@ spec:
                             description: How long to keep backups, in addition to those that the policy keeps. Policies other than Window ignore the default value; 30d without a policy selects Window.
                             x-kubernetes-validations:
                             - rule: '[(self.contains(''d'') ? timestamp(int(double(self.substring(0, self.indexOf(''d''))) * 86400.0)) - timestamp(0) + (self.endsWith(''d'') ? duration(''0s'') : duration(self.substring(self.indexOf(''d'') + 1))) : duration(self))].all(time, (time >= duration(''1h'') && time <= duration(''87600h'')))'
-                              message: must be a duration from 1h to 3650d in whole seconds, such as 100ms or 1m30s
+                              message: must be a duration from 1h to 3650d in whole seconds, such as 12h or 7d
                     x-kubernetes-validations:
                     - rule: (has(self.store) && (has(self.store.file) || has(self.store.s3) || has(self.store.pvc) || has(self.store.azure) || has(self.store.gcs)))
                       message: store is required
@@ -2996,23 +2996,23 @@ spec:
                         description: Why newer changes are not being saved. For one day after a gap in the delta log, gives the cause of the gap.
                   recoverable:
                     type: object
-                    description: Range of points in time that can be restored.
+                    description: Newest range in which every time and revision can be restored. Without continuous backup, it is the latest backup. Older backups can be restored too.
                     properties:
                       from:
                         type: object
-                        description: Earliest restorable point.
+                        description: Start of the range.
                         properties:
                           revision:
                             type: integer
                             format: int64
-                            description: Earliest restorable revision.
+                            description: First revision of the range.
                           time:
                             type: string
                             format: date-time
-                            description: Time at which the earliest restorable revision was saved.
+                            description: First time of the range.
                       to:
                         type: object
-                        description: Latest restorable point.
+                        description: End of the range.
                         properties:
                           revision:
                             type: integer
@@ -3197,11 +3197,11 @@ spec:
                   synced:
                     type: string
                     format: date-time
-                    description: When the standby last had everything in the source's store.
+                    description: When the standby last had all that its source had, by its heartbeats.
                   lagSeconds:
                     type: integer
                     format: int64
-                    description: Seconds since then. It excludes changes that the source has not uploaded.
+                    description: Seconds since then. A silent source counts as lag.
                   message:
                     type: string
                     description: Why the standby lags, or what else to know before a promotion.
