@@ -23,6 +23,7 @@ import Testing
     /// in so many seconds.
     private static func cluster(dueIn seconds: Int64 = 60) -> Observation {
         var seen = Orders.healthy()
+        for index in seen.members.indices { seen.members[index].probe.revision = 7 }
         seen.spec.backup.store.folder = "/backups"
         seen.spec.backup.schedule = try? Schedule(parsing: "@hourly")
         seen.backups = BackupObservation(store: "/backups")
@@ -30,6 +31,13 @@ import Testing
         seen.backups?.next = Timestamp(seconds: Orders.now.wall.seconds + seconds)
         seen.backups?.afterNext = Timestamp(seconds: Orders.now.wall.seconds + seconds + 3600)
         return seen
+    }
+
+    @Test func `a backup that is ahead of its cluster is not healthy`() {
+        var seen = Self.cluster()
+        seen.backups?.last?.revision = 8
+        let report = status(of: seen, plan: plan(seen), failure: nil, previous: nil)
+        #expect(report.condition(.backupHealthy)?.message.contains("ahead of the cluster") == true)
     }
 
     @Test func `a backup is due when the schedule says so, and when there is none of this life`() {

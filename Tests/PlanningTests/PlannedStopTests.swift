@@ -113,7 +113,9 @@ import Testing
         seen.stopStageAge = .seconds(5)
         #expect(plan(seen).steps.count == 3 && plan(seen).jobs.contains(.announce(order)))
         seen.backups?.stop = StopResult(order, problem: "the former store is gone", isFinal: true)
-        #expect(plan(seen).steps.count == 3 && warning(seen)?.contains("former store") == true)
+        #expect(
+            plan(seen).steps.count == 3 && plan(seen).notes.contains { $0.reason == .storeFailing }
+        )
         seen.backups?.stop = StopResult(order, problem: nil, isFinal: true)
         #expect(plan(seen).steps == [.setPlannedStop(nil)])
     }

@@ -39,6 +39,13 @@ import Testing
         _ = try await expectNoViolation(["--first", seed, "--seeds", "1"] + without)
     }
 
+    /// A machine without a delta log is reverted; the advertised range begins where the clock was
+    /// set back; a promoted source without a delta log cannot take its first backup.
+    @Test(arguments: ["8800122", "8800158", "8800248"])
+    func `reverts and wrong clocks break no rule`(seed: String) async throws {
+        _ = try await expectNoViolation(["--first", seed, "--seeds", "1"])
+    }
+
     /// `FRESH_SITE_SEEDS=n` runs so many.
     @Test(.enabled(if: Fuzz.fresh != nil))
     func `a batch of fresh seeds breaks no rule`() async throws {

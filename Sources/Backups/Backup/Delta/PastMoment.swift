@@ -34,7 +34,9 @@ extension BackupSeries {
         }
         let reads = known + contents.reads(of: lineage)
         var refusal: StoreError?
-        for index in BackupSeries.positions(of: time, among: parts) {
+        let spanning = BackupSeries.positions(of: time, among: parts)
+        let stepped = BackupSeries.positionsAfterStep(of: time, among: parts, known)
+        for index in spanning + stepped.filter({ !spanning.contains($0) }) {
             do throws(StoreError) {
                 let found =
                     if index < parts.count {
@@ -73,6 +75,24 @@ extension BackupSeries {
             end(index) >= time && (index == 0 || end(index - 1) < time)
         }
         return spanning.sorted { span($0) < span($1) }
+    }
+
+    /// A segment during which the clock was set back has times that its neighbours' names do not
+    /// span. Its own name shows the step, or else a read that the writer remembers.
+    private static func positionsAfterStep(
+        of time: Timestamp,
+        among parts: [DeltaObject],
+        _ known: [PastMoment.Read]
+    ) -> [Int] {
+        var found = parts.indices.dropFirst().reversed().filter {
+            time <= parts[$0].time && parts[$0].time < parts[$0 - 1].time
+        }
+        guard let read = known.newest(by: time) else { return found }
+        let later = parts.indices.filter {
+            parts[$0].last >= read.revision && parts[$0].time >= time
+        }
+        found.insert(contentsOf: (later + [parts.count]).prefix(2), at: 0)
+        return found
     }
 
     private func moment(

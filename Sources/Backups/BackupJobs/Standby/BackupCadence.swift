@@ -5,6 +5,7 @@ import SystemClock
 
 /// When a source that writes no regular heartbeats last saved anything, and how often it should.
 struct BackupCadence: Codable {
+    /// The name of the newest backup, or of a timeline that has none.
     private let backup: String
     /// `StandbyOrder.uptime` when that backup, or a later segment, was saved.
     var saved: Int64
@@ -12,15 +13,19 @@ struct BackupCadence: Codable {
     private let limit: Int64?
 
     /// - Parameter known: What the last listing has found.
-    init?(of timeline: Timeline, for order: StandbyOrder, after known: BackupCadence?) {
-        guard let newest = timeline.backups.last else { return nil }
-        backup = newest.name
+    init(of timeline: Timeline, for order: StandbyOrder, after known: BackupCadence?) {
+        let newest = timeline.backups.last
+        backup = newest?.name ?? "the start of timeline \(timeline.id)"
         if let known {
             saved = known.backup == backup ? known.saved : order.now
         } else {
-            saved = order.now - max(0, order.asked.since(timeline.lastWrite).milliseconds)
+            // If the source's clock is ahead, a wait for the next backup could take days.
+            let age = order.asked.since(timeline.lastWrite).milliseconds
+            saved = order.now - (newest == nil ? abs(age) : max(0, age))
         }
-        limit = newest.twoPeriods.map { ($0 + .seconds(60)).milliseconds }
+        // A timeline's first backup is due at once.
+        let due: Duration? = if let newest { newest.twoPeriods } else { .zero }
+        limit = due.map { ($0 + .seconds(60)).milliseconds }
     }
 
     func state(for order: StandbyOrder) -> SourceState {

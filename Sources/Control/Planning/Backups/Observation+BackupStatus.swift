@@ -100,6 +100,7 @@ extension Observation {
             if backups.failure == nil { return (.unknown, .noBackup, what) }
             return (.false, .backupFailing, what + trouble)
         }
+        if let revert = revert(since: last, backups) { return (.false, .backupFailing, revert) }
         if let key = backups.missingKey {
             let what = "backup \(last.name) needs encryption key \(key), which spec.backup lacks"
             return (.false, .backupFailing, "\(what); put the key back, or take a new backup")
@@ -140,6 +141,20 @@ extension Observation {
         let zone = backups.zoneProblem.map { "; \($0)" } ?? ""
         let notes = zone + backups.warnings.map { "; \($0)" }.joined()
         return (.true, .backupTaken, what + trouble + guarding + notes)
+    }
+
+    /// Without a delta log, only the revision shows that the latest backup is of another history.
+    private func revert(since last: BackupObservation.Summary, _ backups: BackupObservation)
+        -> String?
+    {
+        // A backup that has just been taken may be newer than the members' probes.
+        let isFresh = backups.tried.map { abs(now.wall.since($0).milliseconds) < 10_000 } ?? false
+        guard !spec.backup.continuous.isEnabled, !isFresh,
+            let revision = serving.compactMap(\.probe.revision).max(), revision < last.revision,
+            VoterSet(self).hasQuorum
+        else { return nil }
+        return "backup \(last.name) is ahead of the cluster, whose disks went back to an earlier "
+            + "state; take a backup to keep the present data, or stop the clients and restore that one"
     }
 
     /// More than a minute and a few flushes are not in the store.
