@@ -103,6 +103,7 @@ import Testing
         #expect(doubt?.message.hasPrefix("user writer has no valid declaration") == true)
         // It must not wait until a future time has passed.
         shop.spec.restore?.time = Timestamp(seconds: 3600)
+        record.activity = .serving
         let facts = plan(observe(shop, writer)).facts
         record.apply(facts)
         #expect(observe(shop).rewindStatus(of: shop)?.phase == .failed)

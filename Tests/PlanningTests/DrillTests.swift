@@ -13,6 +13,7 @@ import Testing
     /// A cluster with a backup of an hour ago.
     private static func cluster(_ drill: DrillObservation? = nil) -> Observation {
         var seen = Orders.healthy()
+        for index in seen.members.indices { seen.members[index].probe.revision = 7 }
         seen.spec.backup.store.folder = "/backups"
         seen.spec.backup.drillSchedule = try? Schedule(parsing: "@daily")
         seen.backups = BackupObservation(store: "/backups")

@@ -10,6 +10,7 @@ import Testing
     /// A cluster with two healthy stores, which were checked five minutes ago.
     private static func cluster() -> Observation {
         var seen = Orders.healthy()
+        for index in seen.members.indices { seen.members[index].probe.revision = 7 }
         seen.spec.backup.store.folder = "/a"
         seen.spec.backup.secondary.store.folder = "/b"
         var backups = BackupObservation(store: "/a")

@@ -119,7 +119,7 @@ extension BackupSeries {
             followsGap || before.map({ SampledSpan.mapsTimes(from: $0, to: after) }) != true
         {
             // The writer was not reading then, but a backup may have been taken.
-            let others = reads.filter { $0.revision <= after.revision }
+            let others = reads.filter { $0.revision <= (followsGap ? part.last : after.revision) }
             before = (others + [before].compactMap(\.self)).newest(by: time) ?? before
         }
         guard let before else {
