@@ -241,8 +241,10 @@ import Testing
         var seen = Self.cluster(dueIn: 30 * 86_400)
         seen.backups?.last = Self.last(ago: -29 * 86_400)
         #expect(seen.view.dueBackup?.reason == "the latest backup is dated in the future")
-        seen.backups?.tried = Timestamp(seconds: Orders.now.wall.seconds - 60)
+        seen.backups?.tried = Timestamp(seconds: Orders.now.wall.seconds - 59)
         #expect(seen.view.dueBackup == nil)
+        seen.backups?.tried = Timestamp(seconds: Orders.now.wall.seconds - 60)
+        #expect(seen.view.dueBackup != nil)
     }
 
     @Test func `the condition tells the worst that is known of the backups`() {

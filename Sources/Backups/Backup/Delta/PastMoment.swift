@@ -51,7 +51,8 @@ extension BackupSeries {
                 else { return found }
                 return PastMoment(full)
             } catch {
-                guard error.kind == .notFound else { throw error }
+                // If the time has come twice, only one of its segments may need a removed key.
+                guard error.kind == .notFound || error.kind == .misconfigured else { throw error }
                 refusal = refusal ?? error
             }
         }

@@ -176,7 +176,9 @@ package struct StopJob: Sendable {
             // The store was away when the cluster last started.
             state = .starting
         }
-        var heartbeat = Heartbeat(state, of: record, saved: saved)
+        // A standby may already have the segment that the store has lost.
+        let uploaded = contents.segments(of: record.lineage).last?.last ?? 0
+        var heartbeat = Heartbeat(state, of: record, saved: max(saved, uploaded))
         heartbeat.revision = order.lastWrites?.end?.revision
         heartbeat.backup = full?.name
         if !segments.isEmpty { heartbeat.segments = segments.suffix(10).map(\.fileName) }

@@ -67,7 +67,7 @@ extension ClusterView {
         }
         // A clock that once ran far ahead must not silence the schedule until that date.
         if last.time.since(now) > .seconds(300) {
-            if let sinceAttempt, sinceAttempt < .seconds(3600) { return nil }
+            if let sinceAttempt, sinceAttempt < .seconds(60) { return nil }
             return BackupOrder("the latest backup is dated in the future")
         }
         guard let next = backups.next, next <= now else { return nil }
