@@ -52,6 +52,7 @@ def kind_of(path: str) -> str:
         "segments": r"/delta-[^/]*\.zst",
         "backups": r"/full-[^/]*\.db\.zst",
         "manifests": r"/full-[^/]*\.(json|deleted)",
+        "heartbeats": r"/heartbeats/[^/]+/\d+",
         "markers": r"/(epoch-\d+|timelines/[^/]+|stores/[^/]+)",
     }
     return next((kind for kind, end in patterns.items() if re.search(end + "$", path)), "others")
@@ -64,14 +65,17 @@ def surplus(paths: Iterable[str], seconds: float, events: int) -> Iterator[str]:
     restorable whatever the retention, and expired backups can be recovered for 24 more.
     """
     backups = seconds / BACKUP_INTERVAL + 2 * events + 3
+    names = list(paths)
+    clusters = {name.rpartition("/")[0] for name in names if kind_of(name) == "heartbeats"}
     limits = {
         "segments": seconds / FLUSH_INTERVAL + 2 * events + 3,
         "backups": backups,
         "manifests": 2 * backups,
+        "heartbeats": 100 * len(clusters) + events + 3,
         "markers": 2 * events + 3,
         # Uploads that are in progress, or that a kill interrupted.
         "others": events / 4 + 3,
     }
-    for kind, count in Counter(map(kind_of, paths)).items():
+    for kind, count in Counter(map(kind_of, names)).items():
         if count > limits[kind]:
             yield f"has {count} {kind}, but the run accounts for at most {limits[kind]:.0f}"
