@@ -46,6 +46,20 @@ import Testing
         #expect(next(seen)?.stage == .stopping)
     }
 
+    @Test func `a deletion on Kubernetes warns unless a stop has saved everything`() {
+        func warning(after stage: PlannedStop.Stage?, problem: String? = nil) -> String? {
+            var record = stopping(stage, running: false).known
+            record.accepted.spec = stopping(stage, running: false).spec
+            record.plannedStop?.problem = problem
+            return record.deletionWarning
+        }
+        #expect(warning(after: nil)?.hasSuffix("apply it again and then scale it to 0") == true)
+        #expect(warning(after: .saving) != nil && warning(after: .withdrawing) != nil)
+        #expect(warning(after: .ended, problem: "a member crashed") != nil)
+        #expect(warning(after: .ended) == nil)
+        #expect(Orders.record(.bootstrapped).deletionWarning == nil)
+    }
+
     @Test func `a stop without a quorum waits for no flush`() {
         var seen = stopping(.flushing, running: false)
         seen.backups?.isFollowed = true

@@ -239,7 +239,11 @@ final class Supervisor: Sendable {
             !running.task.isCancelled, resource[Informer.finalStateUnknown].boolValue != true,
             !resource["metadata", "finalizers"].items.contains(.string("orphan"))
         else { return }
-        Task { await running.runtime.announceDeletion() }
+        Task {
+            guard let warning = await running.runtime.announceDeletion() else { return }
+            await StatusPublisher(resource: resource, api: api, clocks: .machine, logger: logger)
+                .warn(.lastWritesUnsaved, warning)
+        }
     }
 
     private func memberChanged(_ object: Object?) {

@@ -100,6 +100,19 @@ extension ClusterRecord {
     package var isMeantToStop: Bool {
         desired != .up || accepted.spec.replicas == 0 && activity.permits(.shutdown)
     }
+
+    /// For an EtcdCluster that Kubernetes has deleted, whose Pods terminate without a planned stop.
+    /// Nil if an earlier stop has saved everything, or nothing is saved unasked.
+    package var deletionWarning: String? {
+        guard phase == .bootstrapped, accepted.spec.backup.isAutomatic else { return nil }
+        if let stop = plannedStop, stop.incarnation == incarnation, stop.stage == .ended,
+            stop.problem == nil
+        {
+            return nil
+        }
+        return "the last writes may not be backed up: \(cluster) was deleted before a stop had "
+            + "saved them; to save them from its PVCs, apply it again and then scale it to 0"
+    }
 }
 
 extension ClusterSpec.Backup {

@@ -26,10 +26,12 @@ extension PodRuntime {
 
     /// Has the terminating work Pod tell the stores that the EtcdCluster was deleted. There is no
     /// finalizer, so this is tried once, and nothing waits for it.
-    func announceDeletion() async {
+    ///
+    /// - Returns: A warning if the stores may lack writes.
+    func announceDeletion() async -> String? {
         guard let known = record.withLock({ $0 }), known.phase == .bootstrapped, known.ownsObjects,
             known.accepted.spec.backup.store.isThere
-        else { return }
+        else { return nil }
         var writes: LastWrites?
         if let stop = known.plannedStop, stop.incarnation == known.incarnation {
             writes = stop.stage == .withdrawing ? nil : stop.lastWrites
@@ -39,5 +41,6 @@ extension PodRuntime {
         } catch {
             context.warn("cannot tell the backup store that the cluster was deleted", error)
         }
+        return known.deletionWarning
     }
 }
