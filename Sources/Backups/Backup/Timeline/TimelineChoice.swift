@@ -134,7 +134,7 @@ extension BackupSeries.Contents {
         return (text, true)
     }
 
-    /// The other clusters that neither have replaced the `current` timeline nor were replaced by it.
+    /// The other clusters that no decision orders before or after the `current` timeline.
     package var unorderedEnds: [TimelineEnd] {
         let all = Branch.all(in: timelines)
         guard let own = all.first(where: \.tip.isCurrent) else { return [] }

@@ -154,7 +154,8 @@ extension Observation {
             VoterSet(self).hasQuorum
         else { return nil }
         return "backup \(last.name) is ahead of the cluster, whose disks went back to an earlier "
-            + "state; take a backup to keep the present data, or stop the clients and restore that one"
+            + "state; take a backup to keep the present data, or stop the clients and restore "
+            + "that one"
     }
 
     /// More than a minute and a few flushes are not in the store.
