@@ -130,7 +130,9 @@ package struct StandbyCourse: Hashable, Sendable {
                 warning = "\(conflict); \(advice)"
                 return point == nil ? nil : chosen
             }
-            notice = "\(conflict); the standby stays with \(chosen.id)"
+            notice =
+                "\(conflict); the standby stays with \(chosen.id), unless you name the other in "
+                + "spec.standby.timeline"
         }
         return chosen
     }

@@ -38,13 +38,19 @@ extension Site {
         guard let source, let message = machine.status?.standby?.message else { return }
         if message.contains("remove the encryption keys") { spec.isEncrypted = false }
         if source.isDestroyed { return }
+        // The successor is gone, and wrote to no store in which the primary could see it.
+        let isStranded =
+            message.contains("unless you name the other") && world.rival == nil
+            && source.successor == nil && followed !== source && !isTrue(.ready)
         if message.contains("has moved its backups") || message.contains("no heartbeat"),
             spec.follows?.first != source.spec.stores.first
         {
             machine.note(.fault, "it is sent to \(source.spec.stores): \(message)")
             stage.count(.standbyRedirected)
             spec.follows = source.spec.stores
-        } else if message.contains("name the one to follow"), let timeline = source.timeline {
+        } else if message.contains("name the one to follow") || isStranded,
+            let timeline = source.timeline
+        {
             machine.note(.fault, "it is sent to timeline \(timeline.lineage): \(message)")
             stage.count(.timelineNamed)
             spec.timeline = timeline.lineage
