@@ -117,6 +117,23 @@ import Testing
         #expect(!auth.isEnabled && auth.revision == 9)
     }
 
+    @Test func `a restore confines a user to one role, and creates none without a password`() throws
+    {
+        var auth = try enabled().keyspace.auth
+        let password = auth.user("u")?.password
+        var (first, second) = (AuthpbPermission(), AuthpbPermission())
+        (first.key, second.key) = (Data("x".utf8), Data("y".utf8))
+        for name in ["u", "absent"] {
+            auth.confineUser(name, toRole: "own", with: [second, first], passwordHash: nil)
+        }
+        #expect(auth.user("u")?.roles == ["own"] && auth.user("u")?.password == password)
+        #expect(auth.user("absent") == nil)
+        let row = try #require(auth.takeWrites().last { $0.bucket == .authRoles }?.value)
+        #expect(try AuthpbRole(serializedBytes: row).keyPermission == [first, second])
+        auth.removeRole("own")
+        #expect(auth.user("u")?.roles == [])
+    }
+
     // MARK: Against a model
 
     /// Every key of one to `length` bytes from 0 to 2.

@@ -91,6 +91,9 @@ struct Restore {
                 remedy: "use --set-root-users to change its password, or --clear-auth"
             )
         }
+        if flags.isGiven("set-users") {
+            try UsersFile.read(call.path(flags.value("set-users")), on: call.disk, into: &rewriting)
+        }
         if flags.isGiven("set-root-users") {
             guard !rewriting.disablesAuth else {
                 throw Fatal(

@@ -109,6 +109,12 @@ enum SnapshotCommands {
         ),
         Flag("delete-users", .text, "", "Users to delete, separated by commas. Roles are kept."),
         Flag(
+            "set-users",
+            .text,
+            "",
+            "JSON file of users to create, confine to a role or delete."
+        ),
+        Flag(
             "set-root-users",
             .text,
             "",

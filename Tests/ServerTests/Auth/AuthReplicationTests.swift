@@ -18,13 +18,19 @@ extension RunningMembers {
     )
     struct AuthReplicationTests {
         /// Restores an empty snapshot as member 0, with `--set-root-users`.
-        private func restore(_ cluster: AuthCluster, users: String) async throws -> Program.Outcome
-        {
+        ///
+        /// - Parameter others: The file of `--set-users`.
+        private func restore(
+            _ cluster: AuthCluster,
+            users: String,
+            others: String? = nil
+        ) async throws -> Program.Outcome {
             let file = try FileDisk().open(cluster.path("empty.db"), .create)
             _ = try SnapshotFile.save(try MemoryBackend().openView(), to: file)
             file.close()
             let list = try cluster.write("users", users)
-            let command = ["snapshot", "restore", file.path, "--set-root-users=\(list)"]
+            var command = ["snapshot", "restore", file.path, "--set-root-users=\(list)"]
+            if let others { command.append("--set-users=\(try cluster.write("others", others))") }
             let program = try #require(Programs.member)
             return try await Program.run(program, command + cluster.identityFlags(0, of: 1))
         }
@@ -86,6 +92,22 @@ extension RunningMembers {
                     if servesTokens { #expect(try await joined.logIn("admin").put("a") == "OK") }
                     try await cluster.stop(1)
                 }
+            }
+        }
+
+        @Test(arguments: [
+            (#"{"users":[{"name":"a","password":"hunter2"}]}"#, ".users[0].role is missing"),
+            (#"{"users":"hunter2"}"#, ".users has the wrong type"),
+            (#"{"deletedUsers":["root"]}"#, "names root"), ("a:hunter2", "is not JSON"),
+        ])
+        func `a bad file of other users is reported without its text`(
+            text: String,
+            problem: String
+        ) async throws {
+            try await AuthCluster.with { cluster in
+                let outcome = try await restore(cluster, users: "root:pw\n", others: text)
+                #expect(outcome.status == ExitCode.configuration.rawValue)
+                #expect(outcome.errors.contains(problem) && !outcome.errors.contains("hunter2"))
             }
         }
 

@@ -175,14 +175,8 @@ extension AuthStore {
 
     private mutating func deleteRole(_ name: String) throws(EtcdError) {
         if isEnabled, name == Self.root { throw .invalidAuthManagement }
-        let role = try existingRole(name)
-        for key in users.sortedNames {
-            guard var user = users[key], user.hasRole(role.name) else { continue }
-            user.removeRole(name)
-            setUser(key, user)
-        }
-        setRole(role.name, nil)
-        raiseRevision()
+        _ = try existingRole(name)
+        removeRole(name)
     }
 
     private mutating func grantPermission(

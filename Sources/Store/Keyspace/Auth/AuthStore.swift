@@ -132,6 +132,41 @@ extension AuthStore {
         raiseRevision()
     }
 
+    /// Deletes a role, if it exists, and takes it from its users.
+    package mutating func removeRole(_ name: String) {
+        guard let role = role(name) else { return }
+        for key in users.sortedNames {
+            guard var user = users[key], user.hasRole(role.name) else { continue }
+            user.removeRole(name)
+            setUser(key, user)
+        }
+        setRole(role.name, nil)
+        raiseRevision()
+    }
+
+    /// Gives a user exactly one role, and that role exactly these permissions.
+    ///
+    /// - Parameter passwordHash: Nil keeps the user's password, and creates no user.
+    package mutating func confineUser(
+        _ name: String,
+        toRole roleName: String,
+        with permissions: [AuthpbPermission],
+        passwordHash: [UInt8]?
+    ) {
+        guard var user = self.user(name) ?? passwordHash.map({ _ in AuthpbUser() }) else { return }
+        var role = AuthpbRole()
+        role.name = Data(roleName.utf8)
+        // etcd searches the list.
+        role.keyPermission = permissions.sorted { $0.key.lexicographicallyPrecedes($1.key) }
+        setRole(role.name, role)
+        (user.name, user.roles) = (Data(name.utf8), [roleName])
+        if let passwordHash {
+            (user.password, user.options) = (Data(passwordHash), AuthpbUserAddOptions())
+        }
+        setUser(user.name, user)
+        raiseRevision()
+    }
+
     /// Creates or updates a user with the root role, and enables authentication.
     package mutating func setRootUser(_ name: String, passwordHash: [UInt8]) {
         if role(Self.root) == nil {

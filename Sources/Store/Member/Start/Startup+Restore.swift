@@ -25,6 +25,8 @@ extension Startup {
         /// Deletes all users and roles, and disables authentication.
         package var clearsAuth = false
         package var deletedUsers: [String] = []
+        package var deletedRoles: [String] = []
+        package var confinedUsers: [ConfinedUser] = []
         /// Created or updated after any clearing. If there is one, authentication is enabled.
         package var rootUsers: [RootUser] = []
 
@@ -38,6 +40,20 @@ extension Startup {
         package init(name: String, passwordHash: [UInt8]) {
             self.name = name
             self.passwordHash = passwordHash
+        }
+    }
+
+    /// See `AuthStore.confineUser`.
+    package struct ConfinedUser: Hashable, Sendable {
+        let name: String
+        let role: String
+        let permissions: [AuthpbPermission]
+        package var passwordHash: [UInt8]?
+        /// Leaves a user alone that has the root role, but not `role`.
+        package var sparesAdministrator = false
+
+        package init(name: String, role: String, permissions: [AuthpbPermission]) {
+            (self.name, self.role, self.permissions) = (name, role, permissions)
         }
     }
 
@@ -169,6 +185,7 @@ extension Startup {
     ) throws(StartError) -> [WriteBatch.Write] {
         guard
             rewriting.clearsAuth || !rewriting.rootUsers.isEmpty || !rewriting.deletedUsers.isEmpty
+                || !rewriting.deletedRoles.isEmpty || !rewriting.confinedUsers.isEmpty
         else { return [] }
         var found: [Bucket: AuthStore.Rows] = [:]
         for bucket in AuthStore.buckets { found[bucket] = try rows(of: bucket, in: backend) }
@@ -180,6 +197,18 @@ extension Startup {
         }
         if rewriting.clearsAuth { auth.clear() }
         for name in rewriting.deletedUsers { auth.removeUser(name) }
+        for name in rewriting.deletedRoles { auth.removeRole(name) }
+        for user in rewriting.confinedUsers {
+            let roles = auth.user(user.name)?.roles ?? []
+            let isAdministrator = roles.contains(AuthStore.root) && !roles.contains(user.role)
+            if isAdministrator, user.sparesAdministrator { continue }
+            auth.confineUser(
+                user.name,
+                toRole: user.role,
+                with: user.permissions,
+                passwordHash: user.passwordHash
+            )
+        }
         for user in rewriting.rootUsers {
             auth.setRootUser(user.name, passwordHash: user.passwordHash)
         }
