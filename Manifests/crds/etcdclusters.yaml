@@ -603,6 +603,22 @@ spec:
                   waitForClients:
                     type: boolean
                     description: Set to false after a leak, so that a CA rotation drops the old CA even if that cuts off clients in status.tls.clients. Defaults to true.
+                  secretKeyAliases:
+                    type: object
+                    maxProperties: 64
+                    additionalProperties:
+                      type: string
+                      pattern: ^\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                      maxLength: 253
+                    description: 'Further keys of the Secret <name>-client, each with the key that it copies, such as {etcd-client.crt: tls.crt}. Kubernetes only.'
+                    x-kubernetes-validations:
+                    - rule: self.all(name, size(name) <= 253 && name.matches('^\\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$'))
+                      message: every key must be a Secret's key of letters, digits, '-', '_' and '.', such as ca.crt
+                    - rule: self.all(k, !(k in ['ca.crt', 'tls.crt', 'tls.key', 'gateway.crt', 'gateway.key']) && self[k] in ['ca.crt', 'tls.crt', 'tls.key', 'gateway.crt', 'gateway.key'])
+                      message: map a new name to one of ca.crt, tls.crt, tls.key, gateway.crt, gateway.key
+                  adminSecret:
+                    type: boolean
+                    description: If true, in mode Auto the Secret <name>-admin has the client CA's key and a certificate for root, as Kamaji needs. Its readers can act as any user or member. Kubernetes only.
                   provided:
                     type: object
                     description: Certificates for mode Provided. Each source holds tls.crt, tls.key and ca.crt.

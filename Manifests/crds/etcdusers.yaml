@@ -144,6 +144,19 @@ spec:
                 x-kubernetes-validations:
                 - rule: self.all(name, size(name) <= 317 && name.matches('^([a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?(\\.[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?)*/)?[A-Za-z0-9]([A-Za-z0-9_.-]{0,61}[A-Za-z0-9])?$'))
                   message: every key must be a name of at most 63 letters, digits, '-', '_' and '.', starting and ending with a letter or digit, with an optional DNS prefix and '/'
+              secretKeyAliases:
+                type: object
+                maxProperties: 64
+                additionalProperties:
+                  type: string
+                  pattern: ^\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                  maxLength: 253
+                description: 'Further keys of the Secret, each with the key that it copies, such as {etcd-client.crt: tls.crt}. Kubernetes only.'
+                x-kubernetes-validations:
+                - rule: self.all(name, size(name) <= 253 && name.matches('^\\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$'))
+                  message: every key must be a Secret's key of letters, digits, '-', '_' and '.', such as ca.crt
+                - rule: self.all(k, !(k in ['ca.crt', 'tls.crt', 'tls.key', 'gateway.crt', 'gateway.key', 'endpoints', 'username', 'password']) && self[k] in ['ca.crt', 'tls.crt', 'tls.key', 'gateway.crt', 'gateway.key', 'endpoints', 'username', 'password'])
+                  message: map a new name to one of ca.crt, tls.crt, tls.key, gateway.crt, gateway.key, endpoints, username, password
               softLimit:
                 anyOf:
                 - type: integer

@@ -50,7 +50,7 @@ extension LifecycleTests {
         // These delete an EndpointSlice, Secrets, a cluster's record, and its NetworkPolicy.
         let others = [
             "Adoption/ClientRoutes.swift", "DataDeletion.swift", "Objects/SharedObjects.swift",
-            "Users/UserSecrets.swift",
+            "Security/SecretCache.swift", "Users/UserSecrets.swift",
         ]
         #expect(deleting.filter { !others.contains($0) } == ["Objects/ObjectApplier.swift"])
     }

@@ -55,6 +55,56 @@ import Testing
         #expect(bench.secretRequests == requests)
     }
 
+    @Test func `aliases follow the spec, and other keys of the Secret stay`() async throws {
+        var bench = try await SecurityBench()
+        bench.record.accepted.spec.tls.secretKeyAliases = ["old.crt": "ca.crt"]
+        try await bench.reconcile()
+        var secret = bench.secret("orders-client")
+        secret["data", "by-hand"] = secret["data", "ca.crt"]
+        bench.put(secret, as: "orders-client")
+
+        var next = try await SecurityBench(after: bench)
+        next.record.accepted.spec.tls.secretKeyAliases = ["etcd-client.key": "tls.key"]
+        try await next.reconcile()
+        let data = next.secret("orders-client")["data"]
+        #expect(data["etcd-client.key"] == data["tls.key"] && !data["tls.key"].isNull)
+        #expect(data["old.crt"].isNull && data["by-hand"] == data["ca.crt"])
+    }
+
+    @Test func `the admin Secret can issue certificates, and goes when it is turned off`()
+        async throws
+    {
+        var bench = try await SecurityBench()
+        bench.record.accepted.spec.tls.adminSecret = true
+        #expect(try await bench.reconcile()?.problem == nil)
+        func value(_ key: String) throws -> String {
+            try #require(bench.value(key, of: "orders-admin"))
+        }
+        let root = try value("tls.crt")
+        #expect(try Certificate(pem: root).commonName == "root")
+        let now = SecurityBench.now.seconds
+        let authority = try CertificateAuthority(certificate: value("ca.crt"), key: value("ca.key"))
+        let tenant = try authority.issue(
+            name: "tenant",
+            hosts: [],
+            usages: [.client],
+            validity: .seconds(60),
+            now: now
+        )
+        let trusted = try file("client-ca.pem", bench)
+        for chain in [root, tenant.certificate] {
+            try Certificate.verify(chain: chain, trusting: trusted, usage: .client, at: now)
+        }
+
+        var next = try await SecurityBench(after: bench)
+        try await next.reconcile()
+        #expect(try value("tls.crt") == root)
+        next = try await SecurityBench(after: next)
+        next.record.accepted.spec.tls.adminSecret = nil
+        try await next.reconcile()
+        #expect(next.secret("orders-admin").isNull)
+    }
+
     @Test func `certificates have the cluster domain and the Service's external names`()
         async throws
     {

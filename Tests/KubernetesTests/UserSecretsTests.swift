@@ -18,6 +18,15 @@ import Testing
         #expect(user.name == "shop")
     }
 
+    @Test func `an alias must be a new name for one of the usual keys`() {
+        func rejection(_ aliases: Object) -> String? {
+            served(["cluster": "orders", "secretKeyAliases": aliases]).rejection
+        }
+        #expect(rejection(["etcd-client.crt": "tls.crt", "USER": "username"]) == nil)
+        #expect(rejection(["tls.crt": "ca.crt"])?.contains("map a new name to one of") == true)
+        #expect(rejection(["key": "ca.key"])?.contains("map a new name to one of") == true)
+    }
+
     @Test func `the Secret belongs to the resource, whatever its username`() async throws {
         let bench = try await SecurityBench()
         await bench.runtime.maintain(bench.record)

@@ -87,7 +87,7 @@ spec.standby.store.s3: ["addressing","bucket","caFile","caSecretRef","credential
 spec.standby.store.s3.caSecretRef: ["key","name"]
 spec.standby.store.s3.credentialsSecretRef: ["key","name"]
 spec.storage: ["ephemeral","maxSize","paths","quota","size","storageClassName"]
-spec.tls: ["caGracePeriod","client","extraNames","mode","provided","rotateBefore","rotateCA","waitForClients"]
+spec.tls: ["adminSecret","caGracePeriod","client","extraNames","mode","provided","rotateBefore","rotateCA","secretKeyAliases","waitForClients"]
 spec.tls.client: ["allowPlaintext","requireCertificate"]
 spec.tls.provided: ["operator","peer","server"]
 spec.tls.provided.operator: ["caSecretName","directory","keys","secretName"]

@@ -14,7 +14,7 @@ extension ServedCluster {
     func clientFiles() throws -> [String: String] {
         let files = try secret("\(object.name)-client")
         if files["ca.crt"] != nil {
-            return files.filter { ClientCertificates.fileNames.contains($0.key) }
+            return files.filter { ClusterSpec.TLS.clientFiles.contains($0.key) }
         }
         throw noCertificates
     }

@@ -123,6 +123,25 @@ package actor CertificateManager: Certificates {
         return files
     }
 
+    /// Root's certificate, and the client CA with its key, for a system that issues its own
+    /// clients' certificates. Such systems sign with the first certificate in `ca.crt`.
+    package func administratorFiles(
+        held: [String: String],
+        in record: ClusterRecord,
+        at now: Timestamp
+    ) throws(OperatorError) -> [String: String?] {
+        let root = try files(for: Account.rootName, held: held, in: record, at: now)
+        guard let state, case .own(let authority, _) = state.current else {
+            throw OperatorError(.state, "the client CA's key is lost, or the CA is a provided one")
+        }
+        let current = Trust(client: [authority.certificate])
+        let others = state.trust.subtracting(current)
+        return [
+            "ca.crt": current.bundle(for: .server) + others.bundle(for: .server),
+            "ca.key": authority.key, "tls.crt": root["tls.crt"], "tls.key": root["tls.key"],
+        ]
+    }
+
     // MARK: - Deciding
 
     /// Brings both documents up to date.

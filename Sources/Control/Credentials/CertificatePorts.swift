@@ -85,16 +85,13 @@ package struct ClientCertificates: Hashable, Sendable {
     /// The same for clients of the JSON gateway.
     package let gateway: KeyPair?
 
-    /// The names of an application's files, which are also the keys of its Secret.
-    package static let fileNames = ["ca.crt", "tls.crt", "tls.key", "gateway.crt", "gateway.key"]
-
     /// By name; nil for one that this cluster does not have.
     package var applicationFiles: [String: String?] {
         let texts = [
             authorities, application?.certificate, application?.key, gateway?.certificate,
             gateway?.key,
         ]
-        return Dictionary(uniqueKeysWithValues: zip(Self.fileNames, texts))
+        return Dictionary(uniqueKeysWithValues: zip(ClusterSpec.TLS.clientFiles, texts))
     }
 }
 

@@ -13,6 +13,8 @@ package enum ClusterSecret: String, CaseIterable {
     case auth
     /// A copy of root's password, to which access can be granted separately.
     case root
+    /// The client CA's key and root's certificate, if `spec.tls.adminSecret` asks for them.
+    case admin
 
     package func name(in cluster: ClusterName) -> String { "\(cluster.name)-\(rawValue)" }
 }

@@ -33,6 +33,8 @@ package enum MetadataKey {
     package static let user = "etcd-operator.dev/user"
     /// On such a Secret: the `spec.rotatePassword` that the password was generated for.
     package static let rotation = "etcd-operator.dev/password-rotation"
+    /// On the Secret `<cluster>-client`: its keys from `spec.tls.secretKeyAliases`, with commas.
+    package static let aliases = "etcd-operator.dev/key-aliases"
     /// On the EtcdCluster, set by a user: comma-separated member IDs.
     package static let lostMembers = "etcd-operator.dev/lost-members"
 }

@@ -60,6 +60,10 @@ extension ClusterSpec {
         package var caGracePeriod = Duration.seconds(7 * 86_400)
         /// False lets a rotation drop the old CA while clients still depend on it.
         package var waitForClients: Bool?
+        /// Further keys of the Secret `<cluster>-client`, each with the key that it copies.
+        package var secretKeyAliases: [String: String]?
+        /// True to keep the client CA's key and root's certificate in the Secret `<cluster>-admin`.
+        package var adminSecret: Bool?
         package var client = Client()
         package var provided = Provided()
 

@@ -46,6 +46,8 @@ extension EtcdCluster {
         if spec.healing.nodeTimeout != ClusterSpec.Healing().nodeTimeout {
             paths.append("spec.healing.nodeTimeout")
         }
+        if spec.tls.secretKeyAliases != nil { paths.append("spec.tls.secretKeyAliases") }
+        if spec.tls.adminSecret == true { paths.append("spec.tls.adminSecret") }
         paths += storeObjectPaths + securitySecretPaths
         let message = "applies only on Kubernetes; remove it to run the cluster on this machine"
         return paths.map { FieldRefusal($0, message) }

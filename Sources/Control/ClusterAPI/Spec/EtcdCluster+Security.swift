@@ -50,7 +50,7 @@ extension EtcdCluster {
     }
 
     static let securityFields: [SchemaField<EtcdCluster>] = [
-        tlsFields, rotationFields, sourceFields, authFields,
+        tlsFields, rotationFields, clientSecretFields, sourceFields, authFields,
     ].flatMap(\.self).map(\.absentByDefault)
 
     private static let tlsFields: [SchemaField<EtcdCluster>] = [

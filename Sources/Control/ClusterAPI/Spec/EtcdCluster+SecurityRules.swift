@@ -76,6 +76,14 @@ extension EtcdCluster {
         needs(.auto, "spec.tls.rotateCA"),
         needsTLS("spec.tls.caGracePeriod"),
         needsTLS("spec.tls.waitForClients"),
+        needsTLS("spec.tls.secretKeyAliases"),
+        needs(.auto, "spec.tls.adminSecret"),
+        .warning("spec.tls.adminSecret", and: mode) { subject in
+            let tls = subject.cluster.spec.tls
+            guard tls.adminSecret == true, tls.mode == .auto else { return nil }
+            return "anyone who can read the Secret \(subject.cluster.metadata.name)-admin can act "
+                + "as root, as any user and as a member, until the CAs are rotated"
+        },
         needs(.provided, "spec.tls.provided"),
         needsTLS("spec.tls.client"),
         ignored(passwordPath, dependingOn: ["spec.auth.enabled"]) { subject in

@@ -101,6 +101,8 @@ extension EtcdCluster {
         "spec.tls.rotateCA": .live,
         "spec.tls.caGracePeriod": .live,
         "spec.tls.waitForClients": .live,
+        "spec.tls.secretKeyAliases": .live,
+        "spec.tls.adminSecret": .live,
         "spec.tls.client": .rolling,
         "spec.tls.provided": .live,
         "spec.auth": .live,

@@ -18,6 +18,8 @@ package struct UserResource: Resource {
         package var secretName: String?
         package var secretLabels: [String: String] = [:]
         package var secretAnnotations: [String: String] = [:]
+        /// Further keys of the Secret, each with the key that it copies.
+        package var secretKeyAliases: [String: String]?
         package var softLimit: Quantity?
         /// Only its ID, backup, time, revision and `revokesLeases` are ever set.
         package var restore: ClusterSpec.Restore?
@@ -58,6 +60,7 @@ package struct UserResource: Resource {
                 ("spec.secretName", spec.secretName != nil, "remove it"),
                 ("spec.secretLabels", !spec.secretLabels.isEmpty, "remove it"),
                 ("spec.secretAnnotations", !spec.secretAnnotations.isEmpty, "remove it"),
+                ("spec.secretKeyAliases", spec.secretKeyAliases != nil, "remove it"),
             ] : [("spec.password.file", spec.password.file != nil, "use secretKeyRef")]
         let place = runtime == .machine ? "one machine" : "Kubernetes"
         let metadata = [
@@ -183,6 +186,13 @@ extension UserResource {
             \.spec.secretAnnotations,
             values: .any,
             "Annotations of the Secret, besides the cluster's commonAnnotations. Kubernetes only."
+        ),
+        .secretKeyAliases(
+            "spec.secretKeyAliases",
+            \.spec.secretKeyAliases,
+            of: ClusterSpec.TLS.clientFiles + ["endpoints", "username", "password"],
+            "Further keys of the Secret, each with the key that it copies, such as "
+                + "{etcd-client.crt: tls.crt}. Kubernetes only."
         ),
         .quantity(
             "spec.softLimit",

@@ -56,6 +56,9 @@ struct CredentialsWriter: Sendable {
         wanted.files["username"] = user.name
         wanted.files["password"] = outcome.password ?? kept["password"]
         wanted.files["endpoints"] = store.endpoints(of: record).joined(separator: ",")
+        for (alias, key) in user.spec.secretKeyAliases ?? [:] {
+            wanted.files[alias] = wanted.files[key]
+        }
         do throws(OperatorError) {
             if wanted != held { try await store.save(wanted, of: user) }
         } catch {
@@ -65,7 +68,7 @@ struct CredentialsWriter: Sendable {
         return outcome
     }
 
-    private func password(of user: UserResource, generated: String?)
+    func password(of user: UserResource, generated: String?)
         async throws(OperatorError) -> String
     {
         if user.spec.password != .init() {

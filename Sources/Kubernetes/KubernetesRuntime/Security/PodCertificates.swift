@@ -28,6 +28,11 @@ package struct PodCertificates: Certificates {
         guard var observed = await manager.reconcile(record, clients: clients, at: now) else {
             return nil
         }
+        do throws(OperatorError) {
+            try await updateAdminSecret(of: record, at: now)
+        } catch {
+            observed.problem = observed.problem ?? "spec.tls.adminSecret: \(error)"
+        }
         // The rollout would keep that Pod, and stop a member that it then cannot start.
         if !record.hasMembersWithTLS, let name = record.members.map(\.name).first(where: isStuck) {
             observed.trustHash = nil
@@ -53,6 +58,21 @@ package struct PodCertificates: Certificates {
         at now: Timestamp
     ) async throws(OperatorError) -> [String: String] {
         try await manager.files(for: user, held: held, in: record, at: now)
+    }
+
+    private func updateAdminSecret(
+        of record: ClusterRecord,
+        at now: Timestamp
+    ) async throws(OperatorError) {
+        let (name, tls) = (ClusterSecret.admin.name(in: record.cluster), record.accepted.spec.tls)
+        guard tls.adminSecret == true, tls.mode == .auto else {
+            return try await runtime.secrets.remove(name, of: record)
+        }
+        let secret = try await runtime.secrets.own(name, of: record)
+        var held: [String: String] = [:]
+        for key in ["tls.crt", "tls.key"] { held[key] = secret?.secretText(key) }
+        let files = try await manager.administratorFiles(held: held, in: record, at: now)
+        try await runtime.secrets.update(name, with: files, of: record)
     }
 
     /// The member's agent has no TLS, although its Pod names the current image.
@@ -106,10 +126,24 @@ private struct AgentDelivery: CertificateDelivery {
         // First, so that the operator keeps its access if the Secret cannot be written.
         runtime.identity.withLock { $0.certificates = clients }
         let name = ClusterSecret.client.name(in: runtime.context.name)
-        try await runtime.secrets.ensure(
+        let record = try runtime.currentRecord()
+        let aliases = record.tlsSpec?.secretKeyAliases ?? [:]
+        // Keys that others have added stay.
+        let former = try await runtime.secrets.own(name, of: record)?.annotations[
+            MetadataKey.aliases
+        ]
+        var files = clients.applicationFiles
+        for alias in (former ?? "").split(separator: ",").map(String.init) where files[alias] == nil
+        {
+            files[alias] = .some(nil)
+        }
+        for (alias, key) in aliases { files[alias] = files[key] }
+        let list: String? = aliases.isEmpty ? nil : aliases.keys.sorted().joined(separator: ",")
+        try await runtime.secrets.update(
             name,
-            has: clients.applicationFiles,
-            of: try runtime.currentRecord()
+            with: files,
+            annotations: [MetadataKey.aliases: list],
+            of: record
         )
     }
 

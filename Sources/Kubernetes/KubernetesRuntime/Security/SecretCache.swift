@@ -105,6 +105,7 @@ final class SecretCache: Sendable {
     func update(
         _ name: String,
         with values: [String: String?],
+        annotations: [String: String?] = [:],
         of record: ClusterRecord
     ) async throws(OperatorError) {
         let known: Object? = entries.withLock { $0[name]?.object }
@@ -114,12 +115,27 @@ final class SecretCache: Sendable {
         let old: [String: String] = known?["data"].stringFields ?? [:]
         var data = old
         for (key, text) in values { data[key] = text.map { Data($0.utf8).base64EncodedString() } }
-        if data == old { return }
-        _ = try await write(.strings(data), to: name, replacing: known, record)
+        let changed = annotations.filter { known?.annotations[$0.key] != $0.value }
+        if data == old, changed.isEmpty { return }
+        _ = try await write(.strings(data), changed, to: name, replacing: known, record)
+    }
+
+    /// Deletes the Secret if it is this cluster's. Each process looks for it only once.
+    func remove(_ name: String, of record: ClusterRecord) async throws(OperatorError) {
+        if entries.withLock({ $0[name] == nil }) { _ = try await read(name, retryAfter: .zero) }
+        guard let known = entries.withLock({ $0[name]?.object }),
+            known.label(MetadataKey.uid) == record.uid
+        else { return }
+        let namespace = context.name.namespace
+        try await requesting {
+            try await context.api.delete(.secrets, namespace: namespace, name: name, uid: known.uid)
+        }
+        remember(nil, as: name, for: .zero)
     }
 
     private func write(
         _ data: Object,
+        _ annotations: [String: String?] = [:],
         to name: String,
         replacing known: Object?,
         _ record: ClusterRecord
@@ -127,6 +143,9 @@ final class SecretCache: Sendable {
         // An existing one keeps its `resourceVersion`, and metadata that others have added.
         var secret = known ?? ClusterObjects(record, owner: context.owner).object(name)
         secret["data"] = data
+        for (key, text) in annotations {
+            secret["metadata", "annotations", key] = text.map(Object.string) ?? .null
+        }
         let stored: Object
         do throws(APIError) {
             if known == nil {
