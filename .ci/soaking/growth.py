@@ -53,7 +53,7 @@ def kind_of(path: str) -> str:
         "backups": r"/full-[^/]*\.db\.zst",
         "manifests": r"/full-[^/]*\.(json|deleted)",
         "heartbeats": r"/heartbeats/[^/]+/\d+",
-        "markers": r"/(epoch-\d+|timelines/[^/]+|stores/[^/]+)",
+        "markers": r"/(epoch-\d+|timelines/[^/]+|stores/[^/]+|users/[^/]+/[^/]+)",
     }
     return next((kind for kind, end in patterns.items() if re.search(end + "$", path)), "others")
 

@@ -67,14 +67,20 @@ extension EndToEndTests {
                 #expect(try await cluster.asRoot("get", "/mail/a") == "/mail/a\nnew\n")
 
                 try await cluster.succeed("restore", "quickstart", "--to", String(backup))
-                try await eventually("access is as declared now", within: .seconds(60)) {
+                try await eventually("the restored cluster serves", within: .seconds(60)) {
                     guard try cluster.status()["incarnation"] as? Int == 2 else { return false }
-                    return try await shop.succeeds("get", "/store/a", shop.login())
+                    return (try? await cluster.asRoot("get", "/")) != nil
                 }
+                #expect(try await shop.succeeds("get", "/store/a", shop.login()))
                 #expect(try await !shop.succeeds("get", "/store/a", outdated))
                 #expect(try await !shop.succeeds("get", "/shop/a"))
                 let users = try await cluster.asRoot("user", "list")
                 #expect(users == "etcd-operator\nroot\nshop\nundeclared\n")
+                // The restored data had the users as declared, so none needed a change.
+                try await shop.declare("rotatePassword: again", prefix: "/store/")
+                let journal = try await cluster.succeed("journal", "quickstart")
+                let since = try #require(journal.range(of: "delete user mail")).upperBound
+                #expect(!journal[since...].contains(" user "), "\(journal)")
                 await cluster.stop()
             }
         }

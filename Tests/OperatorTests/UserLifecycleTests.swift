@@ -2,6 +2,7 @@ import ClusterAPI
 import Controller
 import Machine
 import Planning
+import StateFiles
 import Synchronization
 import Testing
 
@@ -126,7 +127,8 @@ import Testing
         await standby.pass(3)
         let password = try #require(try files("shop", in: standby)["password"])
         let condition = try #require(try ready("shop", in: standby))
-        #expect(condition.status == .false && condition.reason == "NotServing")
+        #expect(condition.status == .true && condition.reason == "Standby")
+        #expect(try ready("root", in: standby)?.reason == "UserConflict")
         #expect(condition.message.hasPrefix("the credentials are ready"))
         #expect(try files("root", in: standby).isEmpty)
         #expect(usersInEtcd.isEmpty)
@@ -142,6 +144,24 @@ import Testing
         #expect(usersInEtcd == ["shop"])
         let applied = etcd.passwords.withLock { $0 }
         #expect(applied == [password])
+    }
+
+    @Test func `an older agent leaves out only the users that are deleted or can be created again`()
+        throws
+    {
+        func user(_ name: String, _ fields: String) -> String {
+            #"{"name":"\#(name)","role":"r","permissions":[],\#(fields)}"#
+        }
+        let all = [
+            user("shop", #""password":"p","isDeclared":true,"sparesAdministrator":false"#),
+            user("typo", #""password":"p","isDeclared":false,"sparesAdministrator":false"#),
+            user("admin", #""password":"p","isDeclared":true,"sparesAdministrator":true"#),
+            user("no-password", #""isDeclared":true,"sparesAdministrator":false"#),
+        ].joined(separator: ",")
+        let text = #"{"users":[\#(all)],"deletedUsers":["gone"],"deletedRoles":[]}"#
+        let users = try JSON.decode(SeedUsers.self, from: Array(text.utf8))
+        #expect(users.usersToLeaveOut(ofOldData: true) == ["gone", "shop"])
+        #expect(users.usersToLeaveOut(ofOldData: false) == ["gone"])
     }
 
     @Test func `a standby issues certificates only to users that its source manages`() async throws

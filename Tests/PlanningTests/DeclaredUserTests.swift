@@ -109,19 +109,6 @@ import Testing
         #expect(observe(shop).rewindStatus(of: shop)?.phase == .failed)
     }
 
-    @Test func `a restore leaves out the record's users until their declarations are loaded`() {
-        var record = record(of: EtcdCluster(metadata: Metadata(name: "db")))
-        record.users = ["shop": UserRecord(), "admin": UserRecord()]
-        var seen = DryRun(of: record, ledBy: "db-0", at: Timestamp(seconds: 0)).seen
-        var restore = PreparedRestore(ClusterSpec.Restore(), tried: Timestamp(seconds: 0))
-        restore.users = SnapshotUsers(declared: ["shop"], authRevision: 1)
-        seen.users = DeclaredUsers([], isComplete: false)
-        // Its file is broken, so it could not be created again.
-        #expect(seen.outdatedUsers(in: restore).isEmpty)
-        seen.users.isLoading = true
-        #expect(seen.outdatedUsers(in: restore) == ["shop"])
-    }
-
     @Test func `a username belongs to the resource of that name, or else to the first`() {
         func declaring(_ name: String) -> UserResource {
             var resource = user(name)

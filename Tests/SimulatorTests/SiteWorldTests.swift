@@ -40,8 +40,9 @@ import Testing
     }
 
     /// A machine without a delta log is reverted; the advertised range begins where the clock was
-    /// set back; a promoted source without a delta log cannot take its first backup.
-    @Test(arguments: ["8800122", "8800158", "8800248"])
+    /// set back; a promoted source without a delta log cannot take its first backup; a deleted
+    /// successor wrote only to a store that the primary has left.
+    @Test(arguments: ["8800122", "8800158", "8800248", "9100031"])
     func `reverts and wrong clocks break no rule`(seed: String) async throws {
         _ = try await expectNoViolation(["--first", seed, "--seeds", "1"])
     }
@@ -59,6 +60,7 @@ import Testing
             ("dropsLastChange", "right data"), ("keepsPermissions", "right access"),
             ("opensRestoredData", "right access"), ("freezesStatus", "true status"),
             ("restoresOldUsers", "right access"), ("keepsLeases", "ended leases"),
+            ("restoresDeletedUsers", "right access"),
             ("freezesStandby", "true lag"), ("hidesSuccessor", "chosen source"),
             ("hidesSuccessor", "known successor"), ("hidesForgotten", "one history"),
             ("dropsLastWrites", "clean stop"), ("dropsLastHeartbeat", "clean stop"),

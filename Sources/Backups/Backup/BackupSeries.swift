@@ -13,6 +13,7 @@ import FoundationEssentials
 ///                                         also with `.damaged` at its end
 ///         epoch-<number>                  who may write
 ///     <namespace>/<cluster>/timelines/<uid>-<incarnation>     how that timeline began
+///     <namespace>/<cluster>/users/<uid>/                      `StoredLedger`
 ///     <namespace>/<cluster>/stores/<random>                   tells two stores apart
 ///
 /// Everything that is known of backups can be read from there (safety rule 29).

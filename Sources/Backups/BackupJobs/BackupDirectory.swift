@@ -273,6 +273,7 @@ extension ClusterDirectory {
             seen.missingKey = key
         }
         seen.succession = memory.succession
+        seen.ledgerVersion = memory.ledgerVersion ?? 0
         seen.claimed = memory.fence?.lineage
         seen.problems = memory.problems.sorted { $0.key < $1.key }.map { name, problem in
             let command = "etcd-operator backup delete \(self.name.argument) \(name)"

@@ -6,7 +6,7 @@ package import Planning
 
 /// Telling the stores which timeline the cluster writes, and finding out what has replaced it.
 extension BackupJob {
-    /// Stores what each store lacks of the record's origins, and any decision of a person.
+    /// Stores the record's origins and ledger where they are missing, and any decision of a person.
     ///
     /// - Parameter contents: Of this cluster alone.
     func announce(
@@ -28,10 +28,12 @@ extension BackupJob {
         let number = (all.notes.takeovers.map(\.number).max() ?? 0) + 1
         let takeover = Takeover(by: record.timeline, number: number, replaces: replaced)
         // A rebuild since this job began is no sign of a reverted machine.
-        guard try cluster.record()?.timeline == record.timeline else { return }
+        guard let current = try cluster.record(), current.timeline == record.timeline else {
+            return
+        }
         try storing { [last = seen.lastIncarnation] () throws(StoreError) in
             try targets.write { copy, index throws(StoreError) in
-                let own = contents.listings.isEmpty ? contents : try contents.listings[index].get()
+                let own = try contents.listing(of: index)
                 if last > own.notes.resumed[record.timeline] ?? record.incarnation {
                     try copy.markResumed(record.timeline, despite: last)
                 }
@@ -40,10 +42,21 @@ extension BackupJob {
             }
         }
         try cluster.announceMoveOfBackups(record)
-        if replaced.isEmpty { return }
-        all.notes.takeovers.insert(takeover)
-        seen.judge(all)
-        memory.succession = seen
+        if !replaced.isEmpty {
+            all.notes.takeovers.insert(takeover)
+            seen.judge(all)
+            memory.succession = seen
+        }
+        if let ledger = current.ledger {
+            let ring = try record.accepted.spec.backup.keyRing()
+            try storing { () throws(StoreError) in
+                try targets.write { copy, index throws(StoreError) in
+                    let own = try contents.listing(of: index)
+                    try copy.save(ledger, of: record.uid, ring, in: contents, own: own)
+                }
+            }
+        }
+        memory.ledgerVersion = current.ledgerVersion
     }
 
     /// Tells standbys of a new backup, which they would otherwise find only within the hour.
@@ -109,6 +122,10 @@ extension ClusterRecord {
 }
 
 extension BackupSeries.Contents {
+    fileprivate func listing(of store: Int) throws(StoreError) -> BackupSeries.Contents {
+        listings.isEmpty ? self : try listings[store].get()
+    }
+
     /// Adds what a cluster's record knows and the store may not have received yet.
     package mutating func add(timelinesOf record: ClusterRecord?) {
         guard let record, record.phase == .bootstrapped || record.origins != nil else { return }

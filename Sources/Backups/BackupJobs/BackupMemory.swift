@@ -8,6 +8,8 @@ struct BackupMemory: Hashable, Codable {
     var store = ""
     var fence: Fence?
     var succession: SuccessionObservation?
+    /// As `BackupObservation.ledgerVersion`.
+    var ledgerVersion: Int?
     /// Without their declarations; oldest first.
     var backups: [Backup] = []
     /// The highest `Backup.counter` of each lineage, in any store so far.

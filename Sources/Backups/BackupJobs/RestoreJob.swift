@@ -130,11 +130,32 @@ package struct RestoreJob: Sendable {
         prepared.revision = try await write(source, to: path, record, &prepared)
         let traits = try await tools.traits(of: path)
         try await checkEngine(canServe: traits, prepared)
-        prepared.users = traits.users
+        try inherit(traits.managedUsers, from: source, record, &prepared)
         prepared.leases = traits.leases
         prepared.size = try onDisk { () throws(DiskError) in try cluster.disk.status(path)?.size }
-        if source.predatesTimeline { prepared.users?.authRevision = 0 }
         prepared.snapshot = "restore/\(name)"
+    }
+
+    /// Notes what is known of the users in the data, as far as the record does not know them.
+    ///
+    /// - Parameter marked: Those that have the operator's role there.
+    private func inherit(
+        _ marked: [String],
+        from source: RestoreSource,
+        _ record: ClusterRecord?,
+        _ prepared: inout PreparedRestore
+    ) throws(OperatorError) {
+        var ledger = UserLedger(names: marked)
+        if case .backup(let past) = source {
+            let (uid, ring) = (past.point.timeline.uid, try past.spec.keyRing())
+            let stored = try storing { () throws(StoreError) in
+                try past.series.ledger(of: uid, for: record?.uid, in: past.contents, ring)
+            }
+            ledger = stored.ledger?.inheriting(ledger) ?? ledger
+            if let problem = stored.problem { prepared.source += " (\(problem))" }
+        }
+        ledger = ledger.without(record?.ledger?.names ?? []).bounded
+        prepared.ledger = ledger.isEmpty ? nil : ledger
     }
 
     /// Writes the source's snapshot, describes it in `prepared`, and returns its last revision.

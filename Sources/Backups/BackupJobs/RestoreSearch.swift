@@ -29,15 +29,6 @@ enum RestoreSource {
         let caveat: String?
     }
 
-    /// The snapshot is not from the timeline that is restored, which has no backup of its own.
-    var predatesTimeline: Bool {
-        switch self {
-        case .backup(let past): past.backup.timeline != past.point.timeline
-        case .repeated: true
-        case .nothing, .file, .data, .web: false
-        }
-    }
-
     /// A snapshot file, a member's directory or its data directory.
     init(path: String, on disk: any Disk) throws(OperatorError) {
         self = try onDisk { () throws(DiskError) -> RestoreSource in

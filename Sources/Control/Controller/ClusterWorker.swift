@@ -69,6 +69,8 @@ package actor ClusterWorker {
         progress: AsyncStream<Progress>.Continuation,
         background: @escaping Background
     ) {
+        var executor = executor
+        executor.userStore = users?.store
         let records = executor.records
         let watchdog = Watchdog(clocks: executor.clocks)
         let statusWriter = StatusWriter(records: records, progress: progress)

@@ -167,7 +167,8 @@ extension MemberAgent {
             let token,
             let record,
             let rootUsers,
-            let all
+            let all,
+            let users
         ):
             try checkIsSeed(seed.name, in: record)
             try checkReceived(is: sha256)
@@ -180,6 +181,7 @@ extension MemberAgent {
                 [seed],
                 of: all ?? [seed],
                 from: snapshot,
+                users,
                 token: token,
                 in: record
             )
@@ -190,11 +192,11 @@ extension MemberAgent {
             fetched?.snapshot = AgentVolume.receivedSnapshot
             result.standby = try await volumes.stage(fetched, for: member, in: record)
             _ = try await volumes.clearRecoveryWork()
-        case .promoteStandby(let point, let record, let rootUsers):
+        case .promoteStandby(let point, let record, let rootUsers, let users):
             let memory = MemoryFiles(directory: volume.directory)
             defer { memory.removeRootUsers() }
             if let rootUsers { try memory.store(rootUsers: rootUsers) }
-            result.leases = try await volumes.promote(point, of: member, in: record)
+            result.leases = try await volumes.promote(point, of: member, users, in: record)
         case .installStandby(let point, let sha256, let record):
             try checkIsSeed(member, in: record)
             try checkReceived(is: sha256)

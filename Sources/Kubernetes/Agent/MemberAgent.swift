@@ -91,6 +91,7 @@ package final class MemberAgent: Sendable {
             processes: processes,
             tools: tools,
             programs: programs,
+            secretsDirectory: WorkMounts.copiesPath,
             clocks: clocks,
             logger: logger
         )
@@ -134,6 +135,7 @@ package final class MemberAgent: Sendable {
         report.buildsSeedsTogether = true
         report.canLeaveService = true
         report.revokesLeases = true
+        report.writesUsers = true
         let now = clocks.monotonicNow()
         if case .running(let id, let since) = process.state {
             report.processID = id

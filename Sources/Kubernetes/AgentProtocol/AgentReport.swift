@@ -59,6 +59,8 @@ package struct AgentReport: Sendable, Codable {
     package var canLeaveService: Bool?
     /// Nil if the agent is too old to build a seed without leases.
     package var revokesLeases: Bool?
+    /// Nil if the agent is too old to write the declared users into a seed's data.
+    package var writesUsers: Bool?
 
     package init(cursor: Cursor, volume: VolumeObservation) {
         self.cursor = cursor

@@ -44,6 +44,7 @@ package indirect enum Order: Sendable, Codable {
     /// Restores what `writeSnapshot` stored, if it has this hash. `record` is the old cluster's.
     /// `rootUsers` is `RootUsers.file`, if the cluster has managed users.
     /// `cluster` is all new members, if there are several. An agent that knows it sets `flag`.
+    /// `users` is ignored by an agent without `AgentReport.writesUsers`.
     case seed(
         member: ClusterRecord.Member,
         snapshot: Recovery.Salvaged,
@@ -51,7 +52,8 @@ package indirect enum Order: Sendable, Codable {
         token: String,
         record: ClusterRecord,
         rootUsers: SecretText? = nil,
-        cluster: [ClusterRecord.Member]? = nil
+        cluster: [ClusterRecord.Member]? = nil,
+        users: SeedUsers? = nil
     )
     /// Sets `flag`, to false if it must be repeated. Refused for a member that `record` names.
     case clearSeed(record: ClusterRecord)
@@ -65,8 +67,13 @@ package indirect enum Order: Sendable, Codable {
     /// Sets `standby`, if there is data. With `fetched`, applies the received file, if it has this
     /// hash.
     case stageStandby(fetched: PreparedRestore?, sha256: String?, record: ClusterRecord)
-    /// `rootUsers` is as for `seed`.
-    case promoteStandby(point: StandbyPoint, record: ClusterRecord, rootUsers: SecretText?)
+    /// `rootUsers` and `users` are as for `seed`.
+    case promoteStandby(
+        point: StandbyPoint,
+        record: ClusterRecord,
+        rootUsers: SecretText?,
+        users: SeedUsers? = nil
+    )
     /// Makes the received file, if it has this hash, a copy of the standby's data.
     case installStandby(point: StandbyPoint, sha256: String, record: ClusterRecord)
 

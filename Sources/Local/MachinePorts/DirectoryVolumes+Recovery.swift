@@ -125,11 +125,12 @@ extension DirectoryVolumes {
     package func seed(
         _ members: [ClusterRecord.Member],
         from snapshot: Recovery.Salvaged,
+        _ users: SeedUsers?,
         token: String,
         in record: ClusterRecord
     ) async throws(OperatorError) {
         if members.count > 1 { try checkSpace(forSeeds: members, from: snapshot) }
-        try await seed(members, of: members, from: snapshot, token: token, in: record)
+        try await seed(members, of: members, from: snapshot, users, token: token, in: record)
     }
 
     /// The old members may be serving from the same disks.
@@ -157,10 +158,12 @@ extension DirectoryVolumes {
         _ members: [ClusterRecord.Member],
         of cluster: [ClusterRecord.Member],
         from snapshot: Recovery.Salvaged,
+        _ users: SeedUsers?,
         token: String,
         in record: ClusterRecord
     ) async throws(OperatorError) {
         var restores: [FirstMember] = []
+        defer { removeUsersFiles(of: restores) }
         for member in members {
             let files = directory.member(member.name)
             if let disk = member.disk { try files.create(on: disk, of: record) }
@@ -179,6 +182,9 @@ extension DirectoryVolumes {
                 log: "\(files.path)/log/restore.log"
             )
             first.cluster = Dictionary(uniqueKeysWithValues: cluster.map { ($0.name, $0.peerURL) })
+            first.usersFile = try users.map { users throws(OperatorError) in
+                try write(users, for: member.name)
+            }
             restores.append(first)
         }
         _ = try await restores.concurrentMap { [tools] member throws(OperatorError) in
@@ -186,6 +192,28 @@ extension DirectoryVolumes {
         }
         // The last scan may have found a tool, which would then pass for a foreign process.
         try processes.adopt(ifOlderThan: .zero)
+    }
+
+    /// Returns the file's path.
+    private func write(_ users: SeedUsers, for member: String) throws(OperatorError) -> String {
+        let folder = secretsDirectory ?? directory.member(member).path
+        let (path, bytes) = (folder + "/seed-users.json", JSON.encode(users, pretty: false))
+        try onDisk { () throws(DiskError) in
+            try directory.disk.createDirectory(folder)
+            try directory.disk.replace(path, with: bytes, isDurable: false)
+        }
+        return path
+    }
+
+    /// A failure leaves a file that only its owner can read, which is no reason to fail a recovery.
+    private func removeUsersFiles(of members: [FirstMember]) {
+        for path in members.compactMap(\.usersFile) {
+            do throws(DiskError) {
+                try directory.disk.removeAll(path)
+            } catch {
+                logger.warning("cannot delete a file of passwords", metadata: ["error": "\(error)"])
+            }
+        }
     }
 
     package func retireOldMembers(of record: ClusterRecord) async throws(OperatorError) {

@@ -159,6 +159,7 @@ extension DirectoryVolumes {
     package func promote(
         _ point: StandbyPoint,
         of name: String,
+        _ users: SeedUsers?,
         in record: ClusterRecord
     ) async throws(OperatorError) -> Int64? {
         let (cluster, path) = (record.withCopies.members, standbyPath(of: name))
@@ -178,7 +179,7 @@ extension DirectoryVolumes {
         staged.revokesLeases = record.origin?.revokesLeases
         // The count is only for the status, and must not prevent a promotion.
         let leases = try? await tools.traits(of: path + "/store").leases
-        try await seed([member], of: cluster, from: staged, token: record.token, in: record)
+        try await seed([member], of: cluster, from: staged, users, token: record.token, in: record)
         try onDisk { () throws(DiskError) in try directory.disk.removeAll(path) }
         return leases
     }

@@ -15,6 +15,8 @@ package final class DirectoryVolumes: Volumes {
     let tools: any RecoveryTools
     let programs: any ProgramStore
     let ballast: Ballast?
+    /// Holds passwords while a tool reads them; nil for the member's directory.
+    let secretsDirectory: String?
     let clocks: Clocks
     let logger: Logger
     /// When a purge last failed, by path, on the monotonic clock.
@@ -29,6 +31,7 @@ package final class DirectoryVolumes: Volumes {
         tools: any RecoveryTools,
         programs: any ProgramStore,
         ballast: Ballast? = nil,
+        secretsDirectory: String? = nil,
         clocks: Clocks = .machine,
         logger: Logger
     ) {
@@ -38,6 +41,7 @@ package final class DirectoryVolumes: Volumes {
         self.tools = tools
         self.programs = programs
         self.ballast = ballast
+        self.secretsDirectory = secretsDirectory
         self.clocks = clocks
         self.logger = logger
     }

@@ -104,7 +104,7 @@ package struct SimulatedTools: RecoveryTools, ProgramStore {
         let auth = story.auth
         var traits = DatabaseTraits(isAuthEnabled: auth.isEnabled)
         let own = auth.users.filter { $0.value.roles.contains(UserObservation.rolePrefix + $0.key) }
-        traits.users = SnapshotUsers(declared: own.keys.sorted(), authRevision: auth.revision)
+        traits.managedUsers = own.keys.sorted()
         traits.leases = Int64(story.leases.count)
         return traits
     }

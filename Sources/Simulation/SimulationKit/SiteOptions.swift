@@ -33,8 +33,10 @@ package enum SiteBug: String, Sendable, CaseIterable {
     case keepsPermissions
     /// A restore turns authentication off.
     case opensRestoredData
-    /// A restore keeps every user of the backup.
+    /// A rebuild leaves the declared users as its data has them.
     case restoresOldUsers
+    /// A rebuild keeps the users that the operator has deleted.
+    case restoresDeletedUsers
     /// The status is not written any more once it says that the backups are healthy.
     case freezesStatus
     /// A restore ignores the request to revoke leases.
@@ -58,7 +60,7 @@ package enum SiteBug: String, Sendable, CaseIterable {
         switch self {
         case .dropsLastChange, .opensRestoredData, .keepsLeases: [.totalLoss]
         case .keepsPermissions: [.users, .userDrift]
-        case .restoresOldUsers: [.users, .restore, .totalLoss]
+        case .restoresOldUsers, .restoresDeletedUsers: [.users, .restore, .totalLoss]
         case .freezesStatus: [.storeOutage]
         case .freezesStandby: []
         case .hidesSuccessor: [.splitBrain]

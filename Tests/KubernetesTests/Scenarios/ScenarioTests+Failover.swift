@@ -153,9 +153,7 @@ private final class FailoverDrill {
         let standby = "standby: {cluster: \(source.name)/quickstart, store: \(store)}"
         try await declare(in: site, with: "replicas: \(replicas), \(standby)")
         try await awaitReady(ScenarioCluster.object, in: site)
-        try await pollKubernetes("the standby's EtcdUser has its Secret", within: .seconds(60)) {
-            (try? await ScenarioLogin(of: Self.user, in: site)) != nil
-        }
+        try await awaitUser(in: site, reason: "Standby")
         ScenarioCluster.report("declare the standby in \(site.name)", since: start)
     }
 
@@ -216,7 +214,7 @@ private final class FailoverDrill {
         startWriter(at: site)
         let start = ContinuousClock.now
         try await patchStandby(of: site, with: #"{"promote":true}"#)
-        try await awaitReady("etcduser/\(Self.user)", in: site)
+        try await awaitUser(in: site, reason: "AsSpecified")
         userReadyAt = ContinuousClock.now
         ScenarioCluster.report("\(title) to a Ready EtcdUser", since: start)
         try await pollKubernetes("the promoted cluster takes a write") {
@@ -230,9 +228,11 @@ private final class FailoverDrill {
             times.filter { $0 >= start }
         }
         let span: Duration = (rejected.last ?? start) - (rejected.first ?? start)
-        ScenarioCluster.log(
-            "kubernetes: \(title): \(rejected.count) logins were rejected, for \(seconds(span))"
-        )
+        guard rejected.isEmpty else {
+            throw ScenarioFailure(
+                "\(title) rejected \(rejected.count) logins, for \(seconds(span))"
+            )
+        }
         try await checkLoss(among: written, afterDeathAt: death, title: title)
         let message = try await site.get(ScenarioCluster.object, "{.status.restore.message}")
         guard message.contains("nothing was lost") == (death == nil) else {
@@ -319,6 +319,17 @@ private final class FailoverDrill {
     private func awaitDeltaLog(of site: ScenarioNamespace) async throws {
         try await pollKubernetes("the delta log of \(site.name) runs") {
             try await site.get(ScenarioCluster.object, "{.status.backup.log.time}") != ""
+        }
+    }
+
+    private func awaitUser(in site: ScenarioNamespace, reason: String) async throws {
+        let ready = #".status.conditions[?(@.type=="Ready")]"#
+        try await pollKubernetes("the EtcdUser in \(site.name) is Ready with \(reason)") {
+            let found = try await site.get(
+                "etcduser/\(Self.user)",
+                "{\(ready).status} {\(ready).reason}"
+            )
+            return found == "True \(reason)"
         }
     }
 

@@ -25,12 +25,15 @@ package struct TimelineNotes: Hashable, Sendable {
     package var heartbeats: [String: Int] = [:]
     /// The UIDs of the clusters that have reported their deletion.
     package var deleted: Set<String> = []
+    /// Each cluster's last ledger of users, by UID.
+    package var ledgers: [String: StoredLedger] = [:]
 
     mutating func merge(_ other: TimelineNotes) {
         listed.formUnion(other.listed)
         takeovers.formUnion(other.takeovers)
         resumed.merge(other.resumed, uniquingKeysWith: max)
         deleted.formUnion(other.deleted)
+        ledgers.merge(other.ledgers, uniquingKeysWith: StoredLedger.later)
     }
 }
 
@@ -56,6 +59,9 @@ extension BackupSeries {
         for object in objects {
             if let (uid, number) = heartbeatID(of: object.name) {
                 notes.heartbeats[uid] = max(number, notes.heartbeats[uid] ?? 0)
+            }
+            if let ledger = StoredLedger(object) {
+                notes.ledgers.merge([ledger.uid: ledger], uniquingKeysWith: StoredLedger.later)
             }
             let path = object.name.split(separator: "/")
             guard path.count == 4 else { continue }

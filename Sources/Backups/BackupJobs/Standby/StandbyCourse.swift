@@ -18,6 +18,8 @@ package struct StandbyCourse: Hashable, Sendable {
     package private(set) var isPartial = false
     /// Nil unless the whole store was listed.
     package private(set) var inheritance: Inheritance?
+    /// The UID of the cluster that `inheritance` describes.
+    private var followed: String?
 
     init(segments: [DeltaObject], warning: String?, notice: String?, isPartial: Bool) {
         self.segments = segments
@@ -71,7 +73,7 @@ package struct StandbyCourse: Hashable, Sendable {
                 + "not encrypted, and so are not trusted"
             add(notice: text)
         }
-        inheritance = Inheritance(of: timeline, among: all)
+        (inheritance, followed) = (Inheritance(of: timeline, among: all), timeline.id.uid)
         if order.isFinal { inheritance?.replace(contents.ends) }
         if let point, timeline.id == point.timeline {
             continueData(at: point, with: timeline, in: contents, saved: saved)
@@ -84,6 +86,18 @@ package struct StandbyCourse: Hashable, Sendable {
     var isComplete: Bool { warning == nil && !isPartial }
 
     mutating func add(notice text: String) { notice = notice.map { "\($0); \(text)" } ?? text }
+
+    /// Reads the source's ledger of users, for the promotion.
+    mutating func readLedger(
+        in series: BackupSeries,
+        _ contents: BackupSeries.Contents,
+        _ ring: KeyRing
+    ) throws(StoreError) {
+        guard let followed else { return }
+        let stored = try series.ledger(of: followed, for: nil, in: contents, ring)
+        inheritance?.ledger = stored.ledger?.bounded
+        if let problem = stored.problem { add(notice: problem) }
+    }
 
     /// The timeline to follow. Notes why there is none, or why it may be the wrong one.
     private mutating func choose(

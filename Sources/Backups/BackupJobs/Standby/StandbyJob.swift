@@ -150,8 +150,10 @@ package struct StandbyJob: Sendable {
         _ poll: inout StandbyPoll,
         without damaged: DeltaObject? = nil
     ) throws(OperatorError) -> StandbyCourse {
+        let ring = try cluster.record()?.accepted.spec.standbySource?.keyRing() ?? .none
         let (course, contents) = try storing { () throws(StoreError) in
-            try poll.list(for: order, in: series, named: standby.timeline, without: damaged)
+            let named = standby.timeline
+            return try poll.list(for: order, in: series, named: named, ring: ring, without: damaged)
         }
         try series.checkReadable("latest", in: contents, of: order.staged?.uid)
         if let course { return course }

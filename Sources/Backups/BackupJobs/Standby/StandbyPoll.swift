@@ -132,6 +132,7 @@ package struct StandbyPoll: Codable {
         for order: StandbyOrder,
         in series: BackupSeries,
         named: String?,
+        ring: KeyRing = .none,
         without damaged: DeltaObject? = nil
     ) throws(StoreError) -> (course: StandbyCourse?, contents: BackupSeries.Contents) {
         listing = nil
@@ -152,6 +153,7 @@ package struct StandbyPoll: Codable {
         let waits = now - (unsettledSince ?? now) < Self.firstBackupDelay && !order.isFinal
         let said = order.staged.map { saved(in: $0.timeline) } ?? 0
         var course = StandbyCourse(order, named: named, in: contents, saved: said, waits: waits)
+        try course?.readLedger(in: series, contents, ring)
         if let outage = contents.outage { course?.add(notice: outage.caveat) }
         unsettledSince = course?.isComplete == true ? nil : unsettledSince ?? now
         for index in stores.indices {

@@ -48,7 +48,7 @@ package struct KeySpan: Hashable, Sendable, Codable, Comparable {
 
 /// One entry of an EtcdUser's `spec.permissions`.
 package struct Permission: Hashable, Sendable {
-    package enum Access: String, CaseIterable, Hashable, Sendable {
+    package enum Access: String, CaseIterable, Hashable, Sendable, Codable {
         case read = "Read"
         case write = "Write"
         case readWrite = "ReadWrite"
@@ -172,4 +172,15 @@ extension Permission {
         default: throw fault("needs either prefix, or key with an optional rangeEnd")
         }
     }
+}
+
+/// In the form that it has in a spec.
+extension Permission: Codable {
+    package init(from decoder: any Decoder) throws {
+        self = try Self.entry(try FieldTree(from: decoder)) {
+            ValueError(expected: Self.expectation, hint: "; an entry \($0)")
+        }
+    }
+
+    package func encode(to encoder: any Encoder) throws { try tree.encode(to: encoder) }
 }

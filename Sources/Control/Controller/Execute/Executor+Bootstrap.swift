@@ -51,6 +51,7 @@ extension Executor {
             record.inheritance = planned.inheritance
         }
         record.predecessors = predecessors
+        record.ownUsers = []
         if cluster.spec.standby != nil {
             record.activity = .rebuilding(.standby(planned?.reservedSeed))
             if let planned, planned.isStandby { record.nextOrdinal = planned.nextOrdinal }

@@ -21,6 +21,8 @@ package struct Executor: Sendable {
     let certificates: (any Certificates)?
     /// Nil if the runtime cannot manage authentication.
     let passwords: (any Passwords)?
+    /// The declared users' credentials; nil if the worker manages no users.
+    var userStore: (any UserStore)?
     let clocks: Clocks
     /// Never returns the same value twice.
     let newUID: @Sendable () -> String

@@ -52,6 +52,10 @@ extension Account {
 
     /// 192 bits from the system's secure generator, in hexadecimal.
     package static func newPassword() -> String { randomUID() + randomUID() + randomUID() }
+
+    static func looksGenerated(_ password: String) -> Bool {
+        password.utf8.count == 48 && password.allSatisfy(\.isHexDigit)
+    }
 }
 
 package struct Accounts: Hashable, Sendable {

@@ -19,6 +19,7 @@ package protocol StandbyData: Sendable {
     func promote(
         _ point: StandbyPoint,
         of member: String,
+        _ users: SeedUsers?,
         in record: ClusterRecord
     ) async throws(OperatorError) -> Int64?
 }

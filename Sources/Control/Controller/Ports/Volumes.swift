@@ -186,13 +186,14 @@ package protocol SeedBuilder: Sendable {
     /// Creates the data of all members of a new cluster, side by side and from the same snapshot.
     /// Throws as `salvage` does, once every attempt has ended.
     ///
-    /// Authentication in the data follows `record.restoredAuth(of:)`. Managed users get the
+    /// Authentication in the data follows `record.restoredAuth(of:)`. The root users get the
     /// passwords that `Passwords.save` has just stored.
     ///
     /// - Parameter record: The old cluster's. No copy may name the new one before it has data.
     func seed(
         _ members: [ClusterRecord.Member],
         from snapshot: Recovery.Salvaged,
+        _ users: SeedUsers?,
         token: String,
         in record: ClusterRecord
     ) async throws(OperatorError)

@@ -6,14 +6,12 @@ import Synchronization
 /// the standby's volume, which costs only time.
 final class RebuildMemory: Sendable {
     /// With the passwords that the data got, which is why it is not stored.
-    let seed = Mutex<(build: SeedBuild, accounts: [Account])?>(nil)
+    let seed = Mutex<(build: SeedBuild, accounts: [Account], users: SeedUsers?)?>(nil)
     /// The seeds that could not be built together, and why.
     let failedSeeds = Mutex<(names: [String], failure: String)?>(nil)
     let otherSeedsAwaitedSince = Mutex<Duration?>(nil)
     let staged = Mutex<StagedData?>(nil)
     let promotionAsked = Mutex<Timestamp?>(nil)
-    /// See `DeclaredUsers.unchangedSince`. An entry is removed before its user is changed.
-    let unchangedUsers = Mutex<[String: AuthPosition]>([:])
 
     func forgetSeed() { seed.withLock { $0 = nil } }
 
@@ -57,7 +55,6 @@ extension Executor {
     /// Adds what this operator remembers of a seed or a standby.
     package func observeRebuild(_ seen: inout Observation) async {
         seen.staged = memory.staged.withLock { $0 }
-        seen.users.unchangedSince = memory.unchangedUsers.withLock { $0 }
         let (isAsked, now) = (seen.spec.standby?.promote == true, seen.now.wall)
         seen.promotionAsked = memory.promotionAsked.withLock { time in
             time = isAsked ? min(time ?? now, now) : nil
@@ -65,7 +62,7 @@ extension Executor {
         }
         guard case .read(let record) = seen.record else { return }
         observeOtherSeeds(of: record, &seen)
-        guard let (build, accounts) = memory.seed.withLock({ $0 }) else { return }
+        guard let (build, accounts, users) = memory.seed.withLock({ $0 }) else { return }
         seen.seedBuild = build
         guard record.recovery?.phase == .building else { return }
         seen.reportedRevision = await highestReportedRevision(of: record)
@@ -75,6 +72,8 @@ extension Executor {
             guard current?.areSaved == true, current?.known.allSatisfy(accounts.contains) == true
             else { return }
         }
+        var reader = SeedUsersReader(self, record, savesCredentials: false)
+        guard await reader.read(seen, for: build.restore) == users, reader.isCurrent else { return }
         for name in record.seedNames {
             guard await volumes.state(of: name, in: record) == .intact else { return }
         }

@@ -25,24 +25,22 @@ extension StepRun {
             let probed = seen.members.compactMap(\.probe.revision).max() ?? 0
             let reached = max(probed, await executor.highestReportedRevision(of: record))
             var snapshot = restore.seedSnapshot(beyond: reached + Self.revisionHeadroom)
-            let outdated = seen.outdatedUsers(in: restore)
-            if !outdated.isEmpty { snapshot.deletedUsers = outdated }
             if record.revokesLeases { snapshot.revokesLeases = true }
             let accounts = try await saveRootUsers()
-            try await build(seeds, from: snapshot, token: token)
+            let users = await seedUsers(for: restore, savesCredentials: false)
+            try await build(seeds, from: snapshot, users, token: token)
             let revision = snapshot.revision + snapshot.bump
             var build = SeedBuild(seed: name, restore: restore, at: clocks.monotonicNow())
             let recipe = SeedRecipe(seeds, token: token, in: record)
             build.contents = SeedBuild.Contents(recipe, like: model, revision: revision)
-            build.deletedUsers = outdated
-            memory.seed.withLock { [build] in $0 = (build, accounts) }
+            memory.seed.withLock { [build] in $0 = (build, accounts, users) }
             return .changed(from: restore.source, to: "\(seeds.names), at revision \(revision)")
         } catch {
             var build = SeedBuild(seed: name, restore: restore, at: clocks.monotonicNow())
             build.failure = error.description
             build.failures = 1
             if let last, last.restore == restore { build.failures += last.failures }
-            memory.seed.withLock { [build] in $0 = (build, []) }
+            memory.seed.withLock { [build] in $0 = (build, [], nil) }
             throw error
         }
     }
@@ -107,15 +105,14 @@ extension StepRun {
             let what = "the recovery has no snapshot to start from"
             throw OperatorError(.state, what, at: storage.location)
         }
-        let outdated = record.recovery?.restore.map(seen.outdatedUsers) ?? []
-        if !outdated.isEmpty { snapshot.deletedUsers = outdated }
         if record.revokesLeases { snapshot.revokesLeases = true }
         try await saveRootUsers()
         guard try await clear(seeds) else {
             return .notYet("a process from the previous attempt has not exited yet")
         }
+        let users = await seedUsers(for: record.recovery?.restore)
         do throws(OperatorError) {
-            try await build(seeds, from: snapshot, token: source.token)
+            try await build(seeds, from: snapshot, users, token: source.token)
         } catch {
             if seeds.count == 1 { try await countFailedBuild(error) }
             throw error
@@ -176,6 +173,7 @@ extension StepRun {
     private func build(
         _ seeds: [ClusterRecord.Member],
         from snapshot: Recovery.Salvaged,
+        _ users: SeedUsers?,
         token: String
     ) async throws(OperatorError) {
         try await notingFailure(of: seeds) { () async throws(OperatorError) in
@@ -183,7 +181,7 @@ extension StepRun {
             let inUse = record.recovery == nil ? record.slots : []
             let slots = seeds.dropFirst().map(\.slot).filter { !inUse.contains($0) }
             try await placement.checkFree(slots, uid: record.uid)
-            try await seedBuilder.seed(seeds, from: snapshot, token: token, in: record)
+            try await seedBuilder.seed(seeds, from: snapshot, users, token: token, in: record)
         }
     }
 

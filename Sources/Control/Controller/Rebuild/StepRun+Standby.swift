@@ -95,19 +95,20 @@ extension StepRun {
     /// Returns the number of leases that the data had.
     private func promoteData(at point: StandbyPoint) async throws(OperatorError) -> Int64? {
         let (data, record) = (executor.standbyData, record)
+        let users = await seedUsers(for: nil)
         // They are used up, whatever happens.
         memory.forgetCopies()
         do throws(OperatorError) {
             try await checkAddressesOfCopies()
             _ = try await record.seedNames.concurrentMap { name throws(OperatorError) in
-                try await data.promote(point, of: name, in: record)
+                try await data.promote(point, of: name, users, in: record)
             }
         } catch {
             memory.forgetCopies(after: (error, clocks.wallNow()))
             throw error
         }
         do throws(OperatorError) {
-            return try await data.promote(point, of: record.members[0].name, in: record)
+            return try await data.promote(point, of: record.members[0].name, users, in: record)
         } catch {
             memory.recordStandbyFailure(error, at: clocks.wallNow())
             throw error

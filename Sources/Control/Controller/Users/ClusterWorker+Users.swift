@@ -184,8 +184,8 @@ extension ClusterWorker {
         let more = names.count - Self.maxNamesInWarning
         if more > 0 { list += " and \(more) more" }
         let warning =
-            "users that came with the promotion have no EtcdUser for this cluster, and keep their "
-            + "passwords and permissions: \(list); declare them, or delete them with etcdctl"
+            "users that came with a restore or promotion have no EtcdUser for this cluster, and "
+            + "keep their access: \(list); declare them, or delete them with etcdctl"
         return [warning]
     }
 
@@ -193,6 +193,7 @@ extension ClusterWorker {
         // Until the files are read, the last operator's list is better than an empty one.
         guard let state = userState, !seen.users.isLoading else { return }
         let isStandby = seen.activeStandby != nil
+        let isRebuilt = state.last.map { !$0.inputs.describe(seen) } ?? false
         var usernames: Set<String> = []
         let users = seen.users.all.map { declared -> UserResource in
             var user = declared
@@ -201,7 +202,9 @@ extension ClusterWorker {
             // Rewinds are recorded by username, and belong to the first resource that declares it.
             let isFirst = usernames.insert(user.name).inserted
             status.restore = isFirst ? seen.rewindStatus(of: user) : nil
-            let result = state.results[name].flatMap { $0.spec == user.spec ? $0 : nil }
+            let result = state.results[name].flatMap {
+                $0.spec == user.spec && !isRebuilt ? $0 : nil
+            }
             // A standby's result says how far the credentials are.
             let blocker: UserReconciler.Problem? = isStandby && result != nil ? nil : obstacle
             let edit = seen.users.invalidEdits[name].map { error -> UserReconciler.Problem in
@@ -212,8 +215,8 @@ extension ClusterWorker {
             } else if let result {
                 status.update(for: user, result.problem, at: seen.now.wall)
             } else if state.results[name] != nil {
-                let problem = (Reason.authenticationPending, "applying the changed spec")
-                status.update(for: user, problem, at: seen.now.wall)
+                let what = isRebuilt ? "checking the rebuilt cluster" : "applying the changed spec"
+                status.update(for: user, (.authenticationPending, what), at: seen.now.wall)
             }
             user.status = status
             return user
@@ -229,6 +232,14 @@ extension ClusterWorker {
         } catch {
             logger.warning("cannot write the users' statuses", metadata: ["error": "\(error)"])
         }
+    }
+}
+
+extension UserState.Inputs {
+    /// False after a rebuild or a promotion, when the pass says nothing about the present users.
+    fileprivate func describe(_ seen: Observation) -> Bool {
+        guard case .read(let record) = seen.record else { return true }
+        return clusterID == record.clusterID && (sourceUsers != nil) == record.isStandby
     }
 }
 
@@ -296,6 +307,8 @@ extension UserStatus {
         }
         let (reason, message) = problem ?? (.asSpecified, "")
         let isStalled = [.specRejected, .userConflict, .rewindFailed].contains(reason)
-        setReady(problem == nil, reason: reason.rawValue, message, isStalled: isStalled, at: now)
+        // Deployment tools wait for `Ready`, and a standby's user has nothing else to wait for.
+        let isReady = problem == nil || reason == .standby
+        setReady(isReady, reason: reason.rawValue, message, isStalled: isStalled, at: now)
     }
 }

@@ -1,6 +1,5 @@
 import ClusterAPI
 import Planning
-import Synchronization
 
 /// Makes a cluster's users as they are declared. It remembers what it has checked, because each
 /// request is a log entry and each login a bcrypt hash.
@@ -33,15 +32,12 @@ struct UserReconciler: Sendable {
         }
     }
 
-    /// A file that an editor replaces is absent for a moment.
-    private static let deletionDelay = Duration.seconds(3)
     /// For etcd 3.4, which does not say whether anything has changed.
     private static let blindInterval = Duration.seconds(300)
 
     private let ports: UserPorts
     private let writer: CredentialsWriter
     private let clocks: Clocks
-    private let memory: RebuildMemory
     private var baseline: (value: Baseline, at: Duration)?
     private var checked: [String: Checked] = [:]
     /// The same for the permissions alone, which are applied first.
@@ -54,7 +50,7 @@ struct UserReconciler: Sendable {
 
     /// By username. One that is absent is as declared.
     private(set) var problems: [String: Problem] = [:]
-    /// The undeclared users that came with a promotion, and so are not deleted. Sorted.
+    /// The undeclared users that came with restored or promoted data, and so are kept. Sorted.
     private(set) var inherited: [String] = []
     /// The declared users that are not an administrator's, for the record to remember.
     private(set) var claimed: Set<String> = []
@@ -68,7 +64,6 @@ struct UserReconciler: Sendable {
     init(_ ports: UserPorts, _ executor: Executor) {
         self.ports = ports
         clocks = executor.clocks
-        memory = executor.memory
         writer = CredentialsWriter(store: ports.store, certificates: executor.certificates)
     }
 
@@ -90,26 +85,6 @@ struct UserReconciler: Sendable {
             let problem = await reconcile(user, record, isEnabled: isEnabled, at: url)
             problems[user.name] = problem ?? problems[user.name]
         }
-        await noteUnchangedUsers(seen.users, record, at: url)
-    }
-
-    /// Remembers from which auth revision on a backup has each user as it is now.
-    private func noteUnchangedUsers(
-        _ users: DeclaredUsers,
-        _ record: ClusterRecord,
-        at url: String
-    ) async {
-        let known = memory.unchangedUsers.withLock { $0 }
-        let new = users.valid.map(\.name).filter { name in
-            checked[name] != nil && known[name]?.timeline != record.timeline
-                && [nil, .authenticationDisabled].contains(problems[name]?.reason)
-        }
-        // Without a revision, a restore creates these users again, which only takes time.
-        guard !new.isEmpty, let revision = try? await ports.requests.authRevision(at: url) else {
-            return
-        }
-        let position = AuthPosition(timeline: record.timeline, revision: revision)
-        memory.unchangedUsers.withLock { for name in new { $0[name] = position } }
     }
 
     private mutating func fail(_ users: DeclaredUsers, _ error: MemberError) {
@@ -118,14 +93,14 @@ struct UserReconciler: Sendable {
         for user in users.valid { problems[user.name] = (.stepFailed, error.description) }
     }
 
-    /// Writes a standby's credentials ahead of its promotion, without a request to etcd. Every
-    /// valid user gets a problem, because none can log in yet.
+    /// Writes a standby's credentials ahead of its promotion, without a request to etcd. A user
+    /// whose credentials are ready gets the reason `Standby`.
     mutating func prepare(_ users: DeclaredUsers, _ record: ClusterRecord) async {
         (problems, isUnfinished) = ([:], false)
         noteDeclarations(users)
         for user in users.valid {
-            let message = await writeInAdvance(user, record)
-            problems[user.name] = (reason: Reason.notServing, message: message)
+            let state = await writeInAdvance(user, record)
+            problems[user.name] = state
         }
         for name in dueForDeletion where users.isSurelyUndeclared(name) {
             await removeCredentials(of: name)
@@ -134,31 +109,34 @@ struct UserReconciler: Sendable {
         if awaitsDeletion(users) { isUnfinished = true }
     }
 
-    /// Returns the message for the user's status.
     private mutating func writeInAdvance(_ user: UserResource, _ record: ClusterRecord) async
-        -> String
+        -> Problem
     {
-        if let conflict = UserObservation().conflict(over: user.name) { return conflict }
+        if let conflict = UserObservation().conflict(over: user.name) {
+            return (.userConflict, conflict)
+        }
         // Any other name may be an administrator's, whose certificate would grant root.
         let isManaged = record.sourceManages(user: user.name)
         let now = clocks.wallNow()
         let written = await writer.update(user, in: record, withCertificate: isManaged, at: now)
         guard written.failures.isEmpty else {
             isUnfinished = true
-            return "the credentials are not ready for the standby's promotion: "
-                + written.failures.joined(separator: "; ")
+            let what = "the credentials are not ready for the standby's promotion"
+            return (.notServing, "\(what): \(written.failures.joined(separator: "; "))")
         }
         let ready = "the credentials are ready, and take effect with the standby's promotion"
-        if isManaged || record.tlsSpec?.mode != .auto { return ready }
-        return "\(ready); the client certificate follows then, because the source's last backup "
-            + "does not list \(user.name) as a declared user"
+        if isManaged || record.tlsSpec?.mode != .auto { return (.standby, ready) }
+        let delay =
+            "the client certificate follows then, because the source's backups do not list "
+            + "\(user.name) as a declared user"
+        return (.standby, "\(ready); \(delay)")
     }
 
     /// The users whose declarations have been gone for long enough. Sorted.
     private var dueForDeletion: [String] {
         let now = clocks.monotonicNow()
         let vanished: [String: Duration] = vanishedAt.compactMapValues { $0 }
-        return vanished.filter { now - $0.value >= Self.deletionDelay }.keys.sorted()
+        return vanished.filter { now - $0.value >= UserRecord.deletionDelay }.keys.sorted()
     }
 
     private func awaitsDeletion(_ users: DeclaredUsers) -> Bool {
@@ -206,7 +184,7 @@ struct UserReconciler: Sendable {
         (baseline, checked, checkedAccess, hasSwept) = ((current, now), [:], [:], false)
     }
 
-    /// Deletes the operator's users that nothing declares, unless they came with a promotion.
+    /// Deletes the operator's users that nothing declares, unless they are another site's.
     private mutating func sweep(
         _ users: DeclaredUsers,
         _ record: ClusterRecord,
@@ -233,10 +211,11 @@ struct UserReconciler: Sendable {
             let account = Account(name: name, password: "")
             try await perform(found.changes(toRemove: name), .delete, account, at: url)
             messages.append("deleted user \(name), which is not declared; its keys are kept")
-            await removeCredentials(of: name)
         }
         if users.isComplete { inherited = spared.sorted() }
         for name in due {
+            // A rebuild may have deleted the user already.
+            await removeCredentials(of: name)
             (vanishedAt[name], assumed[name]) = (nil, nil)
             (checked[name], checkedAccess[name]) = (nil, nil)
         }
@@ -329,7 +308,6 @@ struct UserReconciler: Sendable {
         at url: String
     ) async throws(MemberError) {
         if changes.isEmpty { return }
-        memory.unchangedUsers.withLock { $0[account.name] = nil }
         var done: [String] = []
         var failure: MemberError?
         for change in changes where failure == nil || failure?.kind == .refused && change.revokes {

@@ -119,6 +119,12 @@ extension ClusterView {
         {
             return predatesTimeline(last) || age >= .seconds(15)
         }
+        // The check also stores the ledger of users, for a site that takes over from this one.
+        if let stored = backups.ledgerVersion, stored != record.ledgerVersion ?? 0,
+            backups.claimed == record.lineage, age >= .seconds(backups.failure == nil ? 5 : 60)
+        {
+            return true
+        }
         if backups.unusable != nil { return age >= .seconds(60) }
         // BackupHealthy rests on this, and a lost segment makes all later ones useless.
         if record.desired == .up { return age >= .seconds(900) }

@@ -66,6 +66,8 @@ package struct BackupObservation: Hashable, Sendable, Codable {
     /// The last timeline that this operator has claimed in the store, and may write.
     package var claimed: String?
     package var succession: SuccessionObservation?
+    /// The `ClusterRecord.ledgerVersion` that was last stored; nil if the jobs are too old.
+    package var ledgerVersion: Int?
     /// What the store has lost or changed.
     package var problems: [String] = []
     /// Conditions of the store that need attention but do not affect new backups.

@@ -49,6 +49,7 @@ extension ClusterRecord {
             origin.parent = restore.parent
             origin.dataRevision = restore.revision
             origin.ancestors += restore.ancestors ?? []
+            inherit(restore.sourceUsers)
             // Only a new cluster takes the place of others.
             if origins == nil, let past = restore.past, past.replacedAt != nil {
                 (origin.replaces, origin.replacedAt) = (past.replaces ?? [], past.replacedAt)

@@ -10,6 +10,8 @@ package struct Inheritance: Hashable, Sendable, Codable {
     package var revision: Int64
     /// The users that the source's operator manages; nil if unknown.
     package var users: [String]?
+    /// The ledger of a standby's source; nil if its store has none.
+    package var ledger: UserLedger?
     /// The timelines whose place the new cluster takes.
     package var replaces: [TimelineID]?
     /// How far those are saved.
@@ -48,9 +50,8 @@ extension ClusterRecord {
         }
     }
 
-    /// False for a user that came with a promotion, and was never declared for this cluster.
-    package func mayDelete(user: String) -> Bool { ownUsers?.contains(user) ?? true }
-
     /// The operator of a standby's source manages this user, so it is not an administrator's.
-    package func sourceManages(user: String) -> Bool { inheritance?.users?.contains(user) ?? false }
+    package func sourceManages(user: String) -> Bool {
+        inheritance?.users?.contains(user) == true || inheritance?.ledger?.users[user] != nil
+    }
 }

@@ -77,8 +77,13 @@ package struct ClusterRecord: Hashable, Sendable {
     package var origins: [TimelineOrigin]?
     /// What a standby has learned from its source's backups, for its promotion.
     @Shared package var inheritance: Inheritance?
-    /// Every user that was declared for a promoted cluster; nil if it was never a standby.
+    /// The users that were declared for this cluster, until the ledger lists them as deleted. Nil
+    /// if an earlier release created it, other than by a promotion: it then owns all managed users.
     package var ownUsers: [String]?
+    /// Nil until there is a managed user.
+    @Shared package internal(set) var ledger: UserLedger?
+    /// Counts the ledger's changes, so that each reaches the backup store.
+    package internal(set) var ledgerVersion: Int?
     /// Set from a stop of a cluster with backups until the stores know of the next start.
     @Shared package var plannedStop: PlannedStop?
     /// Set until every member has the desired configuration.
@@ -326,7 +331,7 @@ extension ClusterRecord: Codable {
         case skippedIncarnations
         case formerRestarts, unusedSeeds, vacatedPorts, defaultLeases, refusedRestores
         case rollout, defaults, objectDefaults, scheduleOffset, accepted, applied, retiringTLS
-        case source, sourceFolder, origins, inheritance, ownUsers
+        case source, sourceFolder, origins, inheritance, ownUsers, ledger, ledgerVersion
         case unmanagedVoters = "strangers"
         case plannedStop
     }
@@ -385,6 +390,8 @@ extension ClusterRecord: Codable {
         plannedStop = try fields.optional(.plannedStop)
         retiringTLS = try fields.optional(.retiringTLS)
         inheritance = try fields.optional(.inheritance)
+        ledger = try fields.optional(.ledger)
+        ledgerVersion = try fields.optional(.ledgerVersion)
     }
 
     package func encode(to encoder: any Encoder) throws {
@@ -418,6 +425,8 @@ extension ClusterRecord: Codable {
         try fields.encodeIfPresent(origins, forKey: .origins)
         try fields.encodeIfPresent(inheritance, forKey: .inheritance)
         try fields.encodeIfPresent(ownUsers, forKey: .ownUsers)
+        try fields.encodeIfPresent(ledger, forKey: .ledger)
+        try fields.encodeIfPresent(ledgerVersion, forKey: .ledgerVersion)
         try fields.encodeIfPresent(rollout, forKey: .rollout)
         try fields.encodeIfPresent(plannedStop, forKey: .plannedStop)
         try fields.encodeIfPresent(defaults, forKey: .defaults)

@@ -164,6 +164,7 @@ package enum Reason: String, Hashable, Sendable, CaseIterable, CustomStringConve
     case objectNotApplied = "ObjectNotApplied"
     case specAccepted = "SpecAccepted"
     case specRejected = "SpecRejected"
+    case standby = "Standby"
     case standbyBehind = "StandbyBehind"
     case standbyLoaded = "StandbyLoaded"
     case standbyPromoted = "StandbyPromoted"

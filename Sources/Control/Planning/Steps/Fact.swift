@@ -13,6 +13,8 @@ package enum Fact: Hashable, Sendable {
     indirect case rejoined(ClusterRecord.Member)
     /// A user was declared, or its rewind has ended; nil if it is no longer declared.
     case user(name: String, UserRecord?)
+    /// A managed user has other permissions, or was added or deleted.
+    indirect case ledger(UserLedger)
     /// The cluster serves for the first time since its last restore.
     case restoreServed(at: Timestamp)
     /// `spec.restore` names a point that is ahead now, and will not be later.
@@ -28,7 +30,7 @@ package enum Fact: Hashable, Sendable {
     package var changesMembership: Bool {
         switch self {
         case .unlisted, .unmanagedVoters, .rejoined: true
-        case .forgottenIncarnations: false
+        case .forgottenIncarnations, .ledger: false
         case .hasLog, .restoreServed, .restoreRefused, .damaged, .user, .inheritance: false
         }
     }
@@ -89,7 +91,8 @@ extension ClusterRecord {
                 var known = users ?? [:]
                 known[name] = entry
                 users = known.isEmpty ? nil : known
-                if !mayDelete(user: name) { ownUsers?.append(name) }
+                if entry != nil, ownUsers?.contains(name) == false { ownUsers?.append(name) }
+            case .ledger(let found): setLedger(found)
             case .forgottenIncarnations(let found):
                 skippedIncarnations = Set((skippedIncarnations ?? []) + found).sorted()
             case .inheritance(let found): inheritance = found

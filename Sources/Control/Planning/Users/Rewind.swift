@@ -27,10 +27,17 @@ package struct UserRecord: Hashable, Sendable, Codable {
     /// When its declaration was first missed.
     fileprivate var vanished: Timestamp?
 
-    /// Longer than the wait before a user is deleted from etcd.
+    /// A file that an editor replaces is absent for a moment.
+    package static let deletionDelay = Duration.seconds(3)
+    /// Longer than that.
     fileprivate static let lifeAfterVanishing = Duration.seconds(10)
 
     package init() {}
+
+    /// A later time means that the clock was set back.
+    func isDueForDeletion(at now: Timestamp) -> Bool {
+        vanished.map { $0 > now || now.since($0) >= Self.deletionDelay } ?? false
+    }
 
     /// - Parameter isOwn: False for a result that this resource is not asking for.
     fileprivate mutating func end(_ rewind: RewindStatus, isOwn: Bool) {
@@ -78,11 +85,12 @@ extension Observation {
                 facts.append(.user(name: name, entry))
             }
         }
-        return facts
+        let ledger = ledger(of: record).bounded
+        return ledger == record.ledger ?? UserLedger() ? facts : facts + [.ledger(ledger)]
     }
 
     /// Those that only the record has. Sorted.
-    var undeclaredUsers: [String] {
+    private var undeclaredUsers: [String] {
         guard case .read(let record) = record else { return [] }
         return Set((record.users ?? [:]).keys).subtracting(users.all.map(\.name)).sorted()
     }

@@ -14,8 +14,6 @@ package struct DeclaredUsers: Hashable, Sendable {
     package var invalidEdits: [String: String] = [:]
     /// The usernames that the operator has found free, or taken over, since it started.
     package var claimed: Set<String> = []
-    /// By username: since when this operator knows that it has not had to change the user.
-    package var unchangedSince: [String: AuthPosition] = [:]
 
     package init() {}
 
@@ -45,7 +43,7 @@ package struct DeclaredUsers: Hashable, Sendable {
 }
 
 /// A permission as etcd has it.
-package struct Grant: Hashable, Sendable {
+package struct Grant: Hashable, Sendable, Codable {
     package let key: [UInt8]
     package let rangeEnd: [UInt8]
     package var access: Permission.Access
@@ -120,7 +118,7 @@ extension UserObservation {
     /// that stays is never interrupted.
     package func changes(toward user: UserResource) -> [UserChange] {
         var changes: [UserChange] = grants == nil ? [.addRole] : []
-        let (wanted, held) = (user.grants, grants ?? [])
+        let (wanted, held) = (Grant.merging(user.spec.permissions), grants ?? [])
         for grant in wanted {
             let same = held.filter(grant.hasKeys)
             if same == [grant] { continue }
@@ -163,11 +161,13 @@ extension UserResource {
     fileprivate var precedence: (String, String) {
         (name, metadata.name == name ? "" : metadata.name)
     }
+}
 
+extension Grant {
     /// One for each range of keys.
-    fileprivate var grants: [Grant] {
+    static func merging(_ permissions: [Permission]) -> [Grant] {
         var grants: [Grant] = []
-        for permission in spec.permissions {
+        for permission in permissions {
             let (key, end) = permission.bounds
             let grant = Grant(key: key, rangeEnd: end, access: permission.access)
             guard let index = grants.firstIndex(where: grant.hasKeys) else {

@@ -31,6 +31,7 @@ extension PodRuntime {
     package func promote(
         _ point: StandbyPoint,
         of member: String,
+        _ users: SeedUsers?,
         in record: ClusterRecord
     ) async throws(OperatorError) -> Int64? {
         // An older agent would build a cluster of one.
@@ -42,9 +43,16 @@ extension PodRuntime {
             try checkCanRevokeLeases(record.withCopies.members)
         }
         let rootUsers = identity.withLock { $0.rootUsers }
-        return try await send(
-            .promoteStandby(point: point, record: record, rootUsers: rootUsers),
-            to: member
-        ).leases
+        // All members must have the same users, so one older agent decides for all.
+        let hasOldAgent = record.withCopies.members.contains { each in
+            agents[each.name].evidence.report.map { $0.writesUsers != true } ?? false
+        }
+        let order = Order.promoteStandby(
+            point: point,
+            record: record,
+            rootUsers: rootUsers,
+            users: hasOldAgent ? nil : users
+        )
+        return try await send(order, to: member).leases
     }
 }

@@ -63,6 +63,7 @@ extension PodRuntime {
     package func seed(
         _ members: [ClusterRecord.Member],
         from snapshot: Recovery.Salvaged,
+        _ users: SeedUsers?,
         token: String,
         in record: ClusterRecord
     ) async throws(OperatorError) {
@@ -84,15 +85,24 @@ extension PodRuntime {
         default: break
         }
         let rootUsers = identity.withLock { $0.rootUsers }
-        _ = try await members.concurrentMap { [self, sent] member throws(OperatorError) in
+        var (data, written) = (snapshot, users)
+        // All seeds must have the same users, so one older agent decides for all.
+        if members.contains(where: { agents[$0.name].evidence.report?.writesUsers != true }) {
+            let isRestore = record.recovery == nil || record.recovery?.restore != nil
+            let names = users?.usersToLeaveOut(ofOldData: isRestore) ?? []
+            (data.deletedUsers, written) = (names.isEmpty ? nil : names, nil)
+        }
+        _ = try await members.concurrentMap {
+            [self, sent, data, written] member throws(OperatorError) in
             let order = Order.seed(
                 member: member,
-                snapshot: snapshot,
+                snapshot: data,
                 sha256: digest,
                 token: token,
                 record: sent,
                 rootUsers: rootUsers,
-                cluster: members.count > 1 ? members : nil
+                cluster: members.count > 1 ? members : nil,
+                users: written
             )
             let result = try await send(order, to: member.name)
             // Each would otherwise start as a cluster of its own.

@@ -9,8 +9,8 @@ package struct DatabaseTraits: Hashable, Sendable {
     /// Nil before etcd 3.6, which introduced it.
     package var storageVersion: EtcdVersion?
 
-    /// Nil if `etcd-member` is too old to say.
-    package var users: SnapshotUsers?
+    /// The users that have the operator's role; empty if `etcd-member` is too old to say.
+    package var managedUsers: [String] = []
     /// The number of leases; nil if `etcd-member` is too old to say.
     package var leases: Int64?
 
@@ -74,7 +74,6 @@ extension DatabaseTraits {
     private struct Output: Decodable {
         let authentication: String
         let storageVersion: String
-        let authRevision: UInt64?
         let declaredUsers: String?
         let leases: Int64?
     }
@@ -102,10 +101,7 @@ extension DatabaseTraits {
             storageVersion: EtcdVersion(output.storageVersion)
         )
         traits.leases = output.leases
-        if let revision = output.authRevision, let names = output.declaredUsers {
-            let declared = names.split(separator: ",").map(String.init)
-            traits.users = SnapshotUsers(declared: declared, authRevision: revision)
-        }
+        traits.managedUsers = (output.declaredUsers ?? "").split(separator: ",").map(String.init)
         return traits
     }
 }

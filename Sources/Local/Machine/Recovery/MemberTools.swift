@@ -174,6 +174,7 @@ package struct MemberTools: RecoveryTools {
         if member.salvaged.revokesLeases == true { arguments.append("--revoke-leases") }
         if member.disablesAuth { arguments.append("--disable-auth") }
         if let file = member.rootUsersFile { arguments += ["--set-root-users", file] }
+        if let file = member.usersFile { arguments += ["--set-users", file] }
         if let names = member.salvaged.deletedUsers {
             arguments += ["--delete-users", names.joined(separator: ",")]
         }

@@ -70,6 +70,8 @@ package struct FirstMember: Hashable, Sendable {
     package var disablesAuth = false
     /// A file of `name:password` lines. Each becomes a root user, and authentication is enabled.
     package var rootUsersFile: String?
+    /// A file of `SeedUsers`.
+    package var usersFile: String?
     package var log: String
 
     package init(

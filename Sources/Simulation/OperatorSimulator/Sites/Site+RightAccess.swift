@@ -19,21 +19,68 @@ extension Site {
         }
     }
 
-    /// A restore brings back no user as it was before the operator changed it.
-    func checkUsers(ofRestored state: AuthState) {
-        // What a file that cannot be read may declare is left alone.
-        guard brokenUsers.isEmpty, stage.now - mendedAt > 10_000_000 else { return }
-        for (name, applied) in appliedUsers.sorted(by: { $0.key < $1.key }) {
-            let restored = state.access(of: name)
-            if restored.user == nil { stage.count(.outdatedUserLeftOut) }
-            // A user without roles has no access.
-            guard restored.user?.roles.isEmpty == false, restored != applied else { continue }
-            report(SiteChecker.access, "a restore brought back an outdated account of \(name)")
+    /// From its first moment, a rebuilt cluster has each user as it is declared. A declaration that
+    /// the operator may not have read yet can also be as before, but none that it has replaced.
+    ///
+    /// - Parameter data: The users that the cluster was built from.
+    func checkUsers(ofRebuilt state: AuthState, from data: AuthState) {
+        // A promotion may have data from before its source deleted a user.
+        let sites = sequence(first: self) { $0.source }
+        let withdrawn = sites.dropFirst().flatMap(\.withdrawnUsers)
+        inheritedUsers.subtract(withdrawn.filter { state.users[$0] == nil })
+        for (name, versions) in userVersions.sorted(by: { $0.key < $1.key }) {
+            let hasRead = brokenUsers.isEmpty && seedsChosenAt - mendedAt > Self.timeToRead
+            let known = versions.lastIndex { hasRead && seedsChosenAt - $0.at > Self.timeToRead }
+            let allowed = versions[(known ?? 0)...]
+            let held = state.access(of: name)
+            if held != data.access(of: name) {
+                stage.count(held.user == nil ? .deletedUserLeftOut : .declaredUserWritten)
+            }
+            // Before its first declaration here, a user is whatever the data has.
+            if allowed.first?.at == Self.never { continue }
+            let accounts = allowed.map(\.user)
+            guard accounts.contains(where: { isAccount(held, of: name, as: $0) }) else {
+                // No password of it may ever have been saved.
+                if held.user == nil, storedPassword(of: name) == nil { continue }
+                let what = held.user == nil ? "lacks the account" : "has an outdated account"
+                return report(SiteChecker.access, "a rebuilt cluster \(what) of \(name)")
+            }
+            guard let password = held.user?.password, let stored = storedPassword(of: name),
+                password != stored, accounts.count == 1
+            else { continue }
+            report(SiteChecker.access, "a rebuilt cluster has an outdated password of \(name)")
+        }
+    }
+
+    /// The time of the version before a user's first declaration.
+    static let never = -1_000_000_000
+    /// Microseconds. It includes the delay before a deletion.
+    private static let timeToRead = 20_000_000
+
+    private func isAccount(_ held: AuthState.Access, of name: String, as user: SiteSpec.User?)
+        -> Bool
+    {
+        guard let user else { return held.user == nil }
+        return held.user?.roles == [UserObservation.rolePrefix + name]
+            && held.permissions == user.permissions(name: name)
+    }
+
+    private func storedPassword(of name: String) -> String? {
+        let resource = UserResource(metadata: Metadata(name: name))
+        let stored = try? machine.directory?.users.credentials(of: resource)
+        return stored?.files["password"].map {
+            machine.aliased(Account(name: name, password: $0)).password
         }
     }
 
     func operatorChanges(_ name: String, _ change: UserChange, to state: AuthState) {
-        appliedUsers[name] = state.access(of: name)
+        let held = state.access(of: name)
+        appliedUsers[name] = held
+        // The versions before the one that is now in effect must never return.
+        let applied = userVersions[name]?.firstIndex { version in
+            version.at != Self.never && isAccount(held, of: name, as: version.user)
+        }
+        if let applied { userVersions[name]?.removeFirst(applied) }
         guard change == .deleteUser, let since = declaredAt[name], spec.users[name] != nil,
             stage.now - since > 30_000_000
         else { return }

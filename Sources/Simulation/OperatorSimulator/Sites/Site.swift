@@ -1,6 +1,5 @@
 import ClusterAPI
 import Controller
-import Credentials
 import DiskIO
 import Machine
 import Planning
@@ -77,9 +76,16 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
     /// The users in the promoted data; and those that have been declared here, or seen Ready.
     var inheritedUsers: Set<String> = []
     var declaredUsers: Set<String> = []
+    /// The users whose declarations were ever removed here.
+    private(set) var withdrawnUsers: Set<String> = []
     var readyUsers: Set<String> = []
     /// Each user as the operator's last change left it, unless an administrator has been at it.
     var appliedUsers: [String: AuthState.Access] = [:]
+    /// The declarations of each user that etcd may rightly have, oldest first; nil stands for none.
+    /// A name that was never declared here has no entry.
+    var userVersions: [String: [(user: SiteSpec.User?, at: Int)]] = [:]
+    /// When the operator last decided to build or use the seeds; 0 if it could not read all users.
+    var seedsChosenAt = 0
     /// Each user's stored password, and the declaration that it was last seen with.
     var seenPasswords: [String: (password: String, rotation: Int)] = [:]
     /// The users whose files are invalid or empty for now.
@@ -156,7 +162,11 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
         for user in Set(spec.users.keys).union((old?.users ?? [:]).keys).sorted() {
             let text = spec.users[user]?.text(name: user)
             if text == old?.users[user]?.text(name: user) { continue }
-            if text == nil { seenPasswords[user] = nil }
+            if text == nil {
+                seenPasswords[user] = nil
+                withdrawnUsers.insert(user)
+            }
+            userVersions[user, default: [(nil, Self.never)]].append((spec.users[user], stage.now))
             if old?.users[user] == nil { declaredAt[user] = stage.now }
             if brokenUsers.remove(user) != nil { mendedAt = stage.now }
             machine.declare(user: user, text)
@@ -175,33 +185,6 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
         (isDestroyed, isRival, untrueSince) = (false, true, [:])
     }
 
-    /// What `etcd-member snapshot restore` does to the users. Returns nil if it keeps them.
-    func restore(
-        _ snapshot: SimulatedSnapshot,
-        as clusterID: UInt64,
-        _ member: FirstMember
-    ) throws(OperatorError) -> AuthState? {
-        let data = snapshot.story
-        seeds[clusterID] = data
-        let deleted = bug == .restoresOldUsers ? [] : member.salvaged.deletedUsers ?? []
-        var state = data.auth
-        state.revision += 1
-        for name in deleted { state.users[name] = nil }
-        guard member.disablesAuth || member.rootUsersFile != nil else {
-            return deleted.isEmpty ? nil : state
-        }
-        state.isEnabled = !member.disablesAuth && bug != .opensRestoredData
-        if member.disablesAuth { return state }
-        guard let users = try machine.directory?.passwords.users() else {
-            throw OperatorError(.process, "the file of root users is missing")
-        }
-        state.roles["root"] = []
-        for account in users.accounts.map(machine.aliased) {
-            state.users[account.name] = AuthState.User(password: account.password, roles: ["root"])
-        }
-        return state
-    }
-
     func decides(_ plan: Plan, _ seen: Observation) {
         if case .read(let record) = seen.record { uid = record.uid }
         if case .read(let record) = seen.record, let id = UInt64(record.clusterID, radix: 16),
@@ -218,6 +201,7 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
             case .buildSeed, .usePreparedSeed, .promoteStandby:
                 seedNeedsAuthentication = seen.spec.auth.enabled == true
                 seedKeepsLeases = seen.spec.healing.leases == .keep
+                seedsChosenAt = seen.users.isComplete ? stage.now : 0
             default: continue
             }
         }
@@ -238,9 +222,7 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
             origin = checkRebuilt(data)
             checkLeases(ofRebuilt: replica, from: data)
             checkAuthentication(ofRebuilt: replica)
-            if origin == .store, machine.record?.restores?.last?.id != ClusterRecord.promotionID {
-                checkUsers(ofRestored: replica.story.auth)
-            }
+            checkUsers(ofRebuilt: replica.story.auth, from: data.auth)
         } else if timeline != nil || source != nil {
             report(SiteChecker.data, "an empty cluster took the place of one with data")
         }

@@ -183,8 +183,10 @@ package enum Occasion: String, CaseIterable, Sendable {
     case promotionWarned
     /// A user that only the source had declared survived a promotion.
     case userKept
-    /// Restored data lacked a user that the operator had changed.
-    case outdatedUserLeftOut
+    /// A rebuilt cluster lacked a user of its data, because the operator had deleted it.
+    case deletedUserLeftOut
+    /// A rebuilt cluster had a declared user that its data lacked, or had with other access.
+    case declaredUserWritten
     case standbyCopied
     /// A rebuilt cluster started without the leases of its data.
     case leasesRevoked

@@ -130,7 +130,6 @@ extension ClusterView {
         else { return false }
         return built.recipe == SeedRecipe(seeds, token: source.token, in: record)
             && built.revision >= needed.revision + needed.bump
-            && Set(seen.outdatedUsers(in: build.restore)).isSubset(of: build.deletedUsers)
     }
 
     /// Takes the room for a seed's Pod from the stopped members, or waits for that Pod.

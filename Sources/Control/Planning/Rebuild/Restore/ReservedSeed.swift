@@ -27,9 +27,7 @@ package struct SeedBuild: Hashable, Sendable {
     package var failures = 0
     /// Nil if it failed.
     package var contents: Contents?
-    /// The outdated users that the data lacks.
-    package var deletedUsers: [String] = []
-    /// The data is still intact, and has the current passwords. Observed only during the switch.
+    /// The data is still intact, and has the current users. Observed only during the switch.
     package var isUsable = false
 
     package struct Contents: Hashable, Sendable {
@@ -51,7 +49,7 @@ package struct SeedBuild: Hashable, Sendable {
     }
 }
 
-/// What the seeds' data depends on, apart from its snapshot, first revision and passwords.
+/// What the seeds' data depends on, apart from its snapshot, first revision and users.
 package struct SeedRecipe: Hashable, Sendable {
     let names: [String]
     let peerURLs: [String]

@@ -67,8 +67,10 @@ package struct PreparedRestore: Hashable, Sendable, Codable {
     /// Where the data is from, and that timeline's ancestors; nil for a file or URL.
     @Shared package var parent: TimelineOrigin.Parent?
     package var ancestors: [TimelineID]?
-    /// Nil if an earlier release has fetched the snapshot.
-    @Shared package var users: SnapshotUsers?
+    /// The users that the data's source has managed, and the record's ledger lacks; nil if none.
+    @Shared package var ledger: UserLedger?
+    /// What an earlier release stored in place of `ledger`.
+    @Shared private var users: SnapshotUsers?
     /// The number of leases in the snapshot; nil if unknown.
     package var leases: Int64?
     /// The size of the snapshot in bytes; nil if unknown.
@@ -89,6 +91,9 @@ package struct PreparedRestore: Hashable, Sendable, Codable {
         request = wanted.request
         self.tried = tried
     }
+
+    /// The users that a cluster with this data inherits.
+    package var sourceUsers: UserLedger? { ledger ?? users.map { UserLedger(names: $0.declared) } }
 
     package func answers(_ wanted: ClusterSpec.Restore) -> Bool {
         id == wanted.id && request == wanted.request
@@ -240,4 +245,11 @@ extension Recovery {
         case .retiring: return "step \(total) of \(total): retiring the old members"
         }
     }
+}
+
+/// The users that have the operator's role in a snapshot.
+private struct SnapshotUsers: Hashable, Sendable, Codable {
+    let declared: [String]
+    /// Unused, but agents of that release require it.
+    let authRevision: UInt64
 }

@@ -31,7 +31,9 @@ extension ClusterRecord {
         restores = nil
         if let inheritance { inherit(inheritance, at: now) }
         restores = (restores ?? []).filter { $0.id != entry.id } + [entry]
-        ownUsers = []
+        (ownUsers, ledger) = ([], nil)
+        inherit(inheritance?.ledger)
+        inherit(inheritance?.users.map(UserLedger.init(names:)))
         // The source may still write backups under this name. They must never replace this data.
         if point.source == "\(cluster)" {
             predecessors = Set((predecessors ?? []) + [point.uid]).sorted()

@@ -1,0 +1,155 @@
+package import ClusterAPI
+import FoundationEssentials
+
+/// A cluster's `UserLedger` in a store: `users/<uid>/<number>-<digest>-<size>`, and with a key
+/// `.sealed`. The digest covers the content and the key's ID, so a listing shows whether the object
+/// is current and complete.
+package struct StoredLedger: Hashable, Sendable {
+    let uid: String
+    fileprivate let number: Int
+    private let digest: String
+    fileprivate var size: Int64 = 0
+    private let isSealed: Bool
+
+    fileprivate static let maxBytes = 4 << 20
+
+    /// Nil for any other object, and for one that a directory store has only a part of.
+    init?(_ object: StoredObject) {
+        let path = object.name.split(separator: "/")
+        guard path.count == 5, path[2] == "users" else { return nil }
+        isSealed = path[4].hasSuffix(".sealed")
+        let words = path[4].dropLast(isSealed ? 7 : 0).split(separator: "-")
+        guard words.count == 3, let number = Int32(words[0]), words[2] == "\(object.size)" else {
+            return nil
+        }
+        (uid, self.number, digest) = (String(path[3]), Int(number), String(words[1]))
+        size = object.size
+    }
+
+    /// It has the number of `last` if neither the content nor the key has changed.
+    fileprivate init(_ content: [UInt8], _ ring: KeyRing, of uid: String, after last: StoredLedger?)
+    {
+        self.uid = uid
+        isSealed = !ring.isEmpty
+        digest = String(DeltaObject.digest(of: content + (ring.keys.first?.id ?? [])), radix: 16)
+        number = (last?.number ?? 0) + (last?.digest == digest ? 0 : 1)
+    }
+
+    /// Of two with one number, which two stores can have, every reader takes the same.
+    static func later(_ left: StoredLedger, _ right: StoredLedger) -> StoredLedger {
+        (left.number, left.digest) < (right.number, right.digest) ? right : left
+    }
+
+    fileprivate func sealContext(in series: BackupSeries) -> String {
+        "\(series.folder)/users/\(uid)/\(number)-\(digest)"
+    }
+
+    fileprivate func name(in series: BackupSeries) -> String {
+        "\(sealContext(in: series))-\(size)\(isSealed ? ".sealed" : "")"
+    }
+
+    /// Anyone who may write to the store could have made an unencrypted one.
+    fileprivate func isTrusted(in contents: BackupSeries.Contents, hasKey: Bool) -> Bool {
+        isSealed || !hasKey || !contents.backups.contains { $0.uid == uid && $0.keyID != nil }
+    }
+
+    fileprivate func decode(_ stored: [UInt8], in series: BackupSeries, _ ring: KeyRing)
+        throws(StoreError) -> UserLedger
+    {
+        var content = stored
+        if isSealed {
+            var unsealer = Unsealer(ring, context: sealContext(in: series))
+            content = try unsealer.add(stored) + unsealer.finish()
+        }
+        guard isSealed || String(DeltaObject.digest(of: content), radix: 16) == digest,
+            let ledger = try? JSONDecoder().decode(UserLedger.self, from: Data(content))
+        else { throw StoreError(.damaged, "\(name(in: series)) is damaged") }
+        return ledger
+    }
+}
+
+extension BackupSeries {
+    /// Writes the ledger to `store` unless that has it, and then removes the earlier ones.
+    ///
+    /// - Parameters:
+    ///   - all: The listing of both stores.
+    ///   - own: The listing of this one.
+    package func save(
+        _ ledger: UserLedger,
+        of uid: String,
+        _ ring: KeyRing,
+        in all: Contents,
+        own: Contents
+    ) throws(StoreError) {
+        var bytes = Self.encode(ledger)
+        var object = StoredLedger(bytes, ring, of: uid, after: all.notes.ledgers[uid])
+        if let key = ring.keys.first {
+            var sealer = Sealer(key, context: object.sealContext(in: self))
+            bytes = sealer.header + sealer.add(bytes) + sealer.finish()
+        }
+        object.size = Int64(bytes.count)
+        if own.notes.ledgers[uid] == object { return }
+        let name = object.name(in: self)
+        if try store.create(name, bytes) == .refused,
+            try store.read(name, atMost: StoredLedger.maxBytes).count != bytes.count
+        {
+            // A crash has left a part of an earlier attempt.
+            try store.remove(name)
+            _ = try store.create(name, bytes)
+        }
+        for old in try store.list("\(folder)/users/\(uid)") {
+            // The previous one stays for a reader that has just listed it.
+            if let found = StoredLedger(old), found.number >= object.number - 1 { continue }
+            do throws(StoreError) {
+                try store.remove(old.name)
+            } catch {
+                // A locked bucket refuses this. Pruning the backups reports a missing permission.
+                if error.kind == .unavailable { throw error }
+                return
+            }
+        }
+    }
+
+    /// What the cluster with this UID has recorded of its users, and its successor after it.
+    ///
+    /// - Parameter reader: The UID of the cluster that asks, whose record has its own ledger.
+    /// - Returns: A ledger, if there is any, and why one could not be used.
+    package func ledger(
+        of uid: String,
+        for reader: String?,
+        in contents: Contents,
+        _ ring: KeyRing
+    ) throws(StoreError) -> (ledger: UserLedger?, problem: String?) {
+        if uid == reader { return (nil, nil) }
+        var owners = [uid]
+        if let last = contents.choice(.name).timeline, last.id.uid != reader,
+            last.origin?.ancestors.contains(where: { $0.uid == uid }) == true
+        {
+            owners.append(last.id.uid)
+        }
+        var result: (ledger: UserLedger?, problem: String?)
+        for owner in owners {
+            guard let object = contents.notes.ledgers[owner] else { continue }
+            do throws(StoreError) {
+                guard object.isTrusted(in: contents, hasKey: hasKey) else {
+                    throw StoreError(.damaged, "\(object.name(in: self)) is not encrypted")
+                }
+                result.ledger = try read(object, ring).inheriting(result.ledger)
+            } catch {
+                if error.kind == .unavailable { throw error }
+                result.problem =
+                    "users that the source has changed or deleted may have their old access, "
+                    + "because its list of users cannot be used: \(error)"
+            }
+        }
+        return result
+    }
+
+    private func read(_ object: StoredLedger, _ ring: KeyRing) throws(StoreError) -> UserLedger {
+        if secondary != nil {
+            return try fromEitherStore { copy throws(StoreError) in try copy.read(object, ring) }
+        }
+        let stored = try store.read(object.name(in: self), atMost: StoredLedger.maxBytes)
+        return try object.decode(stored, in: self, ring)
+    }
+}

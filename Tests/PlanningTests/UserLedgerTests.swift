@@ -1,0 +1,123 @@
+import ClusterAPI
+import Planning
+import Testing
+
+@Suite struct UserLedgerTests {
+    private var record = Orders.record(.bootstrapped)
+    private var declared = DeclaredUsers([], isComplete: true)
+    private var seconds: Int64 = 0
+
+    init() { record.ownUsers = [] }
+
+    private func user(_ name: String, _ prefix: String = "/") -> UserResource {
+        var user = UserResource(metadata: Metadata(name: name))
+        user.spec.permissions = [Permission(.prefix(prefix), .read)]
+        return user
+    }
+
+    private var seen: Observation {
+        var seen = Orders.cluster(record, running: true)
+        seen.users = declared
+        seen.now.wall = Orders.now.wall.advanced(by: .seconds(seconds))
+        return seen
+    }
+
+    /// Declares exactly these users, and reconciles after each of the pauses.
+    private mutating func declare(_ users: UserResource..., pauses: [Int64] = [0]) {
+        declared = DeclaredUsers(users, isComplete: true)
+        declared.claimed = Set(declared.valid.map(\.name))
+        for pause in pauses {
+            seconds += pause
+            record.apply(plan(seen).facts)
+        }
+    }
+
+    /// Each user that a rebuild writes with its first key, and each that it deletes after a dash.
+    private func rebuilt(inheriting ledger: UserLedger? = nil) -> [String] {
+        let result = seen.rebuiltUsers(in: record, inheriting: ledger)
+        let written = result.users.map { user in
+            "\(user.resource.name) \(String(decoding: user.grants[0].key, as: UTF8.self))"
+        }
+        return written + result.deleted.map { "-\($0)" }
+    }
+
+    @Test mutating func `a deleted user stays deleted until it is declared again`() {
+        declare(user("shop"), user("cart"))
+        declare(user("cart", "/c/"), pauses: [0, 2])
+        #expect(rebuilt() == ["cart /c/", "shop /"], "an editor may be replacing its file")
+        declare(user("cart", "/c/"), pauses: [1, 60, 60])
+        #expect(record.users?["shop"] == nil && record.ownUsers == ["cart"])
+        #expect(rebuilt() == ["cart /c/", "-shop"])
+        declare(user("shop", "/s/"), pauses: [0, 3])
+        #expect(rebuilt() == ["shop /s/", "-cart"])
+        #expect(plan(seen).facts.isEmpty)
+    }
+
+    @Test mutating func `a declaration that cannot be read stands as last applied`() {
+        declare(user("shop", "/s/"), user("cart", "/c/"))
+        var invalid = user("shop")
+        invalid.rejection = "a typo"
+        declared = DeclaredUsers([invalid], isComplete: false)
+        seconds += 600
+        record.apply(plan(seen).facts)
+        #expect(rebuilt() == ["cart /c/", "shop /s/"])
+    }
+
+    @Test mutating func `a name that the operator never took over is not its own`() {
+        declared = DeclaredUsers([user("admin"), user("root")], isComplete: true)
+        record.apply(plan(seen).facts)
+        #expect(seen.rebuiltUsers(in: record, inheriting: nil).users.map(\.isManaged) == [false])
+        declare(pauses: [0, 60])
+        #expect(rebuilt().isEmpty && record.ledger == nil)
+    }
+
+    @Test mutating func `another site's users survive, and its deletions hold`() {
+        var source = UserLedger(names: ["gone", "back", "unknown"])
+        source.set(["kept": .init(permissions: [Permission(.prefix("/k/"), .read)])])
+        source.delete(["gone", "back"])
+        declare(user("back", "/b/"))
+        #expect(rebuilt(inheriting: source) == ["back /b/", "kept /k/", "-gone"])
+        record.inherit(source)
+        declare(user("back", "/b/"), pauses: [60, 60])
+        #expect(rebuilt() == ["back /b/", "kept /k/", "-gone"])
+        #expect(!record.mayDelete(user: "kept") && record.mayDelete(user: "gone"))
+        let written = seen.rebuiltUsers(in: record, inheriting: nil).users
+        #expect(written.map(\.isInherited) == [false, true])
+    }
+
+    @Test mutating func `a record of an earlier release starts from the users that it knows`() {
+        var earlier = self
+        earlier.declare(user("shop"))
+        (record.users, record.ownUsers) = (earlier.record.users, nil)
+        declare(pauses: [0, 3])
+        // The backup's marked users are its own, even if it has forgotten them.
+        #expect(rebuilt(inheriting: UserLedger(names: ["old"])) == ["-old", "-shop"])
+    }
+
+    @Test func `a ledger gives up its oldest deletions and longest permissions`() {
+        let names = (0...UserLedger.maxDeleted).map { "u\($0)" }
+        var ledger = UserLedger(names: names)
+        ledger.delete(names)
+        let long = Permission(.key(String(repeating: "k", count: 1024)), .read)
+        for name in ["a", "b", "c"] {
+            ledger.set([name: .init(permissions: Array(repeating: long, count: 64))])
+        }
+        ledger.set(["short": .init(permissions: [long])])
+        let bounded = ledger.bounded
+        #expect(bounded.deleted == Array(names.dropFirst()))
+        #expect(bounded.users.filter { $0.value.permissions == nil }.map(\.key) == ["c"])
+    }
+
+    @Test mutating func `a changed ledger calls for a store check`() {
+        declare(user("shop"))
+        var seen = seen
+        seen.spec.backup.store.folder = "/backups"
+        seen.backups = BackupObservation(store: "/backups")
+        seen.backups?.looked = Orders.now.wall.advanced(by: .seconds(-5))
+        seen.backups?.claimed = record.lineage
+        for (stored, isDue) in [(0, true), (1, false), (nil, false)] as [(Int?, Bool)] {
+            seen.backups?.ledgerVersion = stored
+            #expect(plan(seen).jobs.contains(.checkStore) == isDue)
+        }
+    }
+}
