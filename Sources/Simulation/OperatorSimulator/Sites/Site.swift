@@ -167,6 +167,8 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
                 withdrawnUsers.insert(user)
             }
             userVersions[user, default: [(nil, Self.never)]].append((spec.users[user], stage.now))
+            // A standby has applied nothing, so it withdraws only its own declaration.
+            if text == nil, source != nil, timeline == nil { userVersions[user] = nil }
             if old?.users[user] == nil { declaredAt[user] = stage.now }
             if brokenUsers.remove(user) != nil { mendedAt = stage.now }
             machine.declare(user: user, text)
