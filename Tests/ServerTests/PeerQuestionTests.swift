@@ -240,7 +240,6 @@ extension RunningMembers {
                 let client = await cluster.client(try await cluster.leader())
                 await cluster.stop(bad)
                 try await corrupt(cluster, bad)
-                try await cluster.start(bad, extra: look)
                 var compaction = CompactionRequest()
                 compaction.revision = 4
                 compaction.physical = true
@@ -249,6 +248,13 @@ extension RunningMembers {
                 // The sum of the compaction is kept, and is of the time before it.
                 let kept = try await client.hashKV(revision: 4)
                 #expect(kept.hash == before.hash && kept.compactRevision == -1)
+                // If the bad member answered first, no majority could tell which one is wrong.
+                let other = await cluster.client((bad + 1) % 3)
+                try await eventually("the other follower has the sum") {
+                    _ = try await other.range(RangeRequest("c"))
+                    return (try? await other.hashKV(revision: 4))?.hash == kept.hash
+                }
+                try await cluster.start(bad, extra: look)
                 try await eventually("the alarm is raised") {
                     let alarms = try await client.alarm(AlarmRequest()).alarms
                     return alarms.map(\.memberID) == [id] && alarms.map(\.alarm) == [.corrupt]
