@@ -10,9 +10,29 @@ import Testing
         let summary = try await expectNoViolation(["--first", "1", "--seeds", count])
         guard summary.seeds >= 18 else { return }
         #expect(summary.occasions["promotionChecked"] != nil)
-        for (counter, reached) in summary.occasions {
+        var occasions = summary.occasions
+        for arguments in Self.rareRuns {
+            let run = try await expectNoViolation(arguments + ["--seeds", "1"])
+            occasions.merge(run.occasions, uniquingKeysWith: +)
+        }
+        for (counter, reached) in occasions {
             #expect(reached > 0, "\(counter)")
         }
+    }
+
+    /// What few seeds reach: a member that is lost before it runs, a revert that a user repairs,
+    /// and a standby that is sent away from a deleted successor.
+    private static var rareRuns: [[String]] {
+        let others = [
+            "operatorKill", "operatorCrash", "machinePowerLoss", "memberKill", "lostAnswer", "edit",
+            "settings", "storeOutage", "secondStore", "failover", "authentication", "users",
+            "userDrift", "rewind", "earlyLoss", "lostSegment", "splitBrain", "recreation",
+            "decryption", "version", "brokenUser", "credentialsOutage", "clockJump", "clockSkew",
+            "oldPrimary", "storeChange", "switchover", "hibernation", "wipe", "totalLoss",
+            "restore",
+        ]
+        let without: [String] = others.flatMap { ["--without", $0] }
+        return [["--first", "5"] + without, ["--first", "7"] + without, ["--first", "9100031"]]
     }
 
     /// A standby is sent to a timeline with a gap; a member joins a cluster whose version has risen
@@ -40,9 +60,8 @@ import Testing
     }
 
     /// A machine without a delta log is reverted; the advertised range begins where the clock was
-    /// set back; a promoted source without a delta log cannot take its first backup; a deleted
-    /// successor wrote only to a store that the primary has left.
-    @Test(arguments: ["8800122", "8800158", "8800248", "9100031"])
+    /// set back; a promoted source without a delta log cannot take its first backup.
+    @Test(arguments: ["8800122", "8800158", "8800248"])
     func `reverts and wrong clocks break no rule`(seed: String) async throws {
         _ = try await expectNoViolation(["--first", seed, "--seeds", "1"])
     }

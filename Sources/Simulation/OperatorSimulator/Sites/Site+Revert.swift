@@ -15,7 +15,7 @@ extension Site {
         if let leader { world.history.observe(leader) }
         let branch = timeline.map { TrueTimeline(copying: $0) }
         let (old, copiedAt, count) = (spec, stage.now, timelines.count)
-        let known = (checked, appliedUsers, readyUsers, machine.launches)
+        let known = (checked, appliedUsers, userVersions, readyUsers, machine.launches)
         if generator.chance(0.5), let request = request("restore", &generator) {
             spec.restore = request
         }
@@ -32,7 +32,7 @@ extension Site {
             machine.revert(to: disk)
             forgottenTime = copiedAt..<stage.now
             spec = old
-            (checked, appliedUsers, readyUsers, machine.launches) = known
+            (checked, appliedUsers, userVersions, readyUsers, machine.launches) = known
             (seenPasswords, untrueSince) = ([:], [:])
             followed = nil
             if let branch { take(branch, insteadOf: Array(timelines[(count - 1)...])) }
