@@ -92,6 +92,8 @@ import Testing
         where other != checker {
             arguments += ["--ignore", other]
         }
+        // A standby that cannot see the successor never settles either.
+        if bug == "hidesSuccessor" { arguments += ["--ignore", "convergence"] }
         let run = try await SimulateProgram.run(arguments)
         #expect(run.status == 1)
         let found = try #require(run.summary.violations.first)
