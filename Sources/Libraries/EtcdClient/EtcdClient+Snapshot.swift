@@ -27,11 +27,17 @@ extension EtcdClient {
 
     /// Begins to copy the member's database, as it is at this moment.
     ///
-    /// - Parameter timeout: For all of it.
-    package func snapshot(timeout: TimeAmount) async -> Result<SnapshotStream, EtcdClientError> {
+    /// - Parameters:
+    ///   - timeout: For all of it.
+    ///   - usersOnly: `etcd-member` then leaves out all but users and roles.
+    package func snapshot(
+        timeout: TimeAmount,
+        usersOnly: Bool = false
+    ) async -> Result<SnapshotStream, EtcdClientError> {
         do throws(GRPCStatus) {
             let request = try encode(SnapshotRequest())
-            let metadata = try await introduction()
+            var metadata = try await introduction()
+            if usersOnly { metadata.add("snapshot-content", "users") }
             let due = NIODeadline.now() + EtcdClient.defaultTimeout
             let connection = try await connected(by: due)
             let path = "/etcdserverpb.\(SnapshotStream.operation)"

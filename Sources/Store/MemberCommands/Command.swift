@@ -56,7 +56,7 @@ package struct Command: Sendable {
     static let all: [Command] = [
         SnapshotCommands.status, SnapshotCommands.restore, SalvageCommand.salvage,
         PastCommand.snapshot, StageCommand.stage, ContentCommands.get, ContentCommands.diff,
-        UsageCommand.usage,
+        UsageCommand.usage, UsersCommand.users,
         HashCommand.hashKV, InspectCommand.inspect, CheckCommands.log, CheckCommands.store,
         CheckCommands.snapshot, LogCommands.raiseCommit, TailCommand.tail,
     ]

@@ -15,7 +15,7 @@ enum PastCommand {
             """
             Write a snapshot as of a given revision, by truncating a later snapshot or by \
             replaying delta log segments from `etcd-operator` onto an earlier one. All keys keep \
-            their revisions and versions.
+            their revisions and versions. The last DELTA may be from `snapshot users`.
             """,
         flags: [
             Flag("revision", .unsigned, "0", "Last revision to include; 0 means the latest."),
@@ -53,7 +53,12 @@ enum PastCommand {
             return try RevokedView(of: saved, raisedTo: raised)
         }
         let deltas = DeltaFiles(paths: try paths(of: call))
-        let past = PastView(of: base, deltas.each(on: call.disk), at: asked == 0 ? .max : asked)
+        let past = try inBackend { () throws(BackendError) -> PastView in
+            var last = Delta()
+            if let path = deltas.paths.last { last = try DeltaFiles.read(path, on: call.disk) }
+            let limit = asked == 0 ? Int64.max : asked
+            return try PastView(of: base, deltas.each(on: call.disk), at: limit, usersOf: last)
+        }
         let status = try NewFile.make(call.path(call.flags.value("output")), on: call.disk) {
             target throws(Fatal) in
             try SnapshotCommands.damaged { () throws(SnapshotError) in

@@ -8,6 +8,11 @@
 // For information on using the generated types, please see the documentation:
 //   https://github.com/apple/swift-protobuf/
 
+#if canImport(FoundationEssentials)
+package import FoundationEssentials
+#else
+package import Foundation
+#endif
 package import SwiftProtobuf
 
 // If the compiler emits an error on this type, it is because this file
@@ -46,6 +51,26 @@ package nonisolated struct Delta: Sendable {
   /// etcd's count of changes of users and roles, asked when all of this had happened; 0: the cluster
   /// does not tell; 2^64-1: nobody answered. No watch tells of those changes.
   package var authRevision: UInt64 = 0
+
+  /// If there are any, they replace all users and roles. Stored segments have none.
+  package var authRows: [AuthRow] = []
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+/// A row of etcd's bucket `auth`, `authUsers` or `authRoles`.
+package nonisolated struct AuthRow: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  package var bucket: String = String()
+
+  package var key: Data = Data()
+
+  package var value: Data = Data()
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -92,7 +117,7 @@ fileprivate nonisolated let _protobuf_package = "backup"
 
 nonisolated extension Delta: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Delta"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}cluster_id\0\u{1}first\0\u{1}last\0\u{1}events\0\u{1}leases\0\u{1}moments\0\u{3}auth_revision\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}cluster_id\0\u{1}first\0\u{1}last\0\u{1}events\0\u{1}leases\0\u{1}moments\0\u{3}auth_revision\0\u{3}auth_rows\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -107,6 +132,7 @@ nonisolated extension Delta: SwiftProtobuf.Message, SwiftProtobuf._MessageImplem
       case 5: try { try decoder.decodeRepeatedMessageField(value: &self.leases) }()
       case 6: try { try decoder.decodeRepeatedMessageField(value: &self.moments) }()
       case 7: try { try decoder.decodeSingularUInt64Field(value: &self.authRevision) }()
+      case 8: try { try decoder.decodeRepeatedMessageField(value: &self.authRows) }()
       default: break
       }
     }
@@ -134,6 +160,9 @@ nonisolated extension Delta: SwiftProtobuf.Message, SwiftProtobuf._MessageImplem
     if self.authRevision != 0 {
       try visitor.visitSingularUInt64Field(value: self.authRevision, fieldNumber: 7)
     }
+    if !self.authRows.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.authRows, fieldNumber: 8)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -145,6 +174,47 @@ nonisolated extension Delta: SwiftProtobuf.Message, SwiftProtobuf._MessageImplem
     if lhs.leases != rhs.leases {return false}
     if lhs.moments != rhs.moments {return false}
     if lhs.authRevision != rhs.authRevision {return false}
+    if lhs.authRows != rhs.authRows {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension AuthRow: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".AuthRow"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}bucket\0\u{1}key\0\u{1}value\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.bucket) }()
+      case 2: try { try decoder.decodeSingularBytesField(value: &self.key) }()
+      case 3: try { try decoder.decodeSingularBytesField(value: &self.value) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.bucket.isEmpty {
+      try visitor.visitSingularStringField(value: self.bucket, fieldNumber: 1)
+    }
+    if !self.key.isEmpty {
+      try visitor.visitSingularBytesField(value: self.key, fieldNumber: 2)
+    }
+    if !self.value.isEmpty {
+      try visitor.visitSingularBytesField(value: self.value, fieldNumber: 3)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: AuthRow, rhs: AuthRow) -> Bool {
+    if lhs.bucket != rhs.bucket {return false}
+    if lhs.key != rhs.key {return false}
+    if lhs.value != rhs.value {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

@@ -19,11 +19,23 @@ package final class PastView: BackendView {
     private let revision: Int64
     /// Known once a scan of the keys has decoded every delta, which is slow.
     private let deltaLeases = Mutex<[LeaseID: Lease]?>(nil)
+    private let users: [Bucket: AuthStore.Rows]?
 
     /// - Parameters:
     ///   - revision: The last one that counts; the base must not have compacted it.
     ///   - deltas: In order, from the base's last revision on at the latest.
     package init(of base: any BackendView, _ deltas: @escaping Deltas, at revision: Int64) {
+        (self.base, self.deltas, self.revision, users) = (base, deltas, revision, nil)
+    }
+
+    /// - Parameter last: The last delta. Its users and roles, if it has any, replace the base's.
+    package init(
+        of base: any BackendView,
+        _ deltas: @escaping Deltas,
+        at revision: Int64,
+        usersOf last: Delta
+    ) throws(BackendError) {
+        users = try last.users()?.rows
         self.base = base
         self.deltas = deltas
         self.revision = revision
@@ -37,6 +49,10 @@ package final class PastView: BackendView {
         switch bucket {
         case .key: try scanKeys(from: RecordKey(from.span), body)
         case .lease: try scanLeases(body)
+        case _ where users != nil && AuthStore.buckets.contains(bucket):
+            for (key, value) in users?[bucket] ?? [] where !key.lexicographicallyPrecedes(from) {
+                guard body(key.span, value.span) else { return }
+            }
         default: try base.scan(bucket, from: from, body)
         }
     }

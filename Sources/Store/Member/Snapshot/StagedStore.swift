@@ -48,8 +48,25 @@ package struct StagedStore {
         where try backend.get(.lease, lease.id.rowKey) == nil {
             batch.writes.append(.init(bucket: .lease, key: lease.id.rowKey, value: lease.row))
         }
+        if let users = try delta.users() { batch.writes += try writes(toReplace: users.rows) }
         revision = rows.reached
         try commit(batch)
+    }
+
+    private func writes(toReplace rows: [Bucket: AuthStore.Rows]) throws(BackendError)
+        -> [WriteBatch.Write]
+    {
+        var writes: [WriteBatch.Write] = []
+        for bucket in AuthStore.buckets {
+            try backend.scan(bucket, from: []) { key, _ in
+                writes.append(.init(bucket: bucket, key: [UInt8](copying: key), value: nil))
+                return true
+            }
+            for (key, value) in rows[bucket] ?? [] {
+                writes.append(.init(bucket: bucket, key: key, value: value))
+            }
+        }
+        return writes
     }
 
     /// The delta log records no compactions, so history would outgrow the quota.

@@ -22,6 +22,8 @@ final class SnapshotSending {
     private let stream: ServerStream
     private let loop: MemberLoop
     private let spool: SnapshotSpool
+    /// For the delta log. etcd ignores that request, and sends everything.
+    private let isUsersOnly: Bool
     private var file: (any DiskFile)?
     private var size: Int64 = 0
     private var offset: Int64 = 0
@@ -47,6 +49,7 @@ final class SnapshotSending {
         self.stream = stream
         self.loop = loop
         spool = loop.spool
+        isUsersOnly = stream.metadata["snapshot-content"] == "users"
     }
 
     func start() {
@@ -79,14 +82,15 @@ final class SnapshotSending {
         guard !isOver else { return releasePlace() }
         let view: any BackendView
         do throws(BackendError) {
-            view = try loop.backend.backend.openView()
+            let whole = try loop.backend.backend.openView()
+            view = isUsersOnly ? UsersView(of: whole) : whole
         } catch {
             releasePlace()
             fail(.snapshot(error))
             return loop.fail(.backend(error))
         }
         let spool = spool
-        let databaseSize = loop.backend.backend.sizeOnDisk
+        let databaseSize = isUsersOnly ? 0 : loop.backend.backend.sizeOnDisk
         work { () throws -> Written in
             defer { view.close() }
             let file = try spool.createOutgoing(databaseSize: databaseSize)
@@ -188,7 +192,7 @@ final class SnapshotSending {
         send(blob: checksum.finalize()[...])
         checksum = SHA256()
         guard !isOver else { return }
-        loop.backend.timings.snapshots.observe(startTime.secondsAgo)
+        if !isUsersOnly { loop.backend.timings.snapshots.observe(startTime.secondsAgo) }
         end()
         stream.finish(.ok)
     }
