@@ -9,7 +9,7 @@ struct UserReconciler: Sendable {
     /// A change of any of these makes all users due for a check.
     private struct Baseline: Equatable {
         let clusterID: String
-        let revision: UInt64?
+        var revision: UInt64?
         let isEnabled: Bool
     }
 
@@ -314,6 +314,8 @@ struct UserReconciler: Sendable {
             do throws(MemberError) {
                 try await ports.requests.perform(change, on: account, at: url)
                 done.append(change.journalPhrase)
+                // Otherwise each new user would cost a login of every other.
+                baseline?.value.revision? += 1
             } catch {
                 failure = failure ?? error
             }
