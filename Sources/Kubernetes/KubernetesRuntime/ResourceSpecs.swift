@@ -2,7 +2,7 @@ import ClusterAPI
 package import Controller
 package import KubernetesAPI
 package import Logging
-import Planning
+package import Planning
 import Synchronization
 
 /// Supplies a worker with the spec of its EtcdCluster.
@@ -15,7 +15,7 @@ package struct ResourceSpecs: SpecProvider {
     private let logger: Logger
     private let decoder = SpecDecoder()
     var backupRequests: @Sendable () -> [EtcdBackup] = { [] }
-    var users: @Sendable () -> DeclaredUsers = { DeclaredUsers() }
+    package var users: @Sendable () -> DeclaredUsers = { DeclaredUsers() }
 
     /// - Parameter resource: Reads the cached EtcdCluster; nil once it is deleted.
     package init(

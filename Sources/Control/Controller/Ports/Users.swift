@@ -50,6 +50,9 @@ package protocol UserStore: Sendable {
     /// Nil only if there certainly are none.
     func credentials(of user: UserResource) async throws(OperatorError) -> UserCredentials?
 
+    /// As this operator last read or saved them.
+    func lastCredentials(of user: UserResource) -> UserCredentials?
+
     func save(_ credentials: UserCredentials, of user: UserResource) async throws(OperatorError)
 
     /// Called for a user that was deleted from etcd.
@@ -57,6 +60,10 @@ package protocol UserStore: Sendable {
 
     /// - Parameter users: All of the cluster's, with their statuses.
     func publish(_ users: [UserResource]) async throws(OperatorError)
+}
+
+extension UserStore {
+    package func lastCredentials(of user: UserResource) -> UserCredentials? { nil }
 }
 
 /// What a worker needs to manage declared users.

@@ -91,7 +91,15 @@ struct SeedUsersReader {
     {
         guard let store = executor.userStore, !user.isInherited else { return nil }
         let (resource, spec) = (user.resource, user.resource.spec)
-        let held = try await store.credentials(of: resource)
+        let held: UserCredentials?
+        do throws(OperatorError) {
+            held = try await store.credentials(of: resource)
+        } catch {
+            guard error.code != .foreign, let last = store.lastCredentials(of: resource) else {
+                throw error
+            }
+            held = last
+        }
         let text = held?.files["username"] == resource.name ? held?.files["password"] : nil
         let stored = text.flatMap { try? Account.password(in: $0, field: "password") }
         guard user.isDeclared else { return stored }

@@ -1,6 +1,6 @@
 package import ClusterAPI
 import Controller
-import KubernetesAPI
+package import KubernetesAPI
 package import KubernetesHTTP
 import KubernetesModel
 import Logging
@@ -8,7 +8,7 @@ package import Planning
 import SystemClock
 
 extension APIResource {
-    static let etcdUsers = APIResource(of: UserResource.self)
+    package static let etcdUsers = APIResource(of: UserResource.self)
 }
 
 extension Object {
@@ -22,7 +22,11 @@ extension DeclaredUsers {
     package init(of cluster: ClusterName, in informer: Informer) {
         // Read first: the objects of an informer that has just synced would be missed.
         let isComplete = informer.hasSynced
-        let own = informer.objects(in: cluster.description).filter { !$0.isTerminating }
+        self.init(served: informer.objects(in: cluster.description), isComplete: isComplete)
+    }
+
+    package init(served objects: [Object], isComplete: Bool) {
+        let own = objects.filter { !$0.isTerminating }
         self.init(own.map { UserResource(served: $0) }, isComplete: isComplete)
         isLoading = !isComplete
     }

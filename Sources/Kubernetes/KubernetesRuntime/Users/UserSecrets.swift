@@ -36,7 +36,7 @@ package final class UserSecrets: UserStore {
         if secret == nil { secret = try await formerSecret(of: user) }
         guard let secret else {
             // A deleted Secret returns with the password that applications still have.
-            var last = existing.withLock { $0[user.metadata.uid]?.credentials }
+            var last = lastCredentials(of: user)
             last?.needsSaving = true
             return last
         }
@@ -47,6 +47,10 @@ package final class UserSecrets: UserStore {
         let wanted = try labeled(secret, for: user)
         if !isInPlace || wanted != secret { held.needsSaving = true }
         return held
+    }
+
+    package func lastCredentials(of user: UserResource) -> UserCredentials? {
+        existing.withLock { $0[user.metadata.uid]?.credentials }
     }
 
     private func labeled(_ secret: Object, for user: UserResource) throws(OperatorError) -> Object {
