@@ -35,12 +35,7 @@ extension EndToEndTests {
                 }
                 try await source.expectLockRevoked()
                 try await source.putAndAwaitLog("b")
-                _ = try await source.etcdctl("user", "add", "shop:secret")
-                try await eventually("the new user is backed up", within: .seconds(60)) {
-                    // The next backup may be the new timeline's first, which lacks the user.
-                    try await source.operatorCommand("backup", "list", "quickstart", "-o=json")
-                        .output.contains(/"authRevision"\s*:\s*2\b/)
-                }
+                try await Self.addUser("shop", to: source, in: store.path)
                 try await source.putAndAwaitLog("c")
                 try await standby.awaitData(of: source)
 
@@ -121,6 +116,73 @@ extension EndToEndTests {
                 // Switch over from three members, and back from one.
                 let next = try await Self.switchOver(from: standby, kind, backup)
                 try await Self.switchOver(from: next, kind, backup).stop()
+            }
+        }
+
+        /// Returns once the present timeline has saved the user.
+        private static func addUser(
+            _ name: String,
+            to cluster: RunningCluster,
+            in store: String
+        ) async throws {
+            var folder = ""
+            func count(_ prefix: String) -> Int {
+                let names = try? FileManager.default.contentsOfDirectory(atPath: folder)
+                return (names ?? []).count { $0.hasPrefix(prefix) }
+            }
+            // The first backup would save the user itself.
+            try await eventually("the timeline has a backup", within: .seconds(60)) {
+                let timeline = try cluster.field("backup", "timeline") as? String ?? ""
+                folder = "\(store)/default/quickstart/\(timeline)"
+                let incarnation = try cluster.status()["incarnation"] as? Int ?? 0
+                return timeline.hasSuffix("-\(incarnation)") && count("full-") >= 2
+            }
+            let before = count("users-")
+            _ = try await cluster.etcdctl("user", "add", "\(name):secret")
+            try await eventually("the user is logged", within: .seconds(60)) {
+                count("users-") > before
+            }
+        }
+
+        @Test func `new users cost no backup or reload, and a restore goes back between them`()
+            async throws
+        {
+            try await sideBySide([Kind.ours, .current]) { kind in
+                let store = try TemporaryDirectory("etcd-operator-standby")
+                defer { store.remove() }
+                let backup = """
+                    backup: { store: { file: { path: \(store.path) } },
+                        continuous: { enabled: true, flushInterval: 1s } }
+                    """
+                let source = try await RunningCluster.start(spec: try Self.spec(kind, backup))
+                let text = try Self.spec(kind, "\(backup)\n  standby: { cluster: quickstart }")
+                let standby = try RunningCluster(spec: text)
+                try await source.putAndAwaitLog("a")
+                try await standby.awaitData(of: source)
+                let loaded = try #require(try standby.field("standby", "backup") as? String)
+
+                try await Self.addUser("first", to: source, in: store.path)
+                let between = Date().addingTimeInterval(1).ISO8601Format()
+                try await Task.sleep(for: .seconds(6))
+                try await Self.addUser("second", to: source, in: store.path)
+                try await source.putAndAwaitLog("b")
+                try await standby.awaitData(of: source)
+                #expect(try standby.field("standby", "backup") as? String == loaded)
+                #expect(try source.field("backup", "count") as? Int == 1)
+                await standby.stop()
+
+                let restore = try await source.operatorCommand(
+                    "restore",
+                    "quickstart",
+                    "--time=\(between)"
+                )
+                try #require(restore.status == 0, "\(restore.errors)")
+                try await eventually("the source is restored", within: .seconds(60)) {
+                    try source.field("restore", "phase") as? String == "Done"
+                }
+                try await source.waitUntilServing()
+                #expect(try await source.etcdctl("user", "list") == "first\n")
+                await source.stop()
             }
         }
 

@@ -83,7 +83,7 @@ import Testing
         #expect(Self.start(nil, [waiting]).seen.needsFull != nil)
     }
 
-    @Test func `rule 25: users that have changed since the newest backup are noticed`() {
+    @Test func `the auth revision is known from the backups, or else the last writer`() {
         var last = LogObservation(incarnation: 1, first: 10, revision: 20)
         last.authRevision = 5
         func known(_ fulls: [Backup]) -> UInt64? {
@@ -92,23 +92,5 @@ import Testing
         }
         #expect(known([Self.full(10, authRevision: 3), Self.full(10, authRevision: 4)]) == 4)
         #expect(known([Self.full(10)]) == 5)
-    }
-
-    /// A read has the cluster's auth revision, and that of a first backup that has just appeared.
-    @Test(
-        arguments: [
-            ([(2, 1), (2, nil)], [true, false]),
-            ([(2, nil), (2, 1), (2, nil)], [false, true, false]),
-            ([(2, nil), (1, 1)], [false, true]),
-            ([(2, nil), (2, 2), (3, nil)], [false, false, true]),
-        ] as [([(UInt64, UInt64?)], [Bool])]
-    )
-    func `rule 25: a log that starts before the first backup notices the users it lacks`(
-        reads: [(UInt64, UInt64?)],
-        needsBackup: [Bool]
-    ) {
-        var seen = LogObservation(incarnation: 2, first: 10, revision: 10)
-        let results = reads.map { seen.note(authRevision: $0.0, backedUp: $0.1) }
-        #expect(results == needsBackup)
     }
 }

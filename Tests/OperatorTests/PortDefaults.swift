@@ -49,6 +49,10 @@ extension SnapshotTools {
         throw OperatorError(.refused, "these tools cannot revoke leases", at: base)
     }
 
+    func extractUsers(from path: String, as _: String) async throws(OperatorError) {
+        throw OperatorError(.refused, "these tools cannot read users", at: path)
+    }
+
     func difference(
         _ old: String,
         _ new: String,

@@ -99,7 +99,10 @@ private struct WatchedMember: JobClient {
         _ = await receive([WatchResponse(), response])
     }
 
-    func readSnapshot(_ receive: ([UInt8], Int64) async -> Bool) async throws(MemberError) {
+    func readSnapshot(
+        usersOnly: Bool,
+        _ receive: ([UInt8], Int64) async -> Bool
+    ) async throws(MemberError) {
         throw refusal
     }
     func range(_ request: RangeRequest) async throws(MemberError) -> RangeResponse { throw refusal }

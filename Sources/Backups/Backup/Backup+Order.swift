@@ -88,6 +88,7 @@ extension BackupSeries.Contents {
         own.lost.removeAll { later.contains($0.lineage) }
         own.unreadable.removeAll { later.contains($0.lineage) }
         own.deltas.extract { later.contains($0.lineage) }
+        own.users = users.filter { !later.contains($0.lineage) }
         own.omitted = omitted.filter { !later.contains($0.key) }
         own.damagedDeltas.removeAll { later.contains($0.lineage) }
         own.unfinished.removeAll { object in later.contains { object.name.contains("/\($0)/") } }

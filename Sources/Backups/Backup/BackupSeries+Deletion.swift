@@ -105,6 +105,14 @@ extension BackupSeries {
         }
         let damaged = contents.damagedDeltas.filter(isSpent)
         try store.remove(damaged.map(name(of:)) + damaged.map(damageName(of:)))
+        let users = Dictionary(
+            left.map { ($0.lineage, $0.authRevision ?? 0) },
+            uniquingKeysWith: min
+        )
+        let spent = contents.users.filter {
+            $0.time < limit && $0.authRevision <= users[$0.lineage] ?? .max
+        }
+        if !spent.isEmpty { try store.remove(spent.map { $0.name(in: self) }.sorted()) }
     }
 
     /// Without the permission to delete, every further attempt would only delay the backup.

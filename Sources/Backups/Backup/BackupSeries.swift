@@ -11,6 +11,7 @@ import FoundationEssentials
 ///         full-<time>-<random>.damaged    somebody has read all of it, and it was damaged
 ///         delta-*                         what has changed between two revisions (`DeltaObject`),
 ///                                         also with `.damaged` at its end
+///         users-*                         the users and roles after a change (`UsersObject`)
 ///         epoch-<number>                  who may write
 ///     <namespace>/<cluster>/timelines/<uid>-<incarnation>     how that timeline began
 ///     <namespace>/<cluster>/users/<uid>/                      `StoredLedger`
@@ -61,6 +62,8 @@ package struct BackupSeries {
         package var lost: [Backup] = []
         /// Parts of the delta logs of all lives.
         package var deltas: [DeltaObject] = []
+        /// The copies of users and roles in those logs.
+        package var users: Set<UsersObject> = []
         /// Segments that were found damaged or are archived. A restore cannot use them.
         package var damagedDeltas: [DeltaObject] = []
         /// Those that are archived, in order.
@@ -135,6 +138,13 @@ package struct BackupSeries {
             }
             let untrusted = deltas.extract(where: isUntrusted)
             unsealedDeltas += untrusted
+            users = users.filter { object in
+                guard !object.isSealed, let id = TimelineID(object.lineage),
+                    let sealed = first[id.uid]
+                else { return true }
+                return (id.incarnation, object.authRevision)
+                    <= (sealed.incarnation, sealed.authRevision ?? 0)
+            }
         }
 
         /// What the clusters were, the newest of each last.
@@ -221,7 +231,9 @@ package struct BackupSeries {
                 continue
             }
             contents.lineages.insert(lineage)
-            if last.hasSuffix(".deleted") {
+            if let users = UsersObject(object) {
+                contents.users.insert(users)
+            } else if last.hasSuffix(".deleted") {
                 contents.deleted[String(last.dropLast(8))] = object.stored
             } else if last.hasSuffix(".damaged") {
                 marked.insert(String(last.dropLast(8)))

@@ -122,7 +122,7 @@ extension ClusterRecord {
 }
 
 extension BackupSeries.Contents {
-    fileprivate func listing(of store: Int) throws(StoreError) -> BackupSeries.Contents {
+    func listing(of store: Int) throws(StoreError) -> BackupSeries.Contents {
         listings.isEmpty ? self : try listings[store].get()
     }
 

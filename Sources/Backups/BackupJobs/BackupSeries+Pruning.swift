@@ -74,6 +74,7 @@ extension BackupSeries {
         // A user may still put a missing manifest back.
         if !former.unfinished.isEmpty {
             (former.deltas, former.damagedDeltas, former.omitted) = ([], [], [:])
+            former.users = []
         }
         former.unfinished = []
         if let name = record.backupToGoBackTo(at: now) { former.deleted[name] = nil }

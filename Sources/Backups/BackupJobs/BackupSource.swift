@@ -118,6 +118,7 @@ extension BackupSource {
     /// Writes the member's snapshot to a file, and verifies its checksum.
     func copy(
         to file: any DiskFile,
+        usersOnly: Bool = false,
         _ members: any JobMembers,
         progress: (_ done: Int64, _ total: Int64) async -> Void
     ) async throws(OperatorError) -> ObjectFile.Sum {
@@ -128,7 +129,7 @@ extension BackupSource {
         let client = members.connect(to: url)
         var failure: OperatorError?
         do throws(MemberError) {
-            try await client.readSnapshot { bytes, left in
+            try await client.readSnapshot(usersOnly: usersOnly) { bytes, left in
                 do throws(DiskError) {
                     try file.writePaced(bytes, at: size)
                 } catch {

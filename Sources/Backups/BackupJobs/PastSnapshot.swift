@@ -2,6 +2,7 @@ package import Backup
 package import ClusterAPI
 package import Controller
 import DiskIO
+import EtcdProto
 package import Machine
 import Planning
 import StateFiles
@@ -14,6 +15,8 @@ package struct PastSnapshot {
     package private(set) var target: LogTarget?
     /// For a timeline without a backup: the logs that continue the data that it began with.
     package private(set) var legs: [Route.Leg] = []
+    /// Nil if the backup was named, and so keeps its own.
+    private var users: PastUsers?
     /// The timeline and revision that the data is of.
     package private(set) var point: TimelineOrigin.Parent
     /// The request, with `NAME+N` resolved.
@@ -85,6 +88,13 @@ package struct PastSnapshot {
             )
             self.init(named, target, in: contents, series, spec)
             self.wanted = wanted
+            if let time = wanted.time {
+                try takeUsers(at: .time(time, revision: revision))
+            } else if wanted.revision != nil {
+                try takeUsers(at: .revision(revision))
+            } else if name == "latest" {
+                try takeUsers(at: .end(of: .max))
+            }
         }
         let isEnd = name == "latest" && self.wanted.time == nil && self.wanted.revision == nil
         let stranded: String? = isEnd ? contents.strandedWrites(after: point.timeline) : nil
@@ -153,6 +163,7 @@ package struct PastSnapshot {
                 spec
             )
             legs = route.legs
+            try takeUsers(at: .end(of: revision))
         }
     }
 
@@ -182,19 +193,28 @@ package struct PastSnapshot {
     var revision: Int64 { legs.last?.revision ?? target?.revision ?? backup.revision }
 
     /// The backup's own snapshot is all that it takes.
-    var isBackup: Bool { target == nil && legs.isEmpty }
+    var isBackup: Bool { target == nil && legs.isEmpty && users?.replacement == nil }
 
-    /// Refuses a revision whose users and roles no backup has, unless a restore has accepted that.
+    /// That of the users and roles in the snapshot.
+    package var authRevision: UInt64? { users?.replacement?.authRevision ?? backup.authRevision }
+
+    mutating func takeUsers(at point: UsersChoice.Point) throws(OperatorError) {
+        users = try PastUsers(at: point, from: backup, in: contents, series, spec)
+    }
+
+    /// Refuses a revision whose users and roles are not saved, unless a restore has accepted that.
     package func checkUsers() throws(OperatorError) {
-        if point.timeline == backup.timeline { try target?.checkUsers(series, spec) }
+        guard point.timeline == backup.timeline else { return }
+        try users?.check(against: target?.deltas.last, series, spec)
     }
 
     /// Turns the backup's snapshot into this one.
     func complete(with replay: Replay, tell: (String) -> Void) async throws(OperatorError) {
-        if let target {
-            try await replay.apply(target.deltas, to: target.revision, series, spec, tell: tell)
-        }
         let reached = target?.revision ?? backup.revision
+        if target != nil || users?.replacement != nil {
+            let (segments, last) = (target?.deltas ?? [], users?.replacement)
+            try await replay.apply(segments, to: reached, users: last, series, spec, tell: tell)
+        }
         try await replay.apply(legs, after: reached, series, spec, tell: tell)
     }
 
@@ -220,7 +240,8 @@ package struct PastSnapshot {
     /// For the status of a restore.
     package var source: String {
         let data = target.map { "\($0.name), based on \(backup.name)" } ?? "backup \(backup.name)"
-        let notes = [outage?.caveat, caveat].compactMap(\.self).map { " (\($0))" }.joined()
+        let notes = [outage?.caveat, caveat, users?.problem].compactMap(\.self).map { " (\($0))" }
+            .joined()
         guard point.timeline != backup.timeline else { return data + notes }
         return point.describe(basedOn: data) + notes
     }
@@ -257,6 +278,7 @@ package struct PastSnapshot {
             _ = try storing { () throws(StoreError) in try series.fetch(part, ring) }
         }
         try checkForGap()
+        if let problem = users?.problem { throw OperatorError(.damaged, problem, at: series.place) }
     }
 
     /// Writes the keyspace as a snapshot file that etcd's tools can read.

@@ -279,9 +279,19 @@ extension BackupSeries {
         of part: DeltaObject,
         _ ring: KeyRing
     ) throws(StoreError) -> [UInt8] {
+        let context = part.isSealed ? name(of: part) : nil
+        return try Self.unpack(stored, digest: part.digest, sealedAs: context, ring)
+    }
+
+    static func unpack(
+        _ stored: [UInt8],
+        digest: UInt64,
+        sealedAs context: String?,
+        _ ring: KeyRing
+    ) throws(StoreError) -> [UInt8] {
         var packed = stored
-        if part.isSealed {
-            var unsealer = Unsealer(ring, context: name(of: part))
+        if let context {
+            var unsealer = Unsealer(ring, context: context)
             packed = try unsealer.add(stored) + unsealer.finish()
         }
         var content: [UInt8] = []
@@ -292,7 +302,7 @@ extension BackupSeries {
                 throw StoreError(.damaged, "the decompressed data is larger than expected")
             }
         }
-        guard decompressor.isComplete, DeltaObject.digest(of: content) == part.digest else {
+        guard decompressor.isComplete, DeltaObject.digest(of: content) == digest else {
             throw StoreError(.damaged, "the content does not match its checksum")
         }
         return content

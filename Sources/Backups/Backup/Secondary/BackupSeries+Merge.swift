@@ -20,6 +20,7 @@ extension BackupSeries {
             merged.epochs.merge(own.epochs) { max($0, $1) }
             merged.lineages.formUnion(own.lineages)
             merged.notes.merge(own.notes)
+            merged.users.formUnion(own.users)
             merged.origins.merge(own.origins) { $0.parent == nil ? $1 : $0 }
             merged.unsealedDeltas += own.unsealedDeltas
         }

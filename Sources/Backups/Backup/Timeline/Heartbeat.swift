@@ -36,6 +36,10 @@ package struct Heartbeat: Hashable, Sendable, Codable {
     package var backup: String?
     /// The file names of the last segments that were uploaded since the previous heartbeat.
     package var segments: [String]?
+    /// The auth revision of the newest users and roles in this store.
+    package var users: UInt64?
+    /// Changes with the stored `UserLedger`.
+    package var ledger: Int?
     /// When the next is due; nil if none is promised.
     package var nextSeconds: Int32?
     /// With `deleted`: true if this store has every write that the cluster acknowledged.

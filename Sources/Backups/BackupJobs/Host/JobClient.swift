@@ -20,7 +20,12 @@ package protocol JobMembers: Members {
 /// The requests of backup jobs to one member.
 package protocol JobClient: Sendable {
     /// Passes on each piece with the number of bytes still to come, until `receive` returns false.
-    func readSnapshot(_ receive: ([UInt8], _ left: Int64) async -> Bool) async throws(MemberError)
+    ///
+    /// - Parameter usersOnly: The member may leave out all but users and roles.
+    func readSnapshot(
+        usersOnly: Bool,
+        _ receive: ([UInt8], _ left: Int64) async -> Bool
+    ) async throws(MemberError)
 
     /// Watches all keys, until `receive` returns false or the member closes the watch.
     func watch(
@@ -56,9 +61,12 @@ extension EtcdMembers: JobMembers {
 private struct Connection: JobClient {
     let client: EtcdClient
 
-    func readSnapshot(_ receive: ([UInt8], Int64) async -> Bool) async throws(MemberError) {
+    func readSnapshot(
+        usersOnly: Bool,
+        _ receive: ([UInt8], Int64) async -> Bool
+    ) async throws(MemberError) {
         do throws(EtcdClientError) {
-            var stream = try await client.snapshot(timeout: .hours(6)).get()
+            var stream = try await client.snapshot(timeout: .hours(6), usersOnly: usersOnly).get()
             while let piece = try await stream.next().get() {
                 guard await receive(piece.bytes, Int64(piece.left)) else { return }
             }

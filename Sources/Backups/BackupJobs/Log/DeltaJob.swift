@@ -16,6 +16,7 @@ import Planning
 package struct DeltaJob: Sendable {
     private let cluster: ClusterDirectory
     private let directory: LogDirectory
+    private let memberBinary: String?
     /// Whether another operator now manages the cluster.
     private let isSuperseded: @Sendable () -> Bool
 
@@ -23,8 +24,13 @@ package struct DeltaJob: Sendable {
     /// next operator may have other credentials.
     ///
     /// - Parameter parent: The process ID of that operator; nil for this process's parent.
-    package init(of cluster: ClusterDirectory, in state: StateDirectory, parent: Int32? = nil) {
-        self.cluster = cluster
+    package init(
+        of cluster: ClusterDirectory,
+        in state: StateDirectory,
+        memberBinary: String? = nil,
+        parent: Int32? = nil
+    ) {
+        (self.cluster, self.memberBinary) = (cluster, memberBinary)
         directory = LogDirectory(of: cluster.backups)
         // The parent may not have recorded its process ID yet.
         let known = [state.lastOperatorPID, parent ?? getppid()]
@@ -98,6 +104,9 @@ package struct DeltaJob: Sendable {
                 writer,
                 client,
                 from: starts[0],
+                copyUsers: { () async throws(OperatorError) in
+                    try await writer.users.copy(from: source, members, host.snapshots(memberBinary))
+                },
                 isSuperseded: isSuperseded
             )
             let end = await session.run()

@@ -29,6 +29,8 @@ struct DeltaSession: Sendable {
     private let isSuperseded: @Sendable () -> Bool
     /// Signaled when a segment is queued for upload.
     private let bell = Bell()
+    private let usersChanged = Bell()
+    private let copyUsers: @Sendable () async throws(OperatorError) -> Void
 
     /// - Parameter start: The first revision to watch.
     init(
@@ -37,8 +39,10 @@ struct DeltaSession: Sendable {
         _ writer: DeltaWriter,
         _ client: any JobClient,
         from start: Int64,
+        copyUsers: @escaping @Sendable () async throws(OperatorError) -> Void,
         isSuperseded: @escaping @Sendable () -> Bool
     ) {
+        self.copyUsers = copyUsers
         self.isSuperseded = isSuperseded
         self.record = record
         self.cluster = cluster
@@ -56,6 +60,7 @@ struct DeltaSession: Sendable {
             group.addTask { await watch() }
             group.addTask { await save() }
             group.addTask { await send() }
+            group.addTask { await saveUsers() }
             var end = await group.next() ?? .changed
             group.cancelAll()
             // A failed write is reported even if another task ended first.
@@ -152,12 +157,14 @@ struct DeltaSession: Sendable {
                         try writer.add(delta)
                     }
                     if !deltas.isEmpty { bell.ring() }
-                    if let authRevision, authRevision > 0 {
-                        try writer.note(authRevision: authRevision, in: cluster)
-                    }
+                    note(authRevision, after: read)
                     try writer.tell()
+                } else if writer.users.hasChangedLately, read != nil {
+                    note(await client.authRevision(), after: read)
                 }
-                if isLast, let read, await collector.saved >= read.moment.revision {
+                if isLast, let read, await collector.saved >= read.moment.revision,
+                    !writer.users.isCopyDue
+                {
                     try writer.noteFlush(for: stop)
                     // A stop waits for that backup, and clients write meanwhile.
                     if stop == nil || !writer.awaitsFullBackup(of: cluster) {
@@ -171,6 +178,52 @@ struct DeltaSession: Sendable {
         } catch {
             return .failed(error)
         }
+    }
+
+    private func note(_ authRevision: UInt64?, after read: ClusterRead?) {
+        guard let authRevision, authRevision > 0 else { return }
+        writer.note(authRevision: authRevision, after: read?.moment)
+        if writer.users.isCopyDue { usersChanged.ring() }
+    }
+
+    /// Copies the users and roles after each change. If that keeps failing, a full backup does.
+    private func saveUsers() async -> End {
+        var failures = 0
+        while !Task.isCancelled {
+            guard writer.users.isCopyDue else {
+                await host.sleep(.seconds(600), usersChanged)
+                continue
+            }
+            let start = host.clocks.monotonicNow()
+            do throws(OperatorError) {
+                try await copyUsers()
+                failures = 0
+                bell.ring()
+            } catch {
+                failures += 1
+                guard failures >= 3, !Task.isCancelled else {
+                    await host.sleep(.seconds(1), nil)
+                    continue
+                }
+                do throws(OperatorError) {
+                    try writer.ask(forFull: "the changed users cannot be copied: \(error)")
+                } catch {
+                    return .failed(error)
+                }
+                writer.users.leaveToBackup()
+                failures = 0
+            }
+            // A member that sends its whole database does so for a fifth of the time at most.
+            let next = start + (host.clocks.monotonicNow() - start) * 5
+            while !Task.isCancelled, !isEnding, host.clocks.monotonicNow() < next {
+                await host.sleep(min(next - host.clocks.monotonicNow(), .seconds(1)), nil)
+            }
+        }
+        return .changed
+    }
+
+    private var isEnding: Bool {
+        cluster.backups.wantsLastFlush || (try? cluster.record())?.plannedStop?.stage == .flushing
     }
 
     /// What the store does not take in time stays queued.

@@ -32,13 +32,12 @@ final class DeltaWriter: Sendable {
     /// Does the uploads instead if there is a secondary store.
     private let pair: PairUploader?
     private let heartbeats: LogHeartbeats
+    let users: LogUsers
 
     private struct State {
         var seen: LogObservation
         /// The hash of the last segment.
         var previous: String
-        /// The log started from the timeline's origin, and has not seen a full backup yet.
-        var awaitsFirstBackup: Bool
         /// Reads whose revisions are not yet known to be in the store.
         var reads: [ClusterRead] = []
         var isSending = false
@@ -110,9 +109,10 @@ final class DeltaWriter: Sendable {
         // Segments that are written again lack the reads that they had.
         let sampled = last?.incarnation == record.incarnation ? last?.sampled : nil
         seen.sampled = sampled.flatMap { $0.last.revision < start.revisions[0] ? $0 : nil }
-        state = Mutex(State(seen: seen, previous: start.previous, awaitsFirstBackup: fulls.isEmpty))
+        state = Mutex(State(seen: seen, previous: start.previous))
         let isPair = spec.secondary.store.isThere
-        heartbeats = LogHeartbeats(record, cluster.backups, fence, saved: seen.revision)
+        users = LogUsers(record, cluster.backups, contents, last: seen.users)
+        heartbeats = LogHeartbeats(record, cluster.backups, fence, users, saved: seen.revision)
         pair =
             isPair
             ? PairUploader(of: record.cluster, spec, directory, fence, heartbeats, check) : nil
@@ -261,7 +261,8 @@ final class DeltaWriter: Sendable {
     /// An upload is in progress or still to come, and the last one has not failed.
     var isUploading: Bool {
         let (isSending, hasFailed) = state.withLock { ($0.isSending, $0.seen.failure != nil) }
-        return !hasFailed && (isSending || (try? directory.waiting(of: lineage))?.isEmpty == false)
+        let isQueued = (try? directory.waiting(of: lineage))?.isEmpty == false
+        return !hasFailed && (isSending || isQueued || users.isUploadDue)
     }
 
     /// Whether the upload queue is full.
@@ -317,6 +318,7 @@ final class DeltaWriter: Sendable {
         if !isOurs { return false }
         let ring = try spec.keyRing()
         try queueCheck?.check(waiting, against: series, ring)
+        try storing { () throws(StoreError) in try users.upload(to: series, 0, ring) }
         for part in waiting {
             let packed = try onDisk { () throws(DiskError) in try directory.packed(part) }
             let sealed = part.sealed(packed, ring, of: cluster)
@@ -357,6 +359,8 @@ final class DeltaWriter: Sendable {
                 state.reads.removeFirst(index + 1)
             }
             state.seen.timelinesChange = heartbeats.timelinesChange
+            state.seen.users = users.lastSavedCheck
+            state.seen.isSavingUsers = users.isCopyDue ? true : nil
             let seen = state.seen
             try onDisk { () throws(DiskError) in try directory.save(seen) }
         }
@@ -374,19 +378,12 @@ final class DeltaWriter: Sendable {
         state.withLock { $0.seen.authRevision == nil ? 0 : .max }
     }
 
-    /// Records the auth revision. No watch reports changes to users and roles, so an increase
-    /// requires a new full backup (safety rule 25).
-    func note(authRevision revision: UInt64, in cluster: ClusterDirectory) throws(OperatorError) {
-        var first: Backup?
-        if state.withLock({ $0.awaitsFirstBackup }) {
-            let backups = cluster.backups.memory().forStores(of: spec).backups
-            first = backups.last { $0.lineage == lineage }
-        }
-        let isNews = state.withLock { [first] state in
-            if first != nil { state.awaitsFirstBackup = false }
-            return state.seen.note(authRevision: revision, backedUp: first?.authRevision)
-        }
-        if isNews { try ask(forFull: "users or roles have changed") }
+    /// Records the auth revision, which was asked for after this read.
+    func note(authRevision: UInt64, after read: Moment?) {
+        state.withLock { $0.seen.authRevision = max($0.seen.authRevision ?? 0, authRevision) }
+        guard let read else { return }
+        let time = Timestamp(milliseconds: read.begun)
+        users.note(.init(authRevision: authRevision, revision: read.revision, time: time))
     }
 
     func noteFlush(for stop: PlannedStop?) throws(OperatorError) {

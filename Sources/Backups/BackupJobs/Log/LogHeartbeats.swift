@@ -13,6 +13,8 @@ final class LogHeartbeats: Sendable {
         /// The segments that no heartbeat has named yet.
         var segments: [String] = []
         var saved: Int64
+        /// `Heartbeat.users` of the last one.
+        var users: UInt64?
         /// The names in `timelines/`, and when they were listed.
         var timelines: (names: [String], at: Duration)?
     }
@@ -33,12 +35,19 @@ final class LogHeartbeats: Sendable {
     private let spec: ClusterSpec.Backup
     private let backups: BackupDirectory
     private let fence: Fence
+    let users: LogUsers
     private let state: Mutex<State>
 
     /// - Parameter saved: The last revision that was uploaded before.
-    init(_ record: ClusterRecord, _ backups: BackupDirectory, _ fence: Fence, saved: Int64) {
+    init(
+        _ record: ClusterRecord,
+        _ backups: BackupDirectory,
+        _ fence: Fence,
+        _ users: LogUsers,
+        saved: Int64
+    ) {
         (timeline, spec) = (record.timeline, record.accepted.spec.backup)
-        (self.backups, self.fence) = (backups, fence)
+        (self.backups, self.fence, self.users) = (backups, fence, users)
         state = Mutex(State(lanes: spec.stores.map { _ in Lane(saved: saved) }))
     }
 
@@ -64,12 +73,15 @@ final class LogHeartbeats: Sendable {
         }
     }
 
+    /// Also if the store lacks the users, which are uploaded first.
     func isDue(in store: Int) -> Bool {
         let now = host.clocks.monotonicNow()
+        let (saved, isBehind) = (users.saved(in: store), users.isUploadDue(to: store))
         return state.withLock { state in
             guard let read = state.reads.last else { return false }
             let lane = state.lanes[store]
             let isTime = lane.written.map { now - $0 >= Heartbeat.interval } ?? true
+            if isBehind || saved ?? 1 > lane.users ?? 1 { return true }
             return !lane.segments.isEmpty || isTime && now - read.at < Self.maxReadAge
         }
     }
@@ -80,12 +92,14 @@ final class LogHeartbeats: Sendable {
         let now = host.clocks.monotonicNow()
         let known = state.withLock { $0 }
         let lane = known.lanes[store]
-        let backup = backups.memory().forStores(of: spec).backups.last { $0.timeline == timeline }
+        let memory = backups.memory().forStores(of: spec)
+        let backup = memory.backups.last { $0.timeline == timeline }
         // Without an upload, a store that has missed segments must still say how far the log is.
         let saved = lane.segments.isEmpty ? known.lanes.map(\.saved).max() ?? 0 : lane.saved
         var heartbeat = Heartbeat(.logging, of: timeline, saved: saved, at: host.clocks.wallNow())
         heartbeat.revision = known.reads.last?.revision
         heartbeat.backup = backup?.name
+        (heartbeat.users, heartbeat.ledger) = (users.saved(in: store), memory.ledgerVersion)
         heartbeat.segments = lane.segments.isEmpty ? nil : lane.segments
         let end = max(saved, backup?.revision ?? 0)
         let covered = known.reads.last { $0.revision <= end } ?? known.reads[0]
@@ -94,7 +108,8 @@ final class LogHeartbeats: Sendable {
         // After a failure, the next number is looked up again.
         state.withLock { $0.lanes[store].number = nil }
         let number = try series.add(heartbeat, after: fence.isEnforced ? lane.number : nil)
-        state.withLock { state in
+        state.withLock { [heartbeat] state in
+            state.lanes[store].users = heartbeat.users
             (state.lanes[store].number, state.lanes[store].written) = (number, now)
             state.lanes[store].segments = []
         }

@@ -47,12 +47,11 @@ package struct LogStart: Hashable, Sendable {
         }
         if let last {
             (seen.time, seen.read) = (last.time, last.read)
-            seen.isAstray = last.isAstray
+            (seen.isAstray, seen.users) = (last.isAstray, last.users)
             (seen.gap, seen.gapTime) = (last.gap, last.gapTime)
         }
         seen.store = store
         seen.saved = end
-        // No full backup contains auth changes after this revision.
         seen.authRevision = fulls.compactMap(\.authRevision).max() ?? last?.authRevision
         self.seen = seen
         previous = own.last.flatMap { $0.last == end ? $0.hash : nil } ?? DeltaObject.none
@@ -63,18 +62,6 @@ package struct LogStart: Hashable, Sendable {
 }
 
 extension LogObservation {
-    /// Records the cluster's auth revision, and returns whether that calls for a new full backup.
-    ///
-    /// - Parameter backedUp: The auth revision in the timeline's first full backup, if the log has
-    ///   only now learned of it. Users may have changed before the log first read the revision.
-    package mutating func note(authRevision revision: UInt64, backedUp: UInt64?) -> Bool {
-        // One member may be behind another.
-        let known = authRevision ?? revision
-        let newest = max(known, revision)
-        authRevision = newest
-        return newest > backedUp ?? known
-    }
-
     /// Starts the usable log at the first full backup after its last gap, or requests one.
     ///
     /// - Parameters:

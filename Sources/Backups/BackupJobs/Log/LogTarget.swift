@@ -90,27 +90,6 @@ package struct LogTarget: Sendable {
         (deltas, gap) = (segments, found)
     }
 
-    /// Refuses a revision whose users and roles nobody has saved. No watch tells of those, so they
-    /// would be as they were when the base was taken (safety rule 25).
-    package func checkUsers(
-        _ series: BackupSeries,
-        _ spec: ClusterSpec.Backup
-    ) throws(OperatorError) {
-        guard let last = deltas.last, let known = base.authRevision else { return }
-        let ring = try spec.keyRing()
-        let delta = try storing { () throws(StoreError) in try series.delta(last, ring) }
-        guard delta.authRevision > known else { return }
-        let were = delta.authRevision < .max ? "were" : "may have been"
-        throw OperatorError(
-            .refused,
-            "users or roles of \(series.cluster) \(were) changed after backup \(base.name) was "
-                + "taken, and revision \(revision) would be restored with those of \(base.time)",
-            at: series.place,
-            remedy: "restore a full backup, or accept the old users and roles with `restore "
-                + "--allow-old-users` (spec.restore.allowOldUsers)"
-        )
-    }
-
     /// For people: when the revision was written, as well as the log knows; nil where it does not.
     package func written(
         _ series: BackupSeries,

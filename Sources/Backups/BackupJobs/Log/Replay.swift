@@ -49,6 +49,7 @@ struct Replay {
         _ segments: [DeltaObject],
         to revision: Int64,
         after jump: Delta? = nil,
+        users: Delta? = nil,
         _ series: BackupSeries,
         _ spec: ClusterSpec.Backup,
         tell: (String) -> Void
@@ -77,6 +78,8 @@ struct Replay {
             let content = try storing { () throws(StoreError) in try series.fetch(segment, ring) }
             try add(content, as: segment.fileName)
         }
+        // The name sorts after those of segments.
+        if let users { try add(try users.encoded(), as: "users") }
         tell("replaying the delta log to revision \(revision)")
         try await snapshots.rewind(path, folder, to: revision, as: work + "/past.db")
         try replaceSnapshot()

@@ -168,7 +168,8 @@ package struct StopJob: Sendable {
         let full = fulls.last { $0.revision == newest }
         let segments: [DeltaObject] = full.map { contents.deltas(after: $0) } ?? []
         let saved: Int64 = segments.last?.last ?? newest ?? 0
-        let problem = lack(in: series.store.place, full, saved: saved, record)
+        let users = contents.savedAuthRevision(of: record.lineage)
+        let problem = lack(in: series.store.place, full, saved: saved, users: users, record)
         var state: Heartbeat.State = problem == nil ? .stopped : .saved
         if order.state == .deleted {
             state = .deleted
@@ -214,11 +215,14 @@ package struct StopJob: Sendable {
         in place: String,
         _ full: Backup?,
         saved: Int64,
+        users authRevision: UInt64?,
         _ record: ClusterRecord
     ) -> String? {
         if let doubt = order.lastWrites?.doubt { return doubt }
         guard let end = order.lastWrites?.end else { return "the members were not stopped first" }
-        guard let full else { return "\(place) has no full backup of timeline \(record.lineage)" }
+        guard full != nil else {
+            return "\(place) has no full backup of timeline \(record.lineage)"
+        }
         if log.observation(of: record).isAstray == true || log.revert(of: record.lineage) != nil {
             return "the cluster has diverged from its delta log"
         }
@@ -226,8 +230,8 @@ package struct StopJob: Sendable {
             return "the cluster stopped at revision \(end.revision), and \(place) ends at \(saved)"
         }
         // etcd 3.4 does not report its auth revision, which is 1 until the first change.
-        guard (full.authRevision ?? 1) >= end.authRevision else {
-            return "users or roles may have changed since backup \(full.name)"
+        guard (authRevision ?? 1) >= end.authRevision else {
+            return "users or roles may have changed since they were last saved"
         }
         return nil
     }

@@ -127,6 +127,11 @@ final class PairUploader: Sendable {
         if !isAdmitted { state.withLock { $0.isSuperseded = true } }
         let ring = try spec.keyRing()
         if isAdmitted { try queueCheck?.check(waiting, against: series, ring) }
+        if !state.withLock({ $0.isSuperseded }) {
+            try storing { () throws(StoreError) in
+                try heartbeats.users.upload(to: series, index, ring)
+            }
+        }
         for segment in waiting {
             // A higher epoch in either store stops the uploads to both (safety rule 29).
             if state.withLock({ $0.isSuperseded }) { return }

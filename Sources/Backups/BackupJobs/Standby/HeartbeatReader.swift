@@ -24,7 +24,7 @@ package struct HeartbeatReader: Codable {
     private(set) var hasHeardLive = false
     /// The file names of the segments that heartbeats have named.
     var segments: [String] = []
-    /// A heartbeat has named another backup or timeline.
+    /// A heartbeat has named another backup or timeline, or other users.
     var hasNews = false
 
     package init() {}
@@ -88,6 +88,8 @@ package struct HeartbeatReader: Codable {
     private mutating func take(_ heartbeat: Heartbeat, _ number: Int, _ order: StandbyOrder) {
         var brief = heartbeat
         (brief.segments, brief.backup) = (nil, heartbeat.backup ?? last?.backup)
+        (brief.users, brief.ledger) = (brief.users ?? last?.users, brief.ledger ?? last?.ledger)
+        if brief.users != last?.users || brief.ledger != last?.ledger { hasNews = true }
         if heartbeat.timeline != last?.timeline { (segments, hasNews) = ([], true) }
         if brief.backup != last?.backup { hasNews = true }
         segments = (segments + (heartbeat.segments ?? [])).suffix(Self.maxSegments)

@@ -10,6 +10,8 @@ package struct StandbyCourse: Hashable, Sendable {
     package private(set) var origin: TimelineOrigin?
     /// The segments that continue the staged data.
     package private(set) var segments: [DeltaObject] = []
+    /// The users and roles that replace those of the staged data, or else of `base`.
+    package private(set) var users: UsersObject?
     /// What the store holds that the standby cannot follow.
     package private(set) var warning: String?
     /// See `StandbyUpdate.notice`.
@@ -77,6 +79,10 @@ package struct StandbyCourse: Hashable, Sendable {
         if order.isFinal { inheritance?.replace(contents.ends) }
         if let point, timeline.id == point.timeline {
             continueData(at: point, with: timeline, in: contents, saved: saved)
+            if users != nil, order.needsUsersInSnapshot == true {
+                segments = []
+                load(timeline, in: contents)
+            }
         } else {
             load(timeline, in: contents)
         }
@@ -86,6 +92,12 @@ package struct StandbyCourse: Hashable, Sendable {
     var isComplete: Bool { warning == nil && !isPartial }
 
     mutating func add(notice text: String) { notice = notice.map { "\($0); \(text)" } ?? text }
+
+    /// Until the source's next full backup, the standby lacks the users in the delta log.
+    mutating func note(unreadableUsers error: StoreError) {
+        guard base == nil, origin == nil else { return }
+        warning = warning ?? "\(error); the source's next full backup brings its users"
+    }
 
     /// Reads the source's ledger of users, for the promotion.
     mutating func readLedger(
@@ -180,16 +192,18 @@ package struct StandbyCourse: Hashable, Sendable {
         if !hasDiverged { segments = contents.deltas(of: lineage, after: start) }
         let reached = segments.last?.last ?? start
         var startsOver = start > point.revision && !segments.isEmpty
+        let logged = hasDiverged ? nil : contents.users(of: lineage).last
         if let newest = later.last {
-            // The delta log has neither users and roles, nor what a gap has swallowed.
-            startsOver =
-                startsOver || hasDiverged || reached < newest.revision
-                || newest.authRevision == nil || newest.authRevision != point.authRevision
+            // The delta log lacks what a gap has swallowed, and perhaps the users.
+            let known = point.authRevision.map { max($0, logged?.authRevision ?? 0) }
+            let lacksUsers = known == nil || newest.authRevision ?? .max > known ?? 0
+            startsOver = startsOver || hasDiverged || reached < newest.revision || lacksUsers
         }
         if startsOver {
             segments = []
             return load(timeline, in: contents)
         }
+        if logged?.authRevision ?? 0 > point.authRevision ?? .max { users = logged }
         let gap = hasDiverged ? nil : contents.gap(after: reached, in: lineage, uploaded: saved)
         warning =
             warning ?? contents.unusableData(after: reached, in: timeline)
@@ -215,7 +229,7 @@ extension Timeline {
 extension Backup {
     /// The cluster was reverted since it took the earlier backup.
     fileprivate func contradicts(_ earlier: Backup) -> Bool {
-        revision < earlier.revision
+        revision < earlier.revision || authRevision ?? .max < earlier.authRevision ?? 0
             || (revision, compactRevision) == (earlier.revision, earlier.compactRevision)
                 && hash != earlier.hash
     }

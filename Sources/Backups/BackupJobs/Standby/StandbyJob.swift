@@ -105,17 +105,23 @@ package struct StandbyJob: Sendable {
         let name = "restore/snapshot-\(order.asked.milliseconds)"
         let path = "\(cluster.path)/\(name)"
         if let base = course.base {
-            try await fetch(PastSnapshot(base, nil, in: .init(), series, spec), to: path, &prepared)
+            var known = BackupSeries.Contents()
+            known.users = course.users.map { [$0] } ?? []
+            var past = PastSnapshot(base, nil, in: known, series, spec)
+            try past.takeUsers(at: .end(of: .max))
+            try await fetch(past, to: path, &prepared)
         } else if let origin = course.origin {
             let contents = try storing { [series] () throws(StoreError) in try series.contents() }
             let past = try PastSnapshot(from: origin, in: contents, series, spec)
             try await fetch(past, to: path, &prepared)
-        } else if let point = order.staged, let next = course.segments.first {
+        } else if let point = order.staged, !course.segments.isEmpty || course.users != nil {
             do throws(OperatorError) {
-                try fetch(course.segments, after: point, series, spec, to: path, &prepared)
-                let isAll = prepared.standby?.point?.revision == course.segments.last?.last
+                try fetch(course, after: point, series, spec, to: path, &prepared)
+                let end = course.segments.last?.last ?? point.revision
+                let isAll = prepared.standby?.point?.revision == end
                 prepared.standby?.isComplete = isAll && course.isComplete
             } catch {
+                guard let next = course.segments.first else { throw error }
                 // A later full backup leads past a segment that is damaged, or whose key is gone.
                 let detour = try list(series, standby, &poll, without: next)
                 try StateFile.save(poll, at: pollPath, on: cluster.disk)
@@ -194,6 +200,7 @@ package struct StandbyJob: Sendable {
         try await restore.checkEngine(canServe: restore.tools.traits(of: path), prepared)
         prepared.standby?.isSnapshot = true
         var point = StandbyPoint(backup)
+        point.authRevision = past.authRevision
         if past.point.timeline != backup.timeline {
             (point.uid, point.incarnation) = (
                 past.point.timeline.uid, past.point.timeline.incarnation
@@ -207,7 +214,7 @@ package struct StandbyJob: Sendable {
     }
 
     private func fetch(
-        _ segments: [DeltaObject],
+        _ course: StandbyCourse,
         after staged: StandbyPoint,
         _ series: BackupSeries,
         _ spec: ClusterSpec.Backup,
@@ -219,7 +226,12 @@ package struct StandbyJob: Sendable {
         merged.first = staged.revision + 1
         var point = staged
         var size = 0
-        for segment in segments where size < Self.batchSize {
+        if let users = course.users {
+            let copy = try storing { () throws(StoreError) in try series.read(users, ring) }
+            merged.authRows = copy.authRows
+            (point.authRevision, point.hasOldUsers) = (users.authRevision, false)
+        }
+        for segment in course.segments where size < Self.batchSize {
             let delta: Delta
             do throws(OperatorError) {
                 delta = try storing { () throws(StoreError) in try series.delta(segment, ring) }
@@ -241,6 +253,5 @@ package struct StandbyJob: Sendable {
         try onDisk { () throws(DiskError) in try cluster.disk.replace(path, with: bytes) }
         prepared.source = "the changes up to revision \(point.revision)"
         prepared.standby?.point = point
-
     }
 }

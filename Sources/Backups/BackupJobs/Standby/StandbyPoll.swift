@@ -20,6 +20,8 @@ package struct StandbyPoll: Codable {
         var time: Int64
         var backup: String
         var timeline: TimelineID
+        /// The auth revision of the users that the data had yet to get.
+        var users: UInt64?
         /// What `index` returned, and when it was last compared.
         var index: [String]
         var compared: Int64
@@ -88,6 +90,7 @@ package struct StandbyPoll: Codable {
         let maxAge = pause ?? (hasHeartbeats ? 60 : 10) * Self.minute
         guard let point = order.staged, let known = listing, point.backup == known.backup,
             point.timeline == known.timeline, (0..<max(0, maxAge)).contains(now - known.time),
+            point.authRevision ?? 0 >= known.users ?? 0,
             !order.isFinal, !stores.contains(where: \.heartbeats.hasNews)
         else { return nil }
         let isCheckDue = !hasHeartbeats || now - known.compared >= Self.minute
@@ -153,6 +156,14 @@ package struct StandbyPoll: Codable {
         let waits = now - (unsettledSince ?? now) < Self.firstBackupDelay && !order.isFinal
         let said = order.staged.map { saved(in: $0.timeline) } ?? 0
         var course = StandbyCourse(order, named: named, in: contents, saved: said, waits: waits)
+        do throws(StoreError) {
+            if let users = course?.users { _ = try series.read(users, ring) }
+        } catch {
+            if error.kind == .unavailable { throw error }
+            contents.users = []
+            course = StandbyCourse(order, named: named, in: contents, saved: said, waits: waits)
+            course?.note(unreadableUsers: error)
+        }
         try course?.readLedger(in: series, contents, ring)
         if let outage = contents.outage { course?.add(notice: outage.caveat) }
         unsettledSince = course?.isComplete == true ? nil : unsettledSince ?? now
@@ -168,6 +179,7 @@ package struct StandbyPoll: Codable {
             time: now,
             backup: point.backup,
             timeline: point.timeline,
+            users: found.users?.authRevision,
             index: names,
             compared: now,
             requiresEncryption: series.hasKey && contents.hasEncryptedBackup(of: point.uid),

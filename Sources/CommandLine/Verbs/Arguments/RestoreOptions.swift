@@ -61,8 +61,8 @@ package struct RestoreOptions: ParsableArguments {
 
     @Flag(
         help: """
-            Allow a point-in-time restore even if users or roles changed after the preceding full \
-            backup. Users and roles are restored as of that backup.
+            Allow a point-in-time restore even if the store lacks a change of users or roles. The \
+            last ones that were saved are restored.
             """
     )
     package var allowOldUsers = false

@@ -193,9 +193,8 @@ extension EtcdCluster {
         .boolean(
             "spec.restore.allowOldUsers",
             optional: \.spec.restore[or: .init()].allowsOldUsers,
-            "The delta log records that users or roles changed, but not how, so a restore past "
-                + "such a change is rejected by default. If true, the restore proceeds with the "
-                + "users and roles of the preceding full backup."
+            "A restore past a change of users or roles that the store lacks is rejected by "
+                + "default. If true, it proceeds with the last users and roles that were saved."
         ),
     ]
 

@@ -25,6 +25,10 @@ package struct LogObservation: Hashable, Sendable, Codable {
     package var failure: String?
     /// etcd's count of changes of users and roles.
     package var authRevision: UInt64?
+    /// The last check that found users and roles which a store has.
+    package var users: UsersCheck?
+    /// True while the writer copies users and roles that have changed.
+    package var isSavingUsers: Bool?
     /// Why a full backup is needed.
     package var needsFull: String?
     /// Tells that need from others: clocks may be set back.
@@ -49,6 +53,22 @@ package struct LogObservation: Hashable, Sendable, Codable {
         package var changed: Timestamp?
 
         package init() {}
+    }
+
+    /// At this revision and time, the cluster had no later users and roles.
+    package struct UsersCheck: Hashable, Sendable, Codable, Comparable {
+        package let authRevision: UInt64
+        package let revision: Int64
+        package let time: Timestamp
+
+        package init(authRevision: UInt64, revision: Int64, time: Timestamp) {
+            (self.authRevision, self.revision, self.time) = (authRevision, revision, time)
+        }
+
+        package static func < (left: Self, right: Self) -> Bool {
+            (left.authRevision, left.revision, left.time)
+                < (right.authRevision, right.revision, right.time)
+        }
     }
 
     /// A linearizable read. Whoever has this revision has all that was committed before this term

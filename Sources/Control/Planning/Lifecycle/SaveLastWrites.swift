@@ -88,7 +88,9 @@ extension ClusterView {
             return "a last full backup"
         }
         let isPending = backups.isFollowed || isFlushDue(stop, backups)
-        return isPending && seen.stopStageAge < Self.flushLimit ? "the delta log's flush" : nil
+        // Upstream etcd gives its users only with a whole snapshot.
+        let limit = backups.log?.isSavingUsers == true ? Self.backupLimit : Self.flushLimit
+        return isPending && seen.stopStageAge < limit ? "the delta log's flush" : nil
     }
 
     /// The flush also finds out whether users or roles have changed.

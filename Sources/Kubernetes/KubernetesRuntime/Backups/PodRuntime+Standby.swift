@@ -44,9 +44,7 @@ extension PodRuntime {
         }
         let rootUsers = identity.withLock { $0.rootUsers }
         // All members must have the same users, so one older agent decides for all.
-        let hasOldAgent = record.withCopies.members.contains { each in
-            agents[each.name].evidence.report.map { $0.writesUsers != true } ?? false
-        }
+        let hasOldAgent = hasAgentThatIgnoresUsers(among: record.withCopies.members)
         let order = Order.promoteStandby(
             point: point,
             record: record,
@@ -54,5 +52,11 @@ extension PodRuntime {
             users: hasOldAgent ? nil : users
         )
         return try await send(order, to: member).leases
+    }
+
+    func hasAgentThatIgnoresUsers(among members: [ClusterRecord.Member]) -> Bool {
+        members.contains { each in
+            agents[each.name].evidence.report.map { $0.writesUsers != true } ?? false
+        }
     }
 }

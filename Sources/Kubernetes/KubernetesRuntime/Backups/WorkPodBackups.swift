@@ -16,7 +16,10 @@ package struct WorkPodBackups: BackupWork, BackupReader {
     // MARK: - Jobs
 
     package func run(_ job: BackgroundJob) async throws(OperatorError) {
-        try await runtime.work.run(job)
+        guard case .follow(var order) = job else { return try await runtime.work.run(job) }
+        let members = try runtime.currentRecord().withCopies.members
+        if runtime.hasAgentThatIgnoresUsers(among: members) { order.needsUsersInSnapshot = true }
+        try await runtime.work.run(.follow(order))
     }
 
     package func cancelFetch() async {

@@ -66,6 +66,9 @@ package protocol SnapshotTools: Sendable {
         as output: String
     ) async throws(OperatorError)
 
+    /// Writes a `Delta` with the snapshot's users and roles to a path that must not exist yet.
+    func extractUsers(from path: String, as output: String) async throws(OperatorError)
+
     /// Returns a file that lists the keys that differ between two snapshots, one per line.
     func difference(
         _ old: String,
@@ -105,6 +108,11 @@ package struct SnapshotReader: SnapshotTools {
         let arguments = [
             "snapshot", "at", base, "--revoke-leases-at=\(revision)", "--output", output,
         ]
+        _ = try await runner.run(program, arguments, log: output + ".log")
+    }
+
+    package func extractUsers(from path: String, as output: String) async throws(OperatorError) {
+        let arguments = ["snapshot", "users", path, "--output", output]
         _ = try await runner.run(program, arguments, log: output + ".log")
     }
 

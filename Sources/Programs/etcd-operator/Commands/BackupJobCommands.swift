@@ -85,7 +85,8 @@ struct BackupFollow: AsyncParsableCommand {
 
     func run() async throws {
         let directory = try state.open()
-        try await DeltaJob(of: directory.cluster(namespace.name(cluster)), in: directory).run()
+        let own = directory.cluster(namespace.name(cluster))
+        try await DeltaJob(of: own, in: directory, memberBinary: memberBinary).run()
     }
 }
 

@@ -8,11 +8,11 @@ package struct StandbyPoint: Hashable, Sendable, Codable {
     package var incarnation: Int
     package var backup: String
     package var backupTime: Timestamp
-    /// The backup's count of changes to users and roles; nil if the source has none (etcd 3.4).
+    /// The data's count of changes to users and roles; nil if the source has none (etcd 3.4).
     package var authRevision: UInt64?
     /// The delta log belongs to another history than the backup, and must not be applied to it.
     package var isDetached = false
-    /// The source has changed users or roles since the backup.
+    /// The source has changed users or roles since then.
     package var hasOldUsers = false
     package var revision: Int64
     /// When the source saved `revision`.
@@ -60,6 +60,8 @@ package struct StandbyOrder: Hashable, Sendable, Codable {
     package var operatorSince: Timestamp?
     /// A promotion waits for the result.
     package var isFinal = false
+    /// A member's agent is of a release that would ignore the users in a segment.
+    package var needsUsersInSnapshot: Bool?
 
     package init(staged: StandbyPoint?, stagedAt: Timestamp, asked: Timestamp) {
         self.staged = staged

@@ -1,0 +1,66 @@
+import Backup
+import ClusterAPI
+import Controller
+import EtcdProto
+
+/// The users and roles of a `PastSnapshot`.
+struct PastUsers {
+    private let choice: UsersChoice
+    /// They replace the backup's.
+    private(set) var replacement: Delta?
+    /// Why the backup's have to do, although the delta log has others.
+    private(set) var problem: String?
+
+    init(
+        at point: UsersChoice.Point,
+        from base: Backup,
+        in contents: BackupSeries.Contents,
+        _ series: BackupSeries,
+        _ spec: ClusterSpec.Backup
+    ) throws(OperatorError) {
+        choice = UsersChoice(at: point, from: base, in: contents)
+        guard let object = choice.object else { return }
+        let ring = try spec.keyRing()
+        (replacement, problem) = try storing { () throws(StoreError) -> (Delta?, String?) in
+            do throws(StoreError) {
+                return (try series.read(object, ring), nil)
+            } catch {
+                if error.kind == .unavailable { throw error }
+                return (nil, "the users and roles are those of backup \(base.name): \(error)")
+            }
+        }
+    }
+
+    /// Refuses a point whose users and roles are not saved (safety rule 25).
+    ///
+    /// - Parameter segment: The one that has the point; nil if the backup has it.
+    func check(
+        against segment: DeltaObject?,
+        _ series: BackupSeries,
+        _ spec: ClusterSpec.Backup
+    ) throws(OperatorError) {
+        let found: String? =
+            if let problem { problem } else { try change(shownBy: segment, series, spec) }
+        guard let why = found else { return }
+        throw OperatorError(
+            .refused,
+            "\(series.cluster) would be restored with outdated users or roles: \(why)",
+            at: series.place,
+            remedy: "restore a full backup, or accept the old users and roles with `restore "
+                + "--allow-old-users` (spec.restore.allowOldUsers)"
+        )
+    }
+
+    private func change(
+        shownBy segment: DeltaObject?,
+        _ series: BackupSeries,
+        _ spec: ClusterSpec.Backup
+    ) throws(OperatorError) -> String? {
+        guard !choice.isConfirmed, let segment, let known = choice.authRevision else { return nil }
+        let ring = try spec.keyRing()
+        let delta = try storing { () throws(StoreError) in try series.delta(segment, ring) }
+        guard delta.authRevision > known else { return nil }
+        let were = delta.authRevision < .max ? "were" : "may have been"
+        return "they \(were) changed by revision \(segment.last), and the store lacks that change"
+    }
+}
