@@ -18,7 +18,7 @@ import Testing
         let counters = [
             "stepBootstrapped", "stepMemberPromoted", "stepRolledOut", "podEvicted",
             "replacementGranted", "replacementRefused", "adoptionCompleted", "adoptionCanceled",
-            "roomMade", "leftServiceFirst",
+            "roomMade", "leftServiceFirst", "declaredUserWritten", "accessCheckedAfterSwitch",
         ]
         for counter in counters {
             let reached: Int = summary.occasions[counter] ?? 0
@@ -53,7 +53,7 @@ import Testing
             ("staysInService", "a member leaves the Service before it stops"),
             ("truncatesSnapshot", "no acknowledged write is lost"),
             ("losesSafetyBackup", "a restore can be undone, and reuses no revision"),
-            ("missesSpecEdits", "convergence"),
+            ("missesSpecEdits", "convergence"), ("keepsOldUsers", "right access"),
         ] as [(String, String)]
     )
     func `an injected bug is found by its checker`(bug: String, checker: String) async throws {

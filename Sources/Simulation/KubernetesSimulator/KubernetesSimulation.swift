@@ -150,7 +150,7 @@ package final class KubernetesSimulation {
                 return "\(process.name) runs on a deleted PVC"
             }
         }
-        return nil
+        return world.checker.access.difference(in: leader.story.auth)
     }
 
     /// Nil if the StatefulSet's members are the only ones.

@@ -1,6 +1,7 @@
 import ClusterAPI
 import Controller
 import KubernetesAPI
+import KubernetesRuntime
 import Logging
 import OperatorSimulator
 import Planning
@@ -21,6 +22,8 @@ final class KubernetesWorld: @unchecked Sendable {  // because one thread drives
     let stagehand = Stagehand()
     let store = ObjectStore()
     lazy var checker = KubernetesChecker(self)
+    lazy var tenants = SimulatedTenants(self)
+    private let passwords = PasswordAliases()
 
     /// What the EtcdCluster adopts; nil if it starts empty.
     private(set) var statefulSet: SimulatedStatefulSet?
@@ -117,6 +120,7 @@ final class KubernetesWorld: @unchecked Sendable {  // because one thread drives
             runKubelets()
             statefulSet?.reconcile()
             runControlPlane()
+            if options.hasUsers { tenants.collectGarbage() }
             electOperator()
         }
     }
@@ -146,6 +150,12 @@ final class KubernetesWorld: @unchecked Sendable {  // because one thread drives
         }
         for process in operators { process.cache.send(resource, name, object) }
     }
+
+    var watchedResources: [APIResource] {
+        [.etcdClusters, .pods, .claims, .nodes] + (options.hasUsers ? [.etcdUsers] : [])
+    }
+
+    func aliased(_ account: Account) -> Account { passwords.alias(account) }
 
     var resource: Object { store.get(.etcdClusters, Self.cluster.name) ?? .null }
 

@@ -1,6 +1,6 @@
 import ClusterAPI
-import Controller
-import Planning
+package import Controller
+package import Planning
 
 /// A simulated cluster's users and roles.
 package struct AuthState: Hashable, Codable {
@@ -22,10 +22,17 @@ package struct AuthState: Hashable, Codable {
         let permissions: Set<Permission>
     }
 
-    var isEnabled = false
-    var revision: UInt64 = 1
+    package var isEnabled = false
+    package var revision: UInt64 = 1
     var users: [String: User] = [:]
     var roles: [String: [Permission]] = [:]
+
+    package func password(of name: String) -> String? { users[name]?.password }
+
+    /// The key ranges that a user's roles grant, by their first keys.
+    package func prefixes(of name: String) -> Set<String> {
+        Set(access(of: name).permissions.map(\.key))
+    }
 
     func accepts(_ account: Account) -> Bool { users[account.name]?.password == account.password }
 
@@ -34,7 +41,7 @@ package struct AuthState: Hashable, Codable {
         return Access(user: users[name], permissions: Set(held))
     }
 
-    func isRoot(_ account: Account) -> Bool {
+    package func isRoot(_ account: Account) -> Bool {
         accepts(account) && users[account.name]?.roles.contains("root") == true
     }
 
@@ -49,7 +56,7 @@ package struct AuthState: Hashable, Codable {
         }
     }
 
-    mutating func apply(_ change: UserChange, to user: Account) throws(MemberError) {
+    package mutating func apply(_ change: UserChange, to user: Account) throws(MemberError) {
         let role = UserObservation.rolePrefix + user.name
         switch change {
         case .addRole: try addRole(role)

@@ -72,7 +72,7 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
     var sizes: [String: Int64] = [:]
     var isCompacted = false
     /// Every password that a member has been sent.
-    var passwords: [String] = []
+    let passwords = PasswordAliases()
     static let usualSize: Int64 = 20 << 20
 
     // Declared resources.

@@ -13,7 +13,7 @@ package final class Replica {
         package var roster = Roster()
         package var store: [String: String] = [:]
         package var revision: Int64 = 1
-        var auth = AuthState()
+        package var auth = AuthState()
         /// The IDs of the live leases. Each put under a user's prefix stands for a new session.
         var leases = 0..<0
         /// The minor version of the cluster, and the target of a downgrade.

@@ -27,8 +27,11 @@ private struct SimulatedJobClient: JobClient {
         }
     }
 
-    func readSnapshot(_ receive: ([UInt8], Int64) async -> Bool) async throws(MemberError) {
-        while let until = world.site?.delaysBackupsUntil, until > world.stage.now {
+    func readSnapshot(
+        usersOnly: Bool,
+        _ receive: ([UInt8], Int64) async -> Bool
+    ) async throws(MemberError) {
+        while !usersOnly, let until = world.site?.delaysBackupsUntil, until > world.stage.now {
             let sender = try members.voter(url)
             await world.sleep(min(until - world.stage.now, 1_000_000))
             guard try members.voter(url) === sender else {

@@ -1,5 +1,5 @@
 import ClusterAPI
-import Controller
+package import Controller
 import Credentials
 import Machine
 import Planning
@@ -36,14 +36,7 @@ extension SimulatedMembers: UserRequests {
     ) async throws(MemberError) {
         try await mutate(url, isAside: true, asOperator: false) { leader throws(MemberError) in
             try world.changeUsers(on: leader) { state throws(MemberError) in
-                guard !state.isEnabled || admin.map(world.aliased).map(state.isRoot) == true else {
-                    throw MemberError(.refused, "etcdserver: permission denied")
-                }
-                switch change {
-                case .addUser(let user): try state.apply(.addUser(world.aliased(user)))
-                case .setPassword(let user): try state.apply(.setPassword(world.aliased(user)))
-                default: try state.apply(change)
-                }
+                try state.administer(change, as: admin, alias: world.aliased)
             }
         }
     }
@@ -53,9 +46,7 @@ extension SimulatedMembers: UserRequests {
     }
 
     func managedUsers(at url: String) async throws(MemberError) -> [String] {
-        let prefix = UserObservation.rolePrefix
-        return try await users(at: url).roles.keys.filter { $0.hasPrefix(prefix) }
-            .map { String($0.dropFirst(prefix.count)) }.sorted()
+        try await users(at: url).managedUsers
     }
 
     func observe(
@@ -64,18 +55,8 @@ extension SimulatedMembers: UserRequests {
         at url: String
     ) async throws(MemberError) -> UserObservation {
         let state = try await users(at: url)
-        let grants = state.roles[UserObservation.rolePrefix + user]?.map { held in
-            Grant(
-                key: Array(held.key.utf8),
-                rangeEnd: Array(held.rangeEnd.utf8),
-                access: Permission.Access(rawValue: held.access) ?? .read
-            )
-        }
-        var found = UserObservation(roles: state.users[user]?.roles, grants: grants)
-        if let password, state.accepts(world.aliased(Account(name: user, password: password))) {
-            found.password = .accepted
-        }
-        return found
+        let account = password.map { world.aliased(Account(name: user, password: $0)) }
+        return state.observe(user: user, loggingInAs: account)
     }
 
     func perform(_ change: UserChange, on user: Account, at url: String) async throws(MemberError) {
@@ -99,14 +80,11 @@ extension SimulatedMembers: UserRequests {
 }
 
 extension OperatorWorld {
-    /// Numbers the random passwords, so that a seed always writes the same bytes.
-    func aliased(_ account: Account) -> Account {
-        let number = passwords.firstIndex(of: account.password) ?? passwords.count
-        if number == passwords.count { passwords.append(account.password) }
-        return Account(name: account.name, password: "\(site?.name ?? "")\(number)")
-    }
+    func aliased(_ account: Account) -> Account { passwords.alias(account, at: site?.name ?? "") }
+}
 
-    func changeUsers(
+extension MemberWorld {
+    package func changeUsers(
         on leader: Replica,
         _ change: (inout AuthState) throws(MemberError) -> Void
     ) throws(MemberError) {

@@ -1,5 +1,6 @@
 import Cryptography
 import EtcdProto
+import FoundationEssentials
 import SwiftProtobuf
 
 /// A snapshot of a simulated member's data: its commands, each in a line, up to a whole number of
@@ -44,7 +45,20 @@ package struct SimulatedSnapshot {
             let value = String(decoding: event.kv.value, as: UTF8.self)
             return event.type == .put ? .put(key: key, value: value) : .delete(key: key)
         }
-        return SimulatedSnapshot(commands + added)
+        return SimulatedSnapshot(commands + added + delta.authRows.map { Command(Array($0.value)) })
+    }
+
+    /// What `snapshot users` writes.
+    var usersSegment: [UInt8] {
+        let users = story.auth
+        var row = AuthRow()
+        row.value = Data(Command.auth(users).bytes)
+        var delta = Delta()
+        (delta.authRevision, delta.authRows) = (users.revision, [row])
+        guard let bytes: [UInt8] = try? delta.serializedBytes() else {
+            fatalError("a segment cannot be encoded")
+        }
+        return bytes
     }
 
     /// Without the changes after a revision.

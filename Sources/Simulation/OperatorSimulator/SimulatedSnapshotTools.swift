@@ -44,6 +44,12 @@ struct SimulatedSnapshotTools: SnapshotTools {
         }
     }
 
+    func extractUsers(from path: String, as output: String) async throws(OperatorError) {
+        await world.sleep(world.delayOfAnswer())
+        world.stage.count(.usersLogged)
+        try run { () throws(DiskError) in try disk.replace(output, with: read(path).usersSegment) }
+    }
+
     private struct Change: Encodable {
         let change: String
         let key: Data

@@ -16,7 +16,7 @@ package struct SimulatedTools: RecoveryTools, ProgramStore {
     private let willRestore: @Sendable (UInt64, [Command]) -> Void
 
     /// Takes the new cluster's ID and its snapshot, and returns its users.
-    var restoredUsers:
+    package var restoredUsers:
         @Sendable (UInt64, SimulatedSnapshot, FirstMember) throws(OperatorError) -> AuthState? = {
             _,
             _,

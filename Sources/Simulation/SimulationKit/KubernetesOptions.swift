@@ -20,6 +20,8 @@ package struct KubernetesOptions: Sendable, CustomStringConvertible {
     package var originals = 0
     /// Its Pods have a preStop hook that removes their member.
     package var removesMemberOnStop = false
+    /// The cluster requires authentication, and has EtcdUsers.
+    package var hasUsers = false
     package var bug: KubernetesBug?
 
     package var description: String {
@@ -35,6 +37,7 @@ package struct KubernetesOptions: Sendable, CustomStringConvertible {
         if mayLoseAllData { parts.append("all data may be destroyed") }
         if originals > 0 { parts.append("adopts \(originals) members") }
         if removesMemberOnStop { parts.append("their preStop hook removes them") }
+        if hasUsers { parts.append("has users") }
         if let bug { parts.append("injected bug \(bug.rawValue)") }
         return parts.joined(separator: ", ")
     }
@@ -58,6 +61,8 @@ package enum KubernetesBug: String, Sendable, CaseIterable {
     case missesSpecEdits
     /// The work Pod confirms a safety backup without keeping it.
     case losesSafetyBackup
+    /// A seed keeps the declared users as its snapshot has them.
+    case keepsOldUsers
 
     /// The faults that expose the bug.
     fileprivate var faults: [Fault] {
@@ -69,6 +74,7 @@ package enum KubernetesBug: String, Sendable, CaseIterable {
         case .truncatesSnapshot: [.claimDeletion]
         case .missesSpecEdits, .staysInService: [.settings]
         case .losesSafetyBackup: [.restore]
+        case .keepsOldUsers: [.restore, .users]
         }
     }
 }
@@ -92,7 +98,8 @@ extension Options {
         let late: [Fault] = [.lateNode, .lateVolume]
         for fault in late where requests.chance(0.25) { faults[fault] = 60_000 }
         if requests.chance(0.5) { faults[.lostSeed] = 20_000 }
-        for fault in Fault.ofKubernetes where !(late + [.replacement, .lostSeed]).contains(fault) {
+        let drawn: [Fault] = late + [.replacement, .lostSeed] + Fault.ofUsers
+        for fault in Fault.ofKubernetes where !drawn.contains(fault) {
             let isOn = generator.chance(0.35)
             let interval = generator.pick([20_000, 60_000, 120_000])
             if isOn { faults[fault] = interval }
@@ -102,15 +109,24 @@ extension Options {
             faults[.forceDeletion] = 20_000
             faults[.nodePartition] = 60_000
         }
-        guard generator.chance(0.25) else { return }
+        guard generator.chance(0.25) else { return drawUsers(&requests) }
         kubernetes.originals = generator.pick([1, 3])
         kubernetes.removesMemberOnStop = generator.chance(0.5)
         if generator.chance(0.4) { faults[.edit] = 60_000 }
     }
 
+    private mutating func drawUsers(_ generator: inout Generator) {
+        guard generator.chance(0.45) else { return }
+        kubernetes.hasUsers = true
+        faults[.users] = generator.pick([10_000, 30_000])
+        if generator.chance(0.5) { faults[.credentialsOutage] = 60_000 }
+        if generator.chance(0.7) { faults[.restore] = 60_000 }
+    }
+
     /// Replaces the seed's faults with those that expose the bug, so that few seeds find it.
     mutating func inject(_ bug: KubernetesBug) {
         kubernetes.bug = bug
+        kubernetes.hasUsers = bug == .keepsOldUsers
         kubernetes.originals = 0
         kubernetes.removesMemberOnStop = false
         faults = FaultRates()

@@ -15,12 +15,14 @@ final class KubernetesChecker: @unchecked Sendable {  // because one thread driv
     static let adoption = "an adoption keeps clients' names, and can be undone"
     static let patience = "a late node or volume is waited for"
     static let service = "a member leaves the Service before it stops"
+    static let access = "right access"
     static let allNames = [
-        service,
+        service, access,
         oneCluster, neededClaims, quorum, durability, restores, adoption, patience, convergence,
     ]
 
     unowned let world: KubernetesWorld
+    lazy var access = AccessChecker(world)
     /// The IDs of the voters that a voluntary disruption has taken out, and how.
     var disrupted: [UInt64: String] = [:]
     /// Until then, a disruption may rest on a readiness that a fault has outdated.
@@ -88,6 +90,7 @@ final class KubernetesChecker: @unchecked Sendable {  // because one thread driv
         disrupted[replica.id] = nil
         if clusters.contains(replica.clusterID) { return }
         clusters.append(replica.clusterID)
+        access.clusterOpened(replica)
         let kept = replica.story.store
         let missing: [String] = acknowledged.filter { kept[$0] == nil }
         let replaced: [String]? = predecessors[replica.clusterID]

@@ -28,7 +28,7 @@ final class FaultInjector {
     /// Heals all that is not destroyed.
     func stop() {
         schedule.stop()
-        world.faultEnds = [:]
+        world.faultEnds = world.faultEnds.mapValues { _ in 0 }
         world.loseSeed = nil
         for process in world.operators { process.pendingFault = nil }
         for node in world.nodes {
@@ -45,7 +45,9 @@ final class FaultInjector {
         switch fault {
         case .operatorKill, .operatorCrash, .deposedLeader, .staleCache:
             return disturbOperator(fault, &generator)
-        case .lostAnswer, .writeConflict, .delayedOrder: begin(fault, &generator)
+        case .lostAnswer, .writeConflict, .delayedOrder, .credentialsOutage:
+            begin(fault, &generator)
+        case .users: return world.tenants.edit(&generator)
         case .apiOutage: beginOutage(&generator)
         case .recordRollback: return rollBackRecord(&generator)
         case .clockJump:
@@ -89,7 +91,7 @@ final class FaultInjector {
             user.requestReplacement(of: generator.pick(ids))
         case .restore:
             if user.restore != nil, generator.chance(0.25) { return user.withdrawRestore() }
-            return user.requestRestore()
+            return user.requestRestore(&generator)
         default: return false
         }
         return true
@@ -112,7 +114,7 @@ final class FaultInjector {
             // Agents restart their members only after 30 s without an operator.
             world.leaseFreeAt += seconds(0...40, &generator)
         case .staleCache:
-            let resource = generator.pick(WatchCache.watched)
+            let resource = generator.pick(world.watchedResources)
             let length = seconds(2...60, &generator)
             world.note(.fault, "the watch of \(resource.plural) stalls for \(length / 1_000_000)s")
             process.cache.stall(resource, until: world.stage.now + length)
@@ -127,7 +129,7 @@ final class FaultInjector {
         begin(.apiOutage, &generator)
         let end: Int = world.faultEnds[.apiOutage] ?? 0
         for process in world.operators {
-            for resource in WatchCache.watched { process.cache.stall(resource, until: end) }
+            for resource in world.watchedResources { process.cache.stall(resource, until: end) }
         }
         world.stage.plan(in: 10_000_000) { [unowned self] in
             guard world.isActive(.apiOutage) else { return }

@@ -3,6 +3,7 @@ import KubernetesAPI
 import KubernetesRuntime
 import OperatorSimulator
 import Planning
+import SeededRandom
 import SimulationKit
 
 /// Edits the EtcdCluster, and follows the manual where the operator needs help. It never declares
@@ -51,6 +52,7 @@ final class SimulatedUser {
             spec["adopt", "action"] = .string(action.rawValue)
             world.note(.fault, "the user's action is \(action.rawValue)")
         }
+        if options.hasUsers { spec["auth", "enabled"] = true }
         if let restore {
             spec["restore", "id"] = .string(restore)
             spec["restore", "from", "url"] = .string("https://backups.example/\(restore).db")
@@ -66,13 +68,16 @@ final class SimulatedUser {
         world.store.put(.etcdClusters, object)
     }
 
-    /// The snapshot has only a key with the restore's ID, by which the checker knows it.
-    func requestRestore() -> Bool {
+    /// The snapshot has only a key with the restore's ID, by which the checker knows it, and any
+    /// users that the cluster has ever had.
+    func requestRestore(_ generator: inout Generator) -> Bool {
         guard let record = world.record, record.phase == .bootstrapped, !record.isAdopting else {
             return false
         }
         let id = "restore-\(world.snapshots.count + 1)"
-        world.snapshots[id] = SimulatedSnapshot([.put(key: id, value: "v")])
+        let history = world.checker.access.history
+        let users: [Command] = history.isEmpty ? [] : [.auth(generator.pick(history))]
+        world.snapshots[id] = SimulatedSnapshot(users + [.put(key: id, value: "v")])
         world.note(.fault, "the user requests \(id)")
         restore = id
         applySpec()

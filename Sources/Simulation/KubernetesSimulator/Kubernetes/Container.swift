@@ -61,6 +61,12 @@ final class Container: ProcessHost, @unchecked Sendable {  // because one thread
             mistake: truncates ? OperatorMistake.losesLastWrite : nil,
             willRestore: { clusterID, _ in checker.seedBuilt(clusterID) }
         )
+        tools.restoredUsers = { [unowned self] clusterID, snapshot, seed throws(OperatorError) in
+            let users = snapshot.story.auth
+            world.checker.access.seedBuilt(clusterID, from: users)
+            let bug: SiteBug? = world.options.bug == .keepsOldUsers ? .restoresOldUsers : nil
+            return try users.restored(for: seed, on: volume.disk, bug: bug, alias: world.aliased)
+        }
         tools.builtOneOfSeveral = { [unowned world] seed in
             world.stage.count(.seedBuiltTogether)
             if let volume = world.volume(of: seed.name) { world.loseSeed?(volume) }

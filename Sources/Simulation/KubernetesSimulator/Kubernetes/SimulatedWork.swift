@@ -74,6 +74,9 @@ final class SimulatedWork: @unchecked Sendable {  // because one thread drives t
         prepared.hasHash = false
         prepared.revision = snapshot.story.revision
         prepared.source = restore.url ?? ""
+        let marked = UserLedger(names: snapshot.story.auth.managedUsers)
+        let unknown = marked.without((try directory.record())?.ledger?.names ?? [])
+        prepared.ledger = unknown.isEmpty ? nil : unknown
         let (disk, path) = (directory.disk, directory.path)
         try onDisk { [prepared] () throws(DiskError) in
             try disk.createDirectory(path + "/restore")

@@ -18,6 +18,11 @@ struct APIPort: APIServer {
         }
         if process.isDead { throw failure(request, "the operator has exited") }
         if world.isActive(.apiOutage) { throw failure(request, "connection refused") }
+        if request.resource == .secrets, request.name.hasPrefix("tenant-"),
+            world.isActive(.credentialsOutage)
+        {
+            throw APIError(status: 500, reason: "InternalError", message: "cannot decrypt")
+        }
         if request.resource == .events { return try record(event: request) }
         guard request.isWrite else { return try world.store.handle(request) }
         // It would hide the new leader's status until that changes, which no checker is about.

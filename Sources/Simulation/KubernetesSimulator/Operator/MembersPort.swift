@@ -1,3 +1,4 @@
+import ClusterAPI
 import Controller
 import OperatorSimulator
 import Planning
@@ -151,16 +152,65 @@ struct MembersPort: Members {
     }
 }
 
-/// No spec of this world asks for authentication or a downgrade.
-extension MembersPort {
-    func requiresAuthentication(at urls: [String]) async -> Bool? { false }
-
-    func logIn(as account: Account, at url: String) async throws(MemberError) -> Login {
-        .notRequired
+/// The operator is taken to be logged in, except where it tries a password.
+extension MembersPort: UserRequests {
+    private func users(at url: String) async throws(MemberError) -> AuthState {
+        await process.delay()
+        return try leader(behind: url).story.auth
     }
 
-    func administer(_: AuthChange, as _: Account?, through _: String) async throws(MemberError) {
-        fatalError("authentication is not simulated on Kubernetes")
+    func requiresAuthentication(at urls: [String]) async -> Bool? {
+        urls.lazy.compactMap { reachable($0) }.first?.story.auth.isEnabled ?? false
+    }
+
+    func logIn(as account: Account, at url: String) async throws(MemberError) -> Login {
+        let state = try await users(at: url)
+        guard state.isEnabled else { return .notRequired }
+        return state.isRoot(world.aliased(account)) ? .root : .rejected
+    }
+
+    func administer(
+        _ change: AuthChange,
+        as admin: Account?,
+        through url: String
+    ) async throws(MemberError) {
+        let leader = try await begin("change the root users", through: url)
+        try world.changeUsers(on: leader) { state throws(MemberError) in
+            try state.administer(change, as: admin, alias: world.aliased)
+        }
+        world.checker.access.usersChanged(to: leader.story.auth)
+        try respond()
+    }
+
+    func authRevision(at url: String) async throws(MemberError) -> UInt64? {
+        try await users(at: url).revision
+    }
+
+    func managedUsers(at url: String) async throws(MemberError) -> [String] {
+        try await users(at: url).managedUsers
+    }
+
+    func observe(
+        user: String,
+        password: String?,
+        at url: String
+    ) async throws(MemberError) -> UserObservation {
+        let account = password.map { world.aliased(Account(name: user, password: $0)) }
+        return try await users(at: url).observe(user: user, loggingInAs: account)
+    }
+
+    func perform(_ change: UserChange, on user: Account, at url: String) async throws(MemberError) {
+        let leader = try await begin("\(change) for \(user.name)", through: url)
+        try world.changeUsers(on: leader) { state throws(MemberError) in
+            try state.apply(change, to: world.aliased(user))
+        }
+        world.checker.access.operatorChanged(user.name, by: change, to: leader.story.auth)
+        try respond()
+    }
+
+    /// No user has keys in this world.
+    func measure(_ tally: UsageTally, at url: String) async throws(MemberError) -> UsageTally {
+        tally
     }
 
     func setDowngrade(to _: String?, through _: String) async throws(MemberError) {

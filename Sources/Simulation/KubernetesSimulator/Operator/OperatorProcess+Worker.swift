@@ -31,14 +31,17 @@ extension OperatorProcess {
             volumes: runtime,
             members: MembersPort(process: self),
             programs: ImageStore(image: Self.image),
+            passwords: PodPasswords(runtime),
             clocks: world.clocks,
             newUID: { [self] in String(world.stage.generator.next(), radix: 16) },
             logger: logger
         )
         let missesEdits = world.options.bug == .missesSpecEdits
-        let specs = ResourceSpecs(records: store, logger: logger) { [self] () -> Object? in
+        var specs = ResourceSpecs(records: store, logger: logger) { [self] () -> Object? in
             missesEdits ? first : cachedResource
         }
+        specs.users = { [self] in DeclaredUsers(served: cache.all(.etcdUsers), isComplete: true) }
+        let users = UserPorts(requests: MembersPort(process: self), store: UserSecrets(runtime))
         let progress = AsyncStream.makeStream(of: Progress.self).continuation
         progress.finish()
         return ClusterWorker(
@@ -46,6 +49,7 @@ extension OperatorProcess {
             executor: executor,
             backups: WorkPodBackups(runtime),
             backupWork: WorkPodBackups(runtime),
+            users: world.options.hasUsers ? users : nil,
             fleet: Fleet(sharesMachine: false),
             planner: { [self] seen in decide(seen) },
             progress: progress,
@@ -95,6 +99,7 @@ extension OperatorProcess {
         var plan = Planning.plan(seen.expiredTrash.isEmpty ? seen : seen.withInventedBackup)
         plan.jobs.removeAll { $0.kind != .fetching }
         if !isDead { world.checker.operatorPlanned(plan) }
+        if !isDead, !isDeposed { world.checker.access.operatorPlanned(plan, seen) }
         if let occasion = plan.replacementOccasion { world.stage.count(occasion) }
         trace(plan)
         return plan

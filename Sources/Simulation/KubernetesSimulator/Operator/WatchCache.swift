@@ -1,11 +1,10 @@
 import KubernetesAPI
+import KubernetesRuntime
 import OperatorSimulator
 import SimulationKit
 
 /// One operator's informers. Each kind's events arrive in order, but independently of the others.
 final class WatchCache: @unchecked Sendable {  // because one thread drives the world
-    static let watched: [APIResource] = [.etcdClusters, .pods, .claims, .nodes]
-
     private unowned let world: KubernetesWorld
     private let sleeper: Sleeper
     /// By kind, sorted by name.
@@ -17,7 +16,9 @@ final class WatchCache: @unchecked Sendable {  // because one thread drives the 
     init(_ world: KubernetesWorld, sleeper: Sleeper) {
         self.world = world
         self.sleeper = sleeper
-        for resource in Self.watched { objects[resource.kind] = world.store.all(resource) }
+        for resource in world.watchedResources {
+            objects[resource.kind] = world.store.all(resource)
+        }
     }
 
     func all(_ resource: APIResource) -> [Object] { objects[resource.kind] ?? [] }
@@ -44,7 +45,7 @@ final class WatchCache: @unchecked Sendable {  // because one thread drives the 
             cached.insert(object, at: index)
         }
         objects[resource.kind] = cached
-        if resource == .etcdClusters, let object {
+        if resource == .etcdClusters || resource == .etcdUsers, let object {
             // The operator's own status writes trigger nothing.
             if old["spec"] == object["spec"], old.annotations == object.annotations { return }
         }

@@ -119,11 +119,12 @@ extension Site {
         stage.count(.lossRuledOut)
         let timeline = source.position(asOf: foundedAt).map { source.timelines[$0] }
         let last = timeline?.acknowledged(asOf: foundedAt) ?? 0
-        if timeline?.held(data, since: last) == true { return }
+        let users = timeline?.states.first { $0.revision == last }?.users ?? 0
+        if timeline?.held(data, since: last) == true, data.auth.revision >= users { return }
         report(
             SiteChecker.stop,
             "the promotion of revision \(data.revision) said that nothing was lost, but site "
-                + "\(source.name) had acknowledged revision \(last)"
+                + "\(source.name) had acknowledged revision \(last) and auth revision \(users)"
         )
     }
 }

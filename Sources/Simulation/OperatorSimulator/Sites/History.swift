@@ -19,8 +19,9 @@ final class TrueTimeline {
     let beganAt: Int
     private(set) var story = Replica.Story()
     private var position = 0
-    /// The hash of the keys and values at each revision, and when that was first applied.
-    private(set) var states: [(revision: Int64, hash: UInt32, at: Int)] = []
+    /// The hash of the keys and values at each revision, when that was first applied, and the auth
+    /// revision then.
+    private(set) var states: [(revision: Int64, hash: UInt32, at: Int, users: UInt64)] = []
     /// The revisions of the writes that clients saw succeed.
     var acknowledgements: [(revision: Int64, at: Int)] = []
     /// Set if this is the branch that a machine took after it was reverted.
@@ -67,7 +68,7 @@ final class TrueTimeline {
             // What precedes this is the snapshot that the cluster was built from.
             if case .begin = command { states = [] }
             if story.revision != states.last?.revision {
-                states.append((story.revision, story.hash, now))
+                states.append((story.revision, story.hash, now, story.auth.revision))
             }
         }
     }

@@ -1,3 +1,4 @@
+import Backup
 import BackupJobs
 import ClusterAPI
 import Controller
@@ -34,7 +35,7 @@ extension Site {
         guard let range = machine.status?.backup?.recoverable, let record = machine.record
         else { return "the status has no restorable range" }
         let (from, to) = (range.from, range.to)
-        var points: Set<String> = []
+        var points: Set<String> = spec.isContinuous ? ["latest"] : []
         for step: Int64 in 0...8 {
             let revisions: Int64 = (to.revision - from.revision) * step / 8
             let age: Duration = to.time.since(from.time) * step / 8
@@ -53,14 +54,29 @@ extension Site {
                         uid: record.uid,
                         machine.directory
                     )
-                    if past.point.timeline == record.timeline { continue }
-                    return "\(point) of \(range) leads to timeline \(past.point.timeline)"
+                    guard past.point.timeline == record.timeline else {
+                        return "\(point) of \(range) leads to timeline \(past.point.timeline)"
+                    }
+                    if hasOutdatedUsers(past, isEnd: point == "latest") {
+                        return "\(point) of \(range) has outdated users"
+                    }
                 } catch {
                     return "\(point) of \(range) cannot be restored: \(error)"
                 }
             }
             return nil
         }
+    }
+
+    /// The end of the log has the present users. Any other point has those of its time or later
+    /// ones, unless its restore is refused.
+    private func hasOutdatedUsers(_ past: PastSnapshot, isEnd: Bool) -> Bool {
+        guard let timeline, timeline.revert == nil, past.backup.timeline == past.point.timeline,
+            let found = past.authRevision
+        else { return false }
+        if isEnd { return found < leader?.story.auth.revision ?? 0 }
+        let state = timeline.states.first { $0.revision == past.point.revision }
+        return found < state?.users ?? 0 && (try? past.checkUsers()) != nil
     }
 
     private func checkFutureRestore(_ wait: Wait) {

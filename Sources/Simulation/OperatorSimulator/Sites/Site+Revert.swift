@@ -33,6 +33,7 @@ extension Site {
             forgottenTime = copiedAt..<stage.now
             spec = old
             (checked, appliedUsers, userVersions, readyUsers, machine.launches) = known
+            guardedUsers = []
             (seenPasswords, untrueSince) = ([:], [:])
             followed = nil
             if let branch { take(branch, insteadOf: Array(timelines[(count - 1)...])) }

@@ -28,6 +28,7 @@ extension Site {
         let sites = sequence(first: self) { $0.source }
         let withdrawn = sites.dropFirst().flatMap(\.withdrawnUsers)
         inheritedUsers.subtract(withdrawn.filter { state.users[$0] == nil })
+        guardedUsers = []
         for (name, versions) in userVersions.sorted(by: { $0.key < $1.key }) {
             let hasRead = brokenUsers.isEmpty && seedsChosenAt - mendedAt > Self.timeToRead
             let known = versions.lastIndex { hasRead && seedsChosenAt - $0.at > Self.timeToRead }
@@ -45,6 +46,7 @@ extension Site {
                 let what = held.user == nil ? "lacks the account" : "has an outdated account"
                 return report(SiteChecker.access, "a rebuilt cluster \(what) of \(name)")
             }
+            if held.user != nil { guardedUsers.insert(name) }
             guard let password = held.user?.password, let stored = storedPassword(of: name),
                 password != stored, accounts.count == 1
             else { continue }
@@ -73,8 +75,28 @@ extension Site {
         }
     }
 
+    /// After a switch, only the operator's requests change a user. Each must leave it between the
+    /// declarations that have not been replaced yet.
+    private func checkStep(_ change: UserChange, of name: String, to held: AuthState.Access) {
+        guard guardedUsers.contains(name), let versions = userVersions[name] else { return }
+        stage.count(.accessCheckedAfterSwitch)
+        let declared: [Set<AuthState.Permission>] = versions.map {
+            $0.user?.permissions(name: name) ?? []
+        }
+        let (most, least) = declared.reduce((declared[0], declared[0])) {
+            ($0.0.union($1), $0.1.intersection($1))
+        }
+        if !held.permissions.isSubset(of: most) || !held.permissions.isSuperset(of: least) {
+            report(SiteChecker.access, "after a switch, \(change) leaves \(name) with wrong access")
+        }
+        if change == .setPassword, held.user?.password != storedPassword(of: name) {
+            report(SiteChecker.access, "after a switch, \(name) gets a password that is not saved")
+        }
+    }
+
     func operatorChanges(_ name: String, _ change: UserChange, to state: AuthState) {
         let held = state.access(of: name)
+        checkStep(change, of: name, to: held)
         appliedUsers[name] = held
         // The versions before the one that is now in effect must never return.
         let applied = userVersions[name]?.firstIndex { version in

@@ -80,6 +80,8 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
     private(set) var withdrawnUsers: Set<String> = []
     var readyUsers: Set<String> = []
     /// Each user as the operator's last change left it, unless an administrator has been at it.
+    /// The users that were as declared at the last switch, and that only the operator has changed.
+    var guardedUsers: Set<String> = []
     var appliedUsers: [String: AuthState.Access] = [:]
     /// The declarations of each user that etcd may rightly have, oldest first; nil stands for none.
     /// A name that was never declared here has no entry.

@@ -240,6 +240,7 @@ extension Site {
         guard change != nil || isOwn else { return false }
         machine.note(.fault, "an administrator changes user \(user.name)")
         appliedUsers[user.name] = nil
+        guardedUsers.remove(user.name)
         let result: Void? = try? machine.changeUsers(on: leader) { state throws(MemberError) in
             guard let change else { return try state.apply(.grantRootRole(user: user.name)) }
             try state.apply(change, to: user)

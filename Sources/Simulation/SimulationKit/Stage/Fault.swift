@@ -180,7 +180,7 @@ package enum Fault: String, CaseIterable, Sendable {
     case version
     /// A user's file is invalid, empty or missing for a while.
     case brokenUser
-    /// Saving users' credentials fails for a while.
+    /// Saving users' credentials, and on Kubernetes reading them, fails for a while.
     case credentialsOutage
 
     // What happens in all three worlds.
@@ -215,8 +215,9 @@ package enum Fault: String, CaseIterable, Sendable {
             .settings,
         ]
         let own = Fault.allCases.drop { $0 != .staleCache }.prefix { $0 != .replacement }
-        return shared + Array(own) + [.restore, .replacement, .lostSeed]
+        return shared + Array(own) + [.restore, .replacement, .lostSeed] + Fault.ofUsers
     }()
+    static let ofUsers: [Fault] = [.users, .credentialsOutage]
     package static let ofSites: [Fault] = {
         let shared: [Fault] = [
             .operatorKill, .operatorCrash, .machinePowerLoss, .memberKill, .wipe, .lostAnswer,

@@ -148,6 +148,8 @@ package enum Occasion: String, CaseIterable, Sendable {
     case nodeOutOfService
     /// Stopped members gave up their Pods for a seed.
     case roomMade
+    /// A rebuilt cluster began with a user locked out, because its Secret could not be read.
+    case userLockedOut
     case adoptionCompleted
     case adoptionCanceled
     /// A Pod of an adopted StatefulSet added its member again.
@@ -187,6 +189,10 @@ package enum Occasion: String, CaseIterable, Sendable {
     case deletedUserLeftOut
     /// A rebuilt cluster had a declared user that its data lacked, or had with other access.
     case declaredUserWritten
+    /// The operator changed a user that a switch had brought as declared.
+    case accessCheckedAfterSwitch
+    /// The delta log copied users and roles that had changed.
+    case usersLogged
     case standbyCopied
     /// A rebuilt cluster started without the leases of its data.
     case leasesRevoked
@@ -219,6 +225,8 @@ package enum Occasion: String, CaseIterable, Sendable {
             .stepSurvivorChosen, .stepSalvaged, .stepSeedBuilt, .stepRecovered, .stepMemberUpdated,
             .stepRolledOut, .stepScaled, .writeForgiven, .stepRestoreBegun, .restored,
             .seedBuiltTogether, .seedLost, .oneSeedKept, .replacementGranted, .replacementRefused,
+            .rebuiltWithAuthentication, .deletedUserLeftOut, .declaredUserWritten,
+            .accessCheckedAfterSwitch,
         ]
         return shared
             + Array(Occasion.allCases.drop { $0 != .podEvicted }.prefix { $0 != .stepBackupTaken })
