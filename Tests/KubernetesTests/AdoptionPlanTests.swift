@@ -177,6 +177,7 @@ import Testing
 
     private func secured(hosts: [String], hasCAKey: Bool) throws -> Release {
         var release = Release()
+        let hosts = hosts + [release.peerHost]
         release.scheme = "https"
         let ca = try CertificateAuthority.create(name: "CA")
         let leaf = try ca.issue(name: "etcd", hosts: hosts, usages: [.server, .client])
@@ -212,6 +213,22 @@ import Testing
         #expect(refusal.contains("--ca-secret") && refusal.contains("*.etcd-peers.shop.svc"))
     }
 
+    @Test func `a short member name gets a domain that the certificate covers`() async throws {
+        var plain = Release()
+        plain.peerHost = "etcd-0.etcd-headless"
+        let endpoint = try await plain.plan().cluster.spec.adopt
+        #expect(endpoint == "http://etcd-0.etcd-headless.shop.svc:2379")
+
+        var release = try secured(hosts: [], hasCAKey: true)
+        release.peerHost = "etcd-0.etcd-headless"
+        let covered = try await release.plan().cluster.spec.adopt
+        #expect(covered == "https://etcd-0.etcd-headless.shop.svc.cluster.local:2379")
+
+        release.peerHost = "etcd-0.etcd-headless.shop.svc"
+        let refusal = await release.refusal()
+        #expect(refusal.contains("does not cover etcd-0.etcd-headless.shop.svc,"))
+    }
+
     @Test func `what cannot work is refused`() async {
         let cases: [(String, (inout Release) -> Void)] = [
             (
@@ -228,6 +245,7 @@ import Testing
             ("Secret etcd-agent", { $0.addSecret("etcd-agent", [:]) }),
             ("--peer-auto-tls", { $0.setVariables(["ETCD_PEER_AUTO_TLS": "true"]) }),
             ("no member has a peer URL", { $0.peerHost = "10.0.0.7" }),
+            ("unsupported URL", { $0.scheme = "unix" }),
             ("--etcd-image", { $0.version = EtcdVersion(3, 4, 30) }),
             (
                 "cannot be skipped",

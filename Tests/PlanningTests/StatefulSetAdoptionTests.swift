@@ -81,7 +81,12 @@ import Testing
             Self.entry(0, clientURLs: ["http://localhost:4001", "https://localhost:2379"]),
         ]
         let list = MemberList(clusterID: "c1", entries: entries)
-        let matched = try Self.source.match(list, toPods: 2, endpoint: "https://etcd:2379")
+        let matched = try Self.source.match(
+            list,
+            toPods: 2,
+            in: "shop",
+            endpoint: "https://etcd:2379"
+        )
         #expect(
             matched.entries.map(\.clientURLs) == [
                 ["https://etcd-0.etcd-headless.shop.svc:2379"],
@@ -89,7 +94,44 @@ import Testing
             ]
         )
         #expect(throws: Adoption.Mismatch.self) {
-            try Self.source.match(list, toPods: 1, endpoint: "http://etcd:2379")
+            try Self.source.match(list, toPods: 1, in: "shop", endpoint: "http://etcd:2379")
+        }
+    }
+
+    @Test(arguments: [
+        ("etcd", "shop.svc"), ("etcd-0.etcd-headless", "shop.svc"),
+        ("etcd-0.etcd-headless.shop.svc.cluster.local", "shop.svc.cluster.local"),
+    ])
+    func `a short member name is completed for clients, and kept for peers`(
+        endpoint: String,
+        domain: String
+    ) throws {
+        let entry = MemberList.Entry(
+            id: "e0",
+            name: "etcd-0",
+            isLearner: false,
+            peerURLs: ["http://etcd-0.etcd-headless:2380"],
+            clientURLs: ["http://etcd-0.etcd-headless:2379"]
+        )
+        let list = MemberList(clusterID: "c1", entries: [entry])
+        let matched = try Self.source.match(
+            list,
+            toPods: 1,
+            in: "shop",
+            endpoint: "http://\(endpoint):2379"
+        )
+        #expect(matched.entries[0].clientURLs == ["http://etcd-0.etcd-headless.\(domain):2379"])
+        #expect(matched.entries[0].peerURLs == entry.peerURLs)
+    }
+
+    @Test func `only a short endpoint gets the namespace`() {
+        for host in ["etcd", "etcd-1.etcd-headless"] {
+            let url = Self.source.qualified("http://\(host):2379", in: "shop")
+            #expect(url == "http://\(host).shop.svc:2379")
+        }
+        for host in ["etcd.shop", "etcd-0.etcd-headless.shop", "10.0.0.7", "[::1]", "localhost"] {
+            let url = "http://\(host):2379"
+            #expect(Self.source.qualified(url, in: "shop") == url)
         }
     }
 

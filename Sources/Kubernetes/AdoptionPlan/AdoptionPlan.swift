@@ -85,7 +85,7 @@ private struct PlanBuilder {
     mutating func build(at now: Timestamp) async throws -> AdoptionPlan {
         // The checks of the objects come first, and need only a rough spec.
         var adoption = try await check(try decoded().cluster)
-        let endpoint = try endpoint(of: adoption)
+        let endpoint = try endpoint(of: adoption, at: now)
         adoption.clientPort = endpoint.port
         let services = try await source.namespace.list(.services).filter(adoption.serves)
         if let namesake = services.first(where: { $0.name == name.name }) {
@@ -135,20 +135,48 @@ private struct PlanBuilder {
         try await AdoptionCheck(for: cluster, api: source.namespace.api).adoption(of: statefulSet)
     }
 
-    /// The client URL of the first Pod.
-    private func endpoint(of adoption: Adoption) throws -> MemberURL {
+    /// The client URL of the first Pod, under a name that the operator can resolve and verify.
+    private func endpoint(of adoption: Adoption, at now: Timestamp) throws -> MemberURL {
+        let namespace = name.namespace
+        // The domain matters only for members with short names.
+        let choices = try ["\(namespace).svc", "\(namespace).svc.cluster.local", namespace].map {
+            try clientURLs(of: adoption, domain: $0)
+        }
+        guard let certificates = source.certificates, choices[0][0].scheme == "https" else {
+            return choices[0][0]
+        }
+        let hosts = choices.map { $0.map(\.host) }
+        return choices[try certificates.firstCovered(among: hosts, at: now.seconds)][0]
+    }
+
+    /// The URLs that the operator would record, by ordinal.
+    private func clientURLs(of adoption: Adoption, domain: String) throws -> [MemberURL] {
+        let host = "\(adoption.podName(0)).\(adoption.headlessService).\(domain)"
         let list: MemberList
         do throws(Adoption.Mismatch) {
-            let local = source.clientURL(host: "localhost")
-            list = try adoption.match(report.list, toPods: statefulSet.replicas, endpoint: local)
+            list = try adoption.match(
+                report.list,
+                toPods: statefulSet.replicas,
+                in: name.namespace,
+                endpoint: source.clientURL(host: host)
+            )
         } catch {
             throw refusal(error.description, remedy: "")
         }
-        let urls = list.entries.compactMap { $0.isLearner ? nil : $0.clientURLs.first }
-        guard urls.count == list.entries.count, let url = MemberURL(urls[0]) else {
-            throw refusal("a member is joining", remedy: "start and promote it, or remove it")
+        return try list.entries.map { entry -> MemberURL in
+            guard !entry.isLearner, let url = entry.clientURLs.first.flatMap({ MemberURL($0) })
+            else {
+                throw refusal("a member is joining", remedy: "start and promote it, or remove it")
+            }
+            for text in entry.clientURLs + entry.peerURLs.prefix(1)
+            where !text.hasPrefix("http://") && !text.hasPrefix("https://") {
+                throw refusal(
+                    "member \(entry.name) has the unsupported URL \(text)",
+                    remedy: snapshotRemedy
+                )
+            }
+            return url
         }
-        return url
     }
 
     private mutating func chooseEngine() {

@@ -119,6 +119,24 @@ struct SourceCertificates: Sendable {
         )
     }
 
+    /// The index of the first list of hosts that the members' certificate is valid for. Throws if
+    /// there is none: the operator verifies the certificate, which the plugin's own probes do not.
+    func firstCovered(among choices: [[String]], at now: Int64) throws -> Int {
+        let leaf = try Certificate(pem: server.certificate)
+        let subject = "the certificate in Secret \(server.secret)"
+        guard leaf.notAfter > now else {
+            throw refusal("\(subject) has expired", remedy: "renew it")
+        }
+        let index = choices.firstIndex { hosts in hosts.allSatisfy { leaf.covers(host: $0) } }
+        if let index { return index }
+        let missing = (choices.first ?? []).filter { !leaf.covers(host: $0) }
+        throw refusal(
+            "\(subject) does not cover \(missing.joined(separator: ", ")), so the operator cannot "
+                + "verify the members",
+            remedy: "reissue it with those names too, or \(snapshotRemedy)"
+        )
+    }
+
     /// What to present to the original members.
     func identity(at now: Int64) async throws -> (certificate: String, key: String) {
         if let client { return (client.certificate, client.key) }

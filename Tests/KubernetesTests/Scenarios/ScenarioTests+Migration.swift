@@ -139,7 +139,9 @@ extension ScenarioTests {
     }
 
     @Test(.migrationScenarios, arguments: [1, 3])
-    func `a plain StatefulSet is adopted from printed manifests`(replicas: Int) async throws {
+    func `a StatefulSet with short names is adopted from printed manifests`(replicas: Int)
+        async throws
+    {
         try await ScenarioSource.run(.plain, replicas: replicas) { source in
             let engine = replicas == 3 ? " \(try upstream)" : ""
             let manifests = try await source.adopt(

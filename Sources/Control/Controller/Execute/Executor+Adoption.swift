@@ -6,7 +6,7 @@ extension Executor {
     /// Records the cluster as it is, and changes nothing in it. Later steps replace its members
     /// with managed ones, one at a time.
     func adopt(
-        from endpoint: String,
+        from declared: String,
         _ cluster: EtcdCluster,
         source: String,
         replacing planned: ClusterRecord?
@@ -15,6 +15,8 @@ extension Executor {
         if let statefulSet = cluster.spec.adoption.statefulSet {
             origin = try await placement.adoptionSource?.inspect(statefulSet, for: cluster)
         }
+        let namespace = cluster.name.namespace
+        let endpoint = origin?.adoption.qualified(declared, in: namespace) ?? declared
         var list: MemberList
         do throws(MemberError) {
             list = try await members.list(from: endpoint)
@@ -23,7 +25,12 @@ extension Executor {
         }
         if let origin {
             do throws(Adoption.Mismatch) {
-                list = try origin.adoption.match(list, toPods: origin.replicas, endpoint: endpoint)
+                list = try origin.adoption.match(
+                    list,
+                    toPods: origin.replicas,
+                    in: namespace,
+                    endpoint: endpoint
+                )
             } catch {
                 throw OperatorError(.refused, "cannot adopt the cluster: \(error)", at: endpoint)
             }

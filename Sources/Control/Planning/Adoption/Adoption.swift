@@ -47,12 +47,38 @@ package struct Adoption: Hashable, Sendable, Codable {
 
     package func podName(_ ordinal: Int) -> String { "\(statefulSet)-\(ordinal)" }
 
-    /// The listed members by ordinal, each with the client URL that leads to its own Pod.
+    /// The URL with a host that also resolves outside the StatefulSet's namespace. Only the short
+    /// name of a Service, or of a Pod under the headless Service, changes.
+    package func qualified(_ text: String, in namespace: String) -> String {
+        guard let url = MemberURL(text), url.host != "localhost", !url.host.hasPrefix("[") else {
+            return text
+        }
+        let labels = url.host.split(separator: ".").map(String.init)
+        let isPod =
+            labels.count == 2 && labels[1] == headlessService
+            && (0..<9).map(podName).contains(labels[0])
+        guard labels.count == 1 || isPod else { return text }
+        return "\(url.scheme)://\(url.host).\(namespace).svc:\(url.port)"
+    }
+
+    /// What completes a Pod's short name: the endpoint's own suffix, if that names a Pod in full.
+    private func domain(of endpoint: String, in namespace: String) -> String {
+        let labels = (MemberURL(endpoint)?.host ?? "").split(separator: ".").map(String.init)
+        guard labels.dropFirst().starts(with: [headlessService, namespace]) else {
+            return "\(namespace).svc"
+        }
+        return labels.dropFirst(2).joined(separator: ".")
+    }
+
+    /// The listed members by ordinal, each with a client URL that leads to its own Pod from any
+    /// namespace. Peer URLs stay as they are, because only members dial them.
     ///
-    /// - Parameter endpoint: Its scheme is preferred if a member serves both.
+    /// - Parameter endpoint: Its scheme is preferred if a member serves both. Short names get its
+    ///   domain, so that a user can choose one that the members' certificate covers.
     package func match(
         _ list: MemberList,
         toPods count: Int,
+        in namespace: String,
         endpoint: String
     ) throws(Mismatch) -> MemberList {
         guard list.entries.count == count else {
@@ -82,7 +108,8 @@ package struct Adoption: Hashable, Sendable, Codable {
             let own = urls.filter { $0.host == host }
             let scheme = MemberURL(endpoint)?.scheme
             let url = (own + urls).first { $0.scheme == scheme } ?? urls.first
-            entry.clientURLs = url.map { ["\($0.scheme)://\(host):\($0.port)"] } ?? []
+            let full = host == name ? "\(name).\(domain(of: endpoint, in: namespace))" : host
+            entry.clientURLs = url.map { ["\($0.scheme)://\(full):\($0.port)"] } ?? []
             matched.entries[ordinal] = entry
         }
         return matched

@@ -1,6 +1,6 @@
 # bitnami: configured by variables, with a root password, JWTs, and a script that rejoins.
 # kamaji: configured by flags, with mutual TLS from the Secret etcd-certs.
-# plain: configured in a shell script, with only a headless Service.
+# plain: configured in a shell script, with only a headless Service and short member names.
 shape: plain
 replicas: 3
 # Has etcd, etcdctl, sh, grep and rm.

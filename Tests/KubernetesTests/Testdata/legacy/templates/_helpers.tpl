@@ -3,7 +3,8 @@
 {{- end }}
 
 {{- define "legacy.domain" -}}
-{{ include "legacy.headless" . }}.{{ .Release.Namespace }}.svc.cluster.local
+{{ include "legacy.headless" . }}
+{{- if ne .Values.shape "plain" }}.{{ .Release.Namespace }}.svc.cluster.local{{ end }}
 {{- end }}
 
 {{- define "legacy.initialCluster" -}}
