@@ -229,6 +229,54 @@ import Testing
         #expect(refusal.contains("does not cover etcd-0.etcd-headless.shop.svc,"))
     }
 
+    @Test func `old members with authentication get a warning about divergence`() async throws {
+        func warns(_ change: (inout Release) -> Void) async throws -> Bool {
+            var release = Release()
+            release.requiresLogin = true
+            change(&release)
+            return try await release.plan().warnings.contains { $0.contains("would diverge") }
+        }
+        let cases: [(Bool, (inout Release) -> Void)] = [
+            (true, { _ in }),
+            (true, { $0.version = EtcdVersion(3, 5, 21) }),
+            (false, { $0.version = EtcdVersion(3, 6, 14) }),
+            (false, { $0.requiresLogin = false }),
+            (true, { $0.options.etcdImage = "etcd:new" }),
+            (false, { ($0.options.etcdImage, $0.options.etcdVersion) = ("etcd:old", "3.6.4") }),
+        ]
+        for (index, (expected, change)) in cases.enumerated() {
+            let found = try await warns(change)
+            #expect(found == expected, "case \(index)")
+        }
+    }
+
+    @Test func `a quota must leave room for two new members`() async throws {
+        let quotas = APIResource(plural: "resourcequotas", kind: "ResourceQuota")
+        var quota: Object = ["status": ["hard": ["pods": "2"], "used": ["pods": "1"]]]
+        var release = Release()
+        release.objects[quotas] = [quota]
+        let refusal = await release.refusal()
+        #expect(refusal.contains("raise it to at least 3"))
+        quota["status", "hard", "pods"] = "3"
+        release.objects[quotas] = [quota]
+        _ = try await release.plan()
+    }
+
+    @Test func `only an operator that watches the namespace counts`() throws {
+        func pod(watching namespace: String) -> Object {
+            var pod: Object = ["metadata": ["namespace": "system"]]
+            pod["spec", "serviceAccountName"] = .string("for-\(namespace)")
+            pod["spec", "containers"] = [["args": [.string("--watch-namespace=\(namespace)")]]]
+            return pod
+        }
+        let pods = [pod(watching: "shop"), pod(watching: "shop-test")]
+        #expect(try OperatorAccount.find(among: pods, watching: "shop").name == "for-shop")
+        let error = #expect(throws: OperatorError.self) {
+            try OperatorAccount.find(among: pods, watching: "bank")
+        }
+        #expect(error?.description.contains("watchNamespaces") == true)
+    }
+
     @Test func `what cannot work is refused`() async {
         let cases: [(String, (inout Release) -> Void)] = [
             (

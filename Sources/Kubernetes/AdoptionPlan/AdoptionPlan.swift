@@ -101,6 +101,7 @@ private struct PlanBuilder {
         let (cluster, advice) = try decoded()
         _ = try await check(cluster)
         try checkVersions(for: cluster.spec)
+        try await checkQuotas(forMembers: max(cluster.spec.replicas, 2))
         let release = try await OriginalRelease(
             of: adoption,
             services: services,
@@ -114,7 +115,7 @@ private struct PlanBuilder {
             steps: steps(cluster.spec, services, secrets),
             effects: effects(cluster.spec, adoption),
             neighbors: try await release.forecast(),
-            warnings: [release.warning].compactMap(\.self) + advice
+            warnings: [release.warning, divergenceWarning(cluster.spec)].compactMap(\.self) + advice
         )
     }
 
@@ -206,6 +207,44 @@ private struct PlanBuilder {
         )
         guard let problem = EtcdCluster.schema.problems(of: transition).first else { return }
         throw refusal(problem.message, remedy: spec.isEmbedded ? "or pass --etcd-image" : "")
+    }
+
+    /// All new members join before an original one leaves. Only the counts of objects are checked.
+    private func checkQuotas(forMembers needed: Int) async throws {
+        let resource = APIResource(plural: "resourcequotas", kind: "ResourceQuota")
+        // The user may lack the permission, which the adoption itself does not need.
+        let quotas = (try? await source.namespace.list(resource)) ?? []
+        let keys = ["pods", "persistentvolumeclaims"].flatMap { [$0, "count/\($0)"] }
+        for quota in quotas
+        where quota["spec", "scopes"].isNull && quota["spec", "scopeSelector"].isNull {
+            for key in keys {
+                guard let limit = Int(quota["status", "hard", key].stringValue ?? ""),
+                    let used = Int(quota["status", "used", key].stringValue ?? ""),
+                    used + needed > limit
+                else { continue }
+                throw refusal(
+                    "ResourceQuota \(quota.name) limits \(key) to \(limit), and \(used) are in use",
+                    remedy: "raise it to at least \(used + needed) for the new members"
+                )
+            }
+        }
+    }
+
+    /// Each member checks permissions when it applies a write, and newer releases check more.
+    private func divergenceWarning(_ spec: ClusterSpec) -> String? {
+        // Root's certificate needs no login, so authentication may be on nevertheless.
+        let acceptsCertificates = source.etcd.isOn("client-cert-auth")
+        guard report.requiresLogin || acceptsCertificates, let oldest = report.versions.min() else {
+            return nil
+        }
+        let current = EtcdVersion(compatibility: oldest.line)
+        let stated = spec.isEmbedded ? nil : source.options.etcdVersion.flatMap { EtcdVersion($0) }
+        guard oldest < min(stated ?? current, current) else { return nil }
+        let lead = report.requiresLogin ? "authentication is on, and" : "if authentication is on,"
+        return "\(lead) etcd \(oldest) may check fewer permissions than the new "
+            + "members. A write that exceeds its user's roles could then be applied by only some "
+            + "members, and their data would diverge. First upgrade the StatefulSet to the latest "
+            + "patch release, or pass its own image and version as --etcd-image and --etcd-version"
     }
 
     /// Returns the Secrets to create.

@@ -123,13 +123,12 @@ struct PluginAdopt: AsyncParsableCommand {
             )
         } else {
             let made = try await makePlan(for: source)
-            if plan {
-                Terminal.standardOutput.write(Self.text(of: made))
-                return
-            }
-            let manifests = made.manifests(for: try operatorAccount())
+            if !dryRun { Terminal.standardOutput.write(Self.text(of: made) + (plan ? "" : "\n")) }
+            let account = try operatorAccount(for: made.cluster.name.namespace)
+            let manifests = made.manifests(for: account)
             if dryRun { return show(manifests, of: made) }
-            Terminal.standardOutput.write(Self.text(of: made) + "\n")
+            try checkAdmission(of: manifests)
+            if plan { return }
             try apply(manifests)
         }
         if limit == .zero { return }
@@ -191,29 +190,37 @@ struct PluginAdopt: AsyncParsableCommand {
         }
     }
 
-    private func operatorAccount() throws -> (namespace: String, name: String) {
+    private func operatorAccount(for namespace: String) throws -> (namespace: String, name: String)
+    {
         let option = "--operator-service-account"
         if let given = try Self.pair(operatorServiceAccount, option: option) { return given }
         let selector = "--selector=app.kubernetes.io/component=etcd-operator"
         let pods = try kubectl.object(["get", "pods", "--all-namespaces", selector])["items"].items
-        let accounts = Set(
-            pods.map { [$0.namespace, $0["spec", "serviceAccountName"].stringValue ?? ""] }
-        )
-        guard accounts.count == 1, let account = accounts.first else {
-            let count = accounts.isEmpty ? "no running operator" : "several operators"
-            throw CommandFailure(.unsafe, "found \(count)", remedy: "pass \(option)")
+        do {
+            return try OperatorAccount.find(among: pods, watching: namespace)
+        } catch let error as OperatorError {
+            throw CommandFailure(error)
         }
-        return (account[0], account[1])
     }
 
-    /// Nothing is created unless admission accepts everything.
-    private func apply(_ manifests: [FieldTree]) throws {
+    /// Nothing is created unless the API server accepts everything in a dry run.
+    private func checkAdmission(of manifests: [FieldTree]) throws {
+        do {
+            try apply(manifests, options: ["--dry-run=server"])
+        } catch {
+            throw CommandFailure(
+                .failed,
+                "cannot adopt the cluster: a dry run of its manifests failed",
+                remedy: "correct what kubectl reports above; --dry-run prints the manifests"
+            )
+        }
+    }
+
+    private func apply(_ manifests: [FieldTree], options: [String] = []) throws {
         let list: Object = [
             "apiVersion": "v1", "kind": "List", "items": .list(manifests.map { Object($0) }),
         ]
-        let command = ["apply", "--server-side", "-f", "-"]
-        _ = try kubectl.object(command + ["--dry-run=server"], input: list.json)
-        _ = try kubectl.object(command, input: list.json)
+        _ = try kubectl.object(["apply", "--server-side", "-f", "-"] + options, input: list.json)
     }
 
     private func show(_ manifests: [FieldTree], of plan: AdoptionPlan) {
