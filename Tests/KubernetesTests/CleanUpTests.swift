@@ -22,11 +22,27 @@ import Testing
             budgetName: nil
         )
 
-        /// - Parameter workloads: The kinds and names in Helm's manifest.
+        /// - Parameter workloads: The kinds, with their API groups, and names in Helm's manifest.
+        ///   An object has etcd's labels if its name begins with `etcd`.
         init(workloads: KeyValuePairs<String, String>) {
             adoption.stage = .complete
-            let manifest = workloads.map { kind, name in
-                "\n---\nkind: \(kind)\nmetadata:\n  labels:\n    name: x\n  name: \"\(name)\"\n"
+            let manifest = workloads.map { type, name -> String in
+                let parts = type.split(separator: "/")
+                let application = name.hasPrefix("etcd") ? "etcd" : "shop"
+                return """
+
+                    ---
+                    # Source: chart/templates/object.yaml
+                    apiVersion: \(parts[0])/v1
+                    kind: \(parts[1])
+                    metadata:
+                      labels:
+                        name: x
+                        app.kubernetes.io/name: \(application)
+                        app.kubernetes.io/instance: old
+                      name: "\(name)"
+
+                    """
             }
             let stored: Object = ["manifest": .string(manifest.joined())]
             let encoded = Data(Data(stored.json.utf8).base64EncodedString().utf8)
@@ -40,7 +56,10 @@ import Testing
             add("Service", "etcd") {
                 $0["metadata", "labels", "etcd-operator.dev/adopted-by"] = "u"
             }
-            add("StatefulSet", "etcd")
+            add("StatefulSet", "etcd") {
+                $0["spec", "replicas"] = 0
+                $0["spec", "volumeClaimTemplates"] = [["metadata": ["name": "data"]]]
+            }
             add("PersistentVolumeClaim", "etcd-snapshotter")
             add("CronJob", "etcd-defrag")
             add("CronJob", "etcd-snapshotter") { job in
@@ -78,19 +97,31 @@ import Testing
         func cleanUp() async throws -> CleanUp {
             var cluster = EtcdCluster(metadata: Metadata(name: "db"))
             cluster.spec.adopt = "http://etcd-0.etcd-headless:2379"
-            let record = ClusterRecord(
+            var record = ClusterRecord(
                 cluster: cluster,
                 uid: "u",
                 token: "t",
-                slots: [],
+                slots: [.init(member: "db-0", domain: "db-peers.default.svc")],
                 source: ""
             )
-            return try await .make(after: adoption, of: record, api: self)
+            let entry = MemberList.Entry(
+                id: "e0",
+                name: "etcd-0",
+                isLearner: false,
+                peerURLs: ["http://etcd-0.etcd-headless:2380"],
+                clientURLs: ["http://etcd-0.etcd-headless:2379"]
+            )
+            record.adopt(
+                MemberList(clusterID: "c1", entries: [entry]),
+                at: [.init(clientURL: entry.clientURLs[0], peerURL: entry.peerURLs[0])],
+                from: adoption
+            )
+            return try await .make(after: record.adoption ?? adoption, of: record, api: self)
         }
     }
 
     @Test func `a release of its own is forgotten, and its data and backups stay`() async throws {
-        let plan = try await Release(workloads: ["StatefulSet": "etcd"]).cleanUp()
+        let plan = try await Release(workloads: ["apps/StatefulSet": "etcd"]).cleanUp()
         #expect(
             plan.steps.map(\.description) == [
                 "patch PersistentVolumeClaim etcd-snapshotter to keep it",
@@ -106,7 +137,7 @@ import Testing
     }
 
     @Test func `an application's release is left to Helm, once the PVCs are safe`() async throws {
-        var release = Release(workloads: ["Deployment": "apisix", "StatefulSet": "etcd"])
+        var release = Release(workloads: ["apps/Deployment": "apisix", "apps/StatefulSet": "etcd"])
         release.objects["PersistentVolumeClaim"]?.append([
             "metadata": [
                 "name": "data-etcd-0",
@@ -119,8 +150,73 @@ import Testing
         #expect(plan.steps[1].patch == ["metadata": ["ownerReferences": []]])
         #expect(plan.obstacle?.description.contains("external etcd to Service etcd") == true)
 
-        let later = try await Release(workloads: ["Deployment": "apisix"]).cleanUp()
+        let later = try await Release(workloads: ["apps/Deployment": "apisix"]).cleanUp()
         #expect(later.obstacle == nil && !later.steps.contains { $0.resource == .secrets })
+    }
+
+    @Test(arguments: [
+        "argoproj.io/Rollout", "serving.knative.dev/Service", "batch/CronJob", "apps/StatefulSet",
+    ])
+    func `a release with anything that may be an application is shared`(type: String) async throws {
+        let plan = try await Release(workloads: ["apps/StatefulSet": "etcd", type: "shop"])
+            .cleanUp()
+        #expect(plan.steps.allSatisfy { $0.patch != nil })
+        #expect(plan.obstacle?.description.contains(" shop") == true)
+    }
+
+    @Test func `an object of the release stays unless its labels are etcd's`() async throws {
+        var release = Release(workloads: [
+            "apps/StatefulSet": "etcd", "batch/CronJob": "etcd-defrag",
+        ])
+        for kind in ["Job", "PrometheusRule", "PodDisruptionBudget", "PersistentVolumeClaim"] {
+            release.add(kind, "shop") {
+                $0["metadata", "labels", "app.kubernetes.io/name"] = "shop"
+            }
+        }
+        release.add("Role", "db-adoption")
+        let plan = try await release.cleanUp()
+        #expect(plan.obstacle == nil)
+        #expect(!plan.steps.contains { $0.name == "shop" || $0.name == "db-adoption" })
+    }
+
+    @Test func `a neighbor's PVC with a similar name is not mentioned`() async throws {
+        var release = Release(workloads: ["apps/StatefulSet": "etcd"])
+        release.objects["PersistentVolumeClaim"] = [
+            ["metadata": ["name": "data-etcd-0"]], ["metadata": ["name": "data-milvus-etcd-0"]],
+        ]
+        let notes = try await release.cleanUp().notes.filter { $0.hasPrefix("PVC") }
+        #expect(notes == ["PVC data-etcd-0 stays; delete it once you have a backup of db"])
+    }
+
+    @Test func `nothing is deleted while the old Pods run`() async throws {
+        var release = Release(workloads: ["apps/StatefulSet": "etcd"])
+        release.add("Pod", "etcd-0")
+        let stopping = try await release.cleanUp()
+        #expect(stopping.obstacle?.description.contains("Pod etcd-0") == true)
+        release.objects["StatefulSet"]?[0]["spec", "replicas"] = 3
+        let scaled = try await release.cleanUp()
+        #expect(scaled.obstacle?.description.contains("--replicas=0") == true)
+        #expect((stopping.steps + scaled.steps).allSatisfy { $0.patch != nil })
+    }
+
+    @Test func `a budget without labels is deleted if it selects only the old Pods`() async throws {
+        func budget(_ name: String, _ labels: [String: String]) -> Object {
+            var budget: Object = ["metadata": ["name": .string(name)]]
+            budget["spec", "selector", "matchLabels"] = .strings(labels)
+            return budget
+        }
+        func deleted(_ release: Release) async throws -> [String] {
+            try await release.cleanUp().steps.filter { $0.resource == .disruptionBudgets }.map(
+                \.name
+            )
+        }
+        var release = Release(workloads: ["apps/StatefulSet": "etcd"])
+        release.objects["PodDisruptionBudget"] = [
+            budget("exact", Release.labels), budget("wide", ["app.kubernetes.io/instance": "old"]),
+        ]
+        #expect(try await deleted(release) == ["exact"])
+        release.add("Pod", "proxy")
+        #expect(try await deleted(release).isEmpty)
     }
 
     @Test func `the status warns for as long as a Service belongs to Helm`() throws {

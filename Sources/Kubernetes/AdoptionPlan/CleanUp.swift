@@ -37,7 +37,7 @@ package struct CleanUp: Sendable {
         let release = try await OriginalRelease(of: adoption, services: services, in: namespace)
         var plan = CleanUp()
         let claims = try await plan.protectClaims(of: release)
-        plan.obstacle = Self.obstacle(in: release, services)
+        plan.obstacle = Self.obstacle(in: release, services) ?? Self.runningPods(of: release)
         if plan.obstacle != nil { return plan }
         try await plan.deleteObjects(of: release, record)
         // These marks end the status's warning, so they go after all that it is about.
@@ -72,10 +72,31 @@ package struct CleanUp: Sendable {
             services.first { $0.name != release.adoption.headlessService } ?? services.first
         return OperatorError(
             .refused,
-            "Helm release \(helm) also runs an application, and still has StatefulSet \(name)",
+            "Helm release \(helm) still has StatefulSet \(name), and may run an application: it "
+                + "also has \(release.otherWorkloads.joined(separator: ", "))",
             remedy: "in one `helm upgrade`, turn its etcd off and set its external etcd to Service "
                 + "\(service?.name ?? name), as the manual's page Migrate shows; then run this "
-                + "command again"
+                + "command again. If the release is only etcd, instead make Helm forget it with "
+                + "`kubectl delete secret -n \(release.namespace.name) -l owner=helm,name=\(helm)`"
+        )
+    }
+
+    /// Deleting the StatefulSet would leave its Pods running without an owner.
+    private static func runningPods(of release: OriginalRelease) -> OperatorError? {
+        let (name, namespace) = (release.adoption.statefulSet, release.namespace.name)
+        if let statefulSet = release.statefulSet, statefulSet.replicas > 0 {
+            return OperatorError(
+                .refused,
+                "StatefulSet \(name) was scaled up again after the adoption",
+                remedy: "run `kubectl scale statefulset \(name) -n \(namespace) --replicas=0`, and "
+                    + "then this command again"
+            )
+        }
+        guard let pod = release.originalPods.first else { return nil }
+        return OperatorError(
+            .refused,
+            "Pod \(pod.name) of StatefulSet \(name) still exists",
+            remedy: "delete it or wait until it has terminated, and run this command again"
         )
     }
 
@@ -83,13 +104,17 @@ package struct CleanUp: Sendable {
     private mutating func protectClaims(of release: OriginalRelease) async throws -> [String] {
         let name = release.adoption.statefulSet
         let owned = Set(try await release.objects(.claims).map(\.name))
+        let templates = release.statefulSet?["spec", "volumeClaimTemplates"].items ?? []
+        let dataClaims = templates.flatMap { template in
+            release.adoption.members.map { "\(template.name)-\($0.name)" }
+        }
         var kept: [String] = []
         for claim in try await release.namespace.list(.claims) {
             let owners = claim["metadata", "ownerReferences"].items
             let others = owners.filter {
                 $0["kind"] != "StatefulSet" || $0["name"].stringValue != name
             }
-            let isData = release.adoption.members.contains { claim.name.hasSuffix("-\($0.name)") }
+            let isData = dataClaims.contains(claim.name) && claim.label(MetadataKey.uid) == nil
             guard isData || owned.contains(claim.name) || others != owners else { continue }
             kept.append(claim.name)
             var safe = claim.helmRelease == nil ? claim : claim.withKeepAnnotations
@@ -118,15 +143,14 @@ package struct CleanUp: Sendable {
             steps.append(Step(resource: OriginalRelease.jobs, name: job.name))
         }
         // A policy that selects other Pods, or all, is still in force.
-        let policies = try await release.objects(.networkPolicies).filter {
-            let selector = $0["spec", "podSelector"]
-            return !selector["matchLabels"].fields.isEmpty && release.selectsPods(selector)
-        }
+        let policies = try await release.policies(.networkPolicies, selectingBy: "podSelector")
         steps += policies.map { Step(resource: .networkPolicies, name: $0.name) }
         if !policies.isEmpty, !record.accepted.spec.networkPolicy.isEnabled {
             notes.append("no NetworkPolicy covers the members; set spec.networkPolicy for one")
         }
-        for resource in [.disruptionBudgets] + OriginalRelease.monitors {
+        let budgets = try await release.policies(.disruptionBudgets, selectingBy: "selector")
+        steps += budgets.map { Step(resource: .disruptionBudgets, name: $0.name) }
+        for resource in OriginalRelease.monitors {
             steps += try await release.objects(resource).map {
                 Step(resource: resource, name: $0.name)
             }
@@ -138,7 +162,11 @@ package struct CleanUp: Sendable {
         if release.isShared {
             return notes.append("do not roll release \(name) back to a revision with its own etcd")
         }
-        steps += (release.helm?.secrets ?? []).map {
+        // An application's Service may have been all that led to this release.
+        guard let helm = release.helm, helm.has(statefulSet: release.adoption.statefulSet) else {
+            return
+        }
+        steps += helm.secrets.map {
             Step(resource: .secrets, name: $0, purpose: ", so that Helm forgets release \(name)")
         }
     }
@@ -157,9 +185,9 @@ package struct CleanUp: Sendable {
                 plural: plural,
                 kind: kind
             )
-            guard let found = try await namespace.get(resource, "\(record.name)-adoption") else {
-                continue
-            }
+            guard let found = try await namespace.get(resource, "\(record.name)-adoption"),
+                found.label(MetadataKey.cluster) == record.name
+            else { continue }
             steps.append(Step(resource: resource, name: found.name))
         }
     }

@@ -2,15 +2,24 @@ private import CZlib
 import Controller
 import Essentials
 import KubernetesAPI
+import YAML
 
 /// What Helm has stored about a release.
 struct HelmRelease {
+    /// One document of its manifest.
+    struct Item {
+        /// With its API group, as in `apps/StatefulSet`; empty if it cannot be read.
+        let kind: String
+        let name: String
+        let labels: [String: String]
+    }
+
     /// The names of its Secrets, oldest first.
     let secrets: [String]
     /// The Jobs and Pods that Helm runs in an upgrade, rollback or uninstall.
     let hooks: [(name: String, events: [String])]
-    /// The manifests of the last deployed revision and of any later attempts.
-    private let manifests: [String]
+    /// The objects of the last deployed revision and of any later attempts.
+    let items: [Item]
 
     /// Nil if no Secret has the release: it is forgotten, or Helm keeps it elsewhere.
     init?(_ name: String, in namespace: Namespace) async throws {
@@ -25,7 +34,7 @@ struct HelmRelease {
         let deployed = revisions.lastIndex { $0.label("status") == "deployed" }
         let current = try revisions[(deployed ?? revisions.count - 1)...].map(Self.decode)
         secrets = revisions.map(\.name)
-        manifests = current.map { $0["manifest"].stringValue ?? "" }
+        items = current.flatMap { Self.items(in: $0["manifest"].stringValue ?? "") }
         hooks = (current.last?["hooks"].items ?? []).compactMap { hook in
             let events = hook["events"].items.compactMap(\.stringValue)
                 .filter { !$0.hasSuffix("install") && !$0.hasPrefix("test") }
@@ -64,26 +73,41 @@ struct HelmRelease {
     }
 
     func has(statefulSet name: String) -> Bool {
-        workloads.contains { $0.kind == "StatefulSet" && $0.name == name }
+        items.contains { $0.kind == "apps/StatefulSet" && $0.name == name }
     }
 
-    /// It also runs an application, as when etcd is a subchart.
-    func hasWorkloads(besides statefulSet: String) -> Bool {
-        workloads.contains { $0.kind != "StatefulSet" || $0.name != statefulSet }
-    }
-
-    /// Reads only the lines that it needs, so that no other object's YAML can make it fail.
-    private var workloads: [(kind: String, name: String)] {
-        let documents = manifests.flatMap { $0.split(separator: "\n---") }
-        return documents.compactMap { document in
-            let lines = document.split(whereSeparator: \.isNewline)
-            guard let kind = Self.value(of: "kind:", in: lines),
-                ["Deployment", "StatefulSet", "DaemonSet"].contains(kind)
-            else { return nil }
-            let metadata = lines.drop { !$0.hasPrefix("metadata:") }.dropFirst()
-            let indent = metadata.first { $0.hasPrefix(" ") }?.prefix { $0 == " " } ?? ""
-            return (kind, Self.value(of: "\(indent)name:", in: Array(metadata)) ?? "")
+    /// Reads only the lines that it needs, so that no object's YAML can make it fail.
+    private static func items(in manifest: String) -> [Item] {
+        manifest.split(separator: "\n---").compactMap { document -> Item? in
+            let lines = document.split(whereSeparator: \.isNewline).filter { line in
+                let first = line.first { !$0.isWhitespace }
+                return first != nil && first != "#" && !line.hasPrefix("---")
+            }
+            if lines.isEmpty { return nil }
+            let version = (value(of: "apiVersion:", in: lines) ?? "").split(separator: "/")
+            let group = version.count == 2 ? "\(version[0])/" : ""
+            let rest = lines.drop { !$0.hasPrefix("metadata:") }
+            let inner: [Substring] = Array(rest.dropFirst().prefix { $0.hasPrefix(" ") })
+            let indent = inner.first?.prefix { $0 == " " } ?? ""
+            let block: [Substring] = Array(rest.prefix(1)) + inner
+            let nodes = (try? Node.parse(Array(block.joined(separator: "\n").utf8))) ?? []
+            let metadata = nodes.first?["metadata"]
+            return Item(
+                kind: value(of: "kind:", in: lines).map { group + $0 } ?? "",
+                name: texts(in: metadata)["name"] ?? value(of: "\(indent)name:", in: inner) ?? "",
+                labels: texts(in: metadata?["labels"])
+            )
         }
+    }
+
+    /// The scalar values of a mapping.
+    private static func texts(in node: Node?) -> [String: String] {
+        guard let node, case .mapping(let pairs) = node.content else { return [:] }
+        var texts: [String: String] = [:]
+        for pair in pairs {
+            if case .scalar(let scalar) = pair.value.content { texts[pair.key] = scalar.text }
+        }
+        return texts
     }
 
     private static func value(of key: String, in lines: [Substring]) -> String? {

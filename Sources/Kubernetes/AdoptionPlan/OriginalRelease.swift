@@ -10,6 +10,16 @@ struct OriginalRelease {
         APIResource(group: "monitoring.coreos.com", plural: $0.lowercased() + "s", kind: $0)
     }
 
+    /// Kinds that run no application. Any other kind might.
+    private static let passiveKinds: Set<String> = [
+        "ConfigMap", "PersistentVolumeClaim", "Secret", "Service", "ServiceAccount",
+        "cert-manager.io/Certificate", "cert-manager.io/Issuer",
+        "monitoring.coreos.com/PodMonitor", "monitoring.coreos.com/PrometheusRule",
+        "monitoring.coreos.com/ServiceMonitor", "networking.k8s.io/NetworkPolicy",
+        "policy/PodDisruptionBudget", "rbac.authorization.k8s.io/Role",
+        "rbac.authorization.k8s.io/RoleBinding",
+    ]
+
     let adoption: Adoption
     let namespace: Namespace
     /// Nil once it is deleted.
@@ -17,18 +27,42 @@ struct OriginalRelease {
     /// The name of the Helm release.
     let name: String?
     let helm: HelmRelease?
+    /// All Pods of the namespace.
+    private let pods: [Object]
 
     /// - Parameter services: Those that led to the StatefulSet's Pods.
     init(of adoption: Adoption, services: [Object], in namespace: Namespace) async throws {
         self.adoption = adoption
         self.namespace = namespace
         statefulSet = try await namespace.get(.statefulSets, adoption.statefulSet)
+        pods = try await namespace.list(.pods)
         name = statefulSet?.helmRelease ?? services.lazy.compactMap(\.helmRelease).first
         helm = if let name { try await HelmRelease(name, in: namespace) } else { nil }
     }
 
+    /// The objects of the Helm release that may run an application, such as `Deployment shop`.
+    var otherWorkloads: [String] {
+        let others = (helm?.items ?? []).filter { item in
+            switch item.kind {
+            case "apps/StatefulSet": item.name != adoption.statefulSet
+            case "batch/CronJob", "batch/Job": !identifiesEtcd(item.labels)
+            default: !Self.passiveKinds.contains(item.kind)
+            }
+        }
+        let names = others.map { item -> String in
+            guard let kind = item.kind.split(separator: "/").last else {
+                return "an object of unknown kind"
+            }
+            return "\(kind) \(item.name)"
+        }
+        return Set(names).sorted()
+    }
+
     /// Helm must go on managing the rest of it.
-    var isShared: Bool { helm?.hasWorkloads(besides: adoption.statefulSet) == true }
+    var isShared: Bool { !otherWorkloads.isEmpty }
+
+    /// The StatefulSet's Pods, also if it was deleted without them.
+    var originalPods: [Object] { pods.filter { adoption.isOriginal(pod: $0) } }
 
     var isUnderGitOps: Bool {
         guard let statefulSet else { return false }
@@ -48,15 +82,59 @@ struct OriginalRelease {
         }
     }
 
-    /// False unless its labels or Helm's annotation tie the object to the release.
+    /// False unless the object's labels show that it is etcd's. Being in the same Helm release
+    /// shows nothing.
     private func owns(_ object: Object) -> Bool {
-        guard object.label("etcd-operator.dev/uid") == nil else { return false }
-        let keys = ["app.kubernetes.io/name", "app.kubernetes.io/instance"]
-        let isAlike = keys.allSatisfy { key in
-            adoption.podLabels[key].map { object.label(key) == $0 } ?? false
+        guard object.label(MetadataKey.uid) == nil,
+            object.helmRelease == nil || object.helmRelease == name
+        else { return false }
+        return identifiesEtcd(object.labels)
+    }
+
+    /// The PodDisruptionBudgets or NetworkPolicies that are for the StatefulSet's Pods alone.
+    ///
+    /// - Parameter key: The field of their spec that selects Pods.
+    func policies(_ resource: APIResource, selectingBy key: String) async throws -> [Object] {
+        let own = statefulSet?["spec", "selector", "matchLabels"].stringFields ?? [:]
+        let required = own.isEmpty ? adoption.podLabels : own
+        return try await namespace.list(resource).filter { policy in
+            let selector = policy["spec", key]
+            let wanted = selector["matchLabels"].stringFields
+            guard !wanted.isEmpty, selectsPods(selector), policy.label(MetadataKey.uid) == nil,
+                policy.helmRelease == nil || policy.helmRelease == name
+            else { return false }
+            let selected = pods.filter { $0.labels.includes(wanted) }
+            // The new members have their own budget and policy.
+            if owns(policy) {
+                return selected.allSatisfy {
+                    $0.label(MetadataKey.uid) != nil || identifiesEtcd($0.labels)
+                }
+            }
+            return wanted.includes(required) && selected.isEmpty
         }
-        guard let name, object.helmRelease == name else { return isAlike }
-        return isAlike || helm != nil && !isShared
+    }
+
+    /// Whether the labels name this etcd: neither its application, nor another etcd of the release.
+    private func identifiesEtcd(_ labels: [String: String]) -> Bool {
+        let prefix = "app.kubernetes.io/"
+        let own = adoption.podLabels
+        guard let application = own[prefix + "name"], own[prefix + "instance"] != nil else {
+            return false
+        }
+        var keys = ["name", "instance"]
+        // A chart may run etcd as one component of an application with another name.
+        let isComponent = application != "etcd" && !application.hasSuffix("-etcd")
+        if isComponent {
+            guard own[prefix + "component"]?.contains("etcd") == true else { return false }
+            keys.append("component")
+        }
+        let marks = own.filter { entry in keys.contains { prefix + $0 == entry.key } }
+        let isAmbiguous = pods.contains { pod in
+            let owners = pod["metadata", "ownerReferences"].items
+            return pod.labels.includes(marks) && !adoption.isOriginal(pod: pod)
+                && owners.contains { $0["kind"] == "StatefulSet" }
+        }
+        return labels.includes(marks) && !isAmbiguous
     }
 
     func selectsPods(_ selector: Object) -> Bool {
@@ -83,8 +161,9 @@ struct OriginalRelease {
         }
         if let name, isShared {
             lines.append(
-                "release \(name) also runs an application; afterwards, turn its etcd off and give "
-                    + "it the old Service as an external etcd, in one upgrade"
+                "release \(name) also has \(otherWorkloads.joined(separator: ", ")); if that is an "
+                    + "application, afterwards turn its etcd off and give it the old Service as an "
+                    + "external etcd, in one upgrade"
             )
         }
         for job in try await objects(Self.cronJobs) {
@@ -117,6 +196,13 @@ struct OriginalRelease {
             "\(subject) lets clients reach the old Pods by their labels; first allow the Pods with "
                 + "the label etcd-operator.dev/cluster too, or those clients will be cut off"
         ]
+    }
+}
+
+extension [String: String] {
+    /// Whether these labels have every one of the others.
+    fileprivate func includes(_ others: [String: String]) -> Bool {
+        others.allSatisfy { self[$0.key] == $0.value }
     }
 }
 

@@ -16,6 +16,16 @@ extension Adoption {
         return selector.allSatisfy { podLabels[$0.key] == $0.value }
     }
 
+    /// Whether the StatefulSet has created the Pod. A new member may have a name of the same form.
+    package func isOriginal(pod: Object) -> Bool {
+        guard pod.label(MetadataKey.uid) == nil else { return false }
+        let isOwned = pod["metadata", "ownerReferences"].items.contains {
+            $0["kind"] == "StatefulSet" && $0["name"].stringValue == statefulSet
+        }
+        let hasLabels = podLabels.allSatisfy { pod.label($0.key) == $0.value }
+        return isOwned || hasLabels && (0..<9).map(podName).contains(pod.name)
+    }
+
     /// Whether clients may reach the original members through the Service.
     package func serves(_ service: Object) -> Bool {
         guard isSelected(by: service) else { return false }

@@ -30,6 +30,7 @@ apiVersion: batch/v1
 kind: CronJob
 metadata:
   name: etcd-tidy
+  labels: {{ include "legacy.labels" . }}
 spec:
   schedule: "@yearly"
   suspend: true
