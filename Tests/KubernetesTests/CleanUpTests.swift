@@ -219,6 +219,15 @@ import Testing
         #expect(try await deleted(release).isEmpty)
     }
 
+    @Test func `the status warns when the StatefulSet runs again`() {
+        let adoption = Release(workloads: [:]).adoption
+        var pod: Object = ["metadata": ["name": "etcd-0", "labels": .strings(Release.labels)]]
+        let warning = adoption.warning(about: [], firstPod: pod, uid: "u", isDeclared: false)
+        #expect(warning?.contains("StatefulSet etcd runs again") == true)
+        pod["metadata", "labels", "etcd-operator.dev/uid"] = "u"
+        #expect(adoption.warning(about: [], firstPod: pod, uid: "u", isDeclared: false) == nil)
+    }
+
     @Test func `the status warns for as long as a Service belongs to Helm`() throws {
         let release = Release(workloads: [:])
         var service = try #require(release.objects["Service"]?.first)

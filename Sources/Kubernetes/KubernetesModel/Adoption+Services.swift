@@ -42,9 +42,21 @@ extension Adoption {
 
     /// Says why the original release is still a danger; nil once it has been cleaned up.
     ///
-    /// - Parameter isDeclared: The spec still has `adopt`.
-    package func warning(about services: [Object], uid: String, isDeclared: Bool) -> String? {
+    /// - Parameters:
+    ///   - firstPod: The Pod that has the name of the StatefulSet's first, if there is one.
+    ///   - isDeclared: The spec still has `adopt`.
+    package func warning(
+        about services: [Object],
+        firstPod: Object? = nil,
+        uid: String,
+        isDeclared: Bool
+    ) -> String? {
         guard stage == .complete else { return nil }
+        if let firstPod, isOriginal(pod: firstPod) {
+            return "StatefulSet \(statefulSet) runs again after its adoption, and applying its "
+                + "Services cuts clients off; remove it from your manifests, scale it to 0, and "
+                + "run `\(cleanUpCommand)`"
+        }
         let adopted = services.filter { $0.label(MetadataKey.adoptedBy) == uid }
         if let release = adopted.lazy.compactMap(\.helmRelease).first {
             return "Helm release \(release) may still have StatefulSet \(statefulSet), so `helm "

@@ -83,7 +83,21 @@ final class ClientRoutes: Sendable {
         do throws(APIError) {
             let services = try await api.list(.services, namespace: namespace)
             let isDeclared = record.accepted.spec.adopt != nil
-            let warning = adoption.warning(about: services, uid: record.uid, isDeclared: isDeclared)
+            // The operator may no longer read the StatefulSet. A failed read only delays a warning.
+            var firstPod: Object?
+            if adoption.stage == .complete {
+                firstPod = try? await api.get(
+                    .pods,
+                    namespace: namespace,
+                    name: adoption.podName(0)
+                )
+            }
+            let warning = adoption.warning(
+                about: services,
+                firstPod: firstPod,
+                uid: record.uid,
+                isDeclared: isDeclared
+            )
             lastWarning.withLock { $0 = warning }
             var hasChanged = false
             for service in services {
