@@ -25,6 +25,7 @@ package struct KubernetesOperator: Sendable {
 
     private let election: LeaderElection
     private let supervisor: Supervisor
+    private let statuses: StatusKeeper
     private let logger: Logger
     /// The workers' events, for the status page. The oldest are dropped if nothing reads them.
     private let progress: AsyncStream<Progress>
@@ -35,7 +36,8 @@ package struct KubernetesOperator: Sendable {
         election: LeaderElection,
         logger: Logger
     ) {
-        let api = LeasedAPIServer(server: client, election: election)
+        let leased = LeasedAPIServer(server: client, election: election)
+        let api = StatusKeeper(server: leased, clocks: .machine, logger: logger)
         let reports = AsyncStream.makeStream(
             of: Progress.self,
             bufferingPolicy: .bufferingNewest(256)
@@ -47,6 +49,7 @@ package struct KubernetesOperator: Sendable {
             progress: reports.continuation,
             logger: logger
         )
+        statuses = api
         progress = reports.stream
         self.election = election
         self.logger = logger
@@ -60,7 +63,10 @@ package struct KubernetesOperator: Sendable {
         logger.info("acquired the lease")
         let stopped = Latch()
         let work = Task {
-            await supervisor.run()
+            await withDiscardingTaskGroup { tasks in
+                tasks.addTask { await self.supervisor.run() }
+                tasks.addTask { await self.statuses.run { self.objects } }
+            }
             stopped.open()
         }
         await election.hold()
@@ -89,8 +95,8 @@ package struct KubernetesOperator: Sendable {
         let server = MetricsServer(address: address, group: group, logger: logger, board: board) {
             () throws(OperatorError) -> String in
             KubernetesMetrics.text(
-                of: self.supervisor.resources,
-                users: self.supervisor.users,
+                of: self.statuses.observed(self.supervisor.resources),
+                users: self.statuses.observed(self.supervisor.users),
                 isLeader: self.election.isHeld,
                 at: wallNow()
             )
@@ -107,9 +113,13 @@ package struct KubernetesOperator: Sendable {
         }
     }
 
+    /// The cached objects of all three kinds.
+    private var objects: [Object] { supervisor.resources + supervisor.users + supervisor.backups }
+
     private func overview() -> Overview {
         let isLeader = election.isHeld
-        let clusters = KubernetesMetrics.clusters(in: supervisor.resources, isLeader: isLeader)
+        let resources = statuses.observed(supervisor.resources)
+        let clusters = KubernetesMetrics.clusters(in: resources, isLeader: isLeader)
         var overview = Overview(of: clusters, at: wallNow())
         overview.isStandby = !isLeader
         return overview

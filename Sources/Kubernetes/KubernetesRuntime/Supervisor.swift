@@ -167,6 +167,9 @@ final class Supervisor: Sendable {
     /// The cached EtcdUsers.
     var users: [Object] { scopes.flatMap { $0.users.objects } }
 
+    /// The cached EtcdBackups.
+    var backups: [Object] { scopes.flatMap { $0.backups.objects } }
+
     private var allWorkers: [ClusterName: Running] { workers.withLock { $0 } }
 
     private func updateWorkers(in synced: [Scope]) {
