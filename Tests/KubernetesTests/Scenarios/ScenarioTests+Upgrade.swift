@@ -52,6 +52,10 @@ extension ScenarioTests {
                 try await cluster.waitUntilReady(without: pods)
             }
             try await cluster.requireMembers(toRun: new)
+            try await cluster.step("go back to the previous operator") {
+                try await upgradeOperator(cluster, to: old, checkout: checkout)
+            }
+            try await cluster.requireMembers(toRun: new)
         }
     }
 }

@@ -199,12 +199,16 @@ extension ScenarioTests {
     }
 
     /// Upgrades the chart, which must restart no member.
-    func upgradeOperator(_ cluster: ScenarioCluster, to image: String) async throws {
+    func upgradeOperator(
+        _ cluster: ScenarioCluster,
+        to image: String,
+        checkout: String = repositoryRoot()
+    ) async throws {
         let pods = try await cluster.pods()
         let restarts = try await cluster.get("{.status.members[*].restarts}")
         let oldOperators = try await ScenarioOperator.pods().map { $0.uid }
 
-        try await ScenarioOperator.install(image: image, marker: "upgraded")
+        try await ScenarioOperator.install(image: image, checkout: checkout, marker: "upgraded")
         try await pollKubernetes("an upgraded operator holds the Lease") {
             guard let leader = try await ScenarioOperator.leader() else { return false }
             return !oldOperators.contains(leader.uid)
