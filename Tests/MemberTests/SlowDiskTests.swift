@@ -111,3 +111,70 @@ import Testing
         expectRecovery()
     }
 }
+
+/// Three members whose WALs stay fast while some of their databases stall.
+@Suite struct SlowDatabaseTests {
+    private let world: World
+    private let leader: Int
+
+    init() throws {
+        var options = WorldOptions()
+        // A slow disk multiplies both delays, which leaves the WAL's at zero.
+        options.syncDelay = 0...0
+        options.backendDelay = 100...100
+        let world = try World(Seed(1), options)
+        try world.startAll()
+        world.run(milliseconds: 6_000)
+        let leader = try #require(world.leader)
+        (self.world, self.leader) = (world, leader)
+    }
+
+    private var transfers: Int {
+        world.machines.reduce(0) { $0 + ($1.member?.counters.slowDiskTransfers ?? 0) }
+    }
+
+    private func delayCommits(of machines: Int..., seconds: Int) {
+        for machine in machines {
+            world.stage.slowDisk(machine, factor: 10 * seconds, for: 1_000_000_000)
+        }
+    }
+
+    private func write(seconds: Int) {
+        for _ in 0..<2 * seconds {
+            _ = world.put("k", "v", on: leader)
+            world.run(milliseconds: 500)
+        }
+    }
+
+    @Test func `a leader whose database stalled before its election hands over`() {
+        let stalled = (leader + 1) % 3
+        delayCommits(of: stalled, seconds: 100)
+        write(seconds: 12)
+        world.machines[leader].member?.transferLeadership(to: world.machines[stalled].id)
+        world.wake(leader)
+        let isElected = world.run(atMost: 1_000) { world.leader == stalled }
+        #expect(isElected)
+        write(seconds: 5)
+        #expect(world.leader != nil && world.leader != stalled)
+        #expect(transfers == 1)
+        #expect(world.violations.isEmpty)
+    }
+
+    @Test(arguments: [1, 2])
+    func `the leadership reaches the only member whose database is not stalled`(offset: Int) {
+        let (healthy, stalled) = ((leader + offset) % 3, (leader + 3 - offset) % 3)
+        delayCommits(of: leader, stalled, seconds: 100)
+        write(seconds: 20)
+        #expect(world.leader == healthy)
+        #expect(world.violations.isEmpty)
+    }
+
+    @Test(arguments: [15, 500])
+    func `each member hands over at most once if every database is slow`(commitSeconds: Int) {
+        delayCommits(of: 0, 1, 2, seconds: commitSeconds)
+        write(seconds: 120)
+        #expect(transfers > 0 && transfers <= 3)
+        #expect(world.leader != nil)
+        #expect(world.violations.isEmpty)
+    }
+}

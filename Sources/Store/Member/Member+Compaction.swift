@@ -10,7 +10,7 @@ extension Member {
         guard let batch = backendBatch, batch.number <= number else { return }
         durableAppliedIndex = batch.applied
         backendBatch = nil
-        slowDisk.backendSince = nil
+        noteBackendCommit()
         compactLog()
     }
 

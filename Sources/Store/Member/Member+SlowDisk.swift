@@ -16,6 +16,10 @@ struct SlowDisk {
     /// Describes the stall as of the last tick; nil if there was none.
     var stall: String?
     var isBehind = false
+    /// The last leader that transferred its leadership to this member, and that leader's term.
+    var transfer: (from: NodeID, term: Term)?
+    /// The last term in which it handed over because of its backend. A timely commit clears it.
+    var handedOverIn: Term?
 }
 
 /// Rides out a slow or stalled disk. The member goes on applying what a quorum has made durable,
@@ -37,6 +41,11 @@ extension Member {
     package func noteDefragmentation(isRunning: Bool) {
         if slowDisk.isDefragmenting, slowDisk.backendSince != nil { slowDisk.backendSince = now }
         slowDisk.isDefragmenting = isRunning
+    }
+
+    func noteBackendCommit() {
+        if backendTicks < configuration.electionTicks { slowDisk.handedOverIn = nil }
+        slowDisk.backendSince = nil
     }
 
     /// A batch for the backend is sealed, and `Turn.backend` will have it once the WAL allows.
@@ -100,12 +109,25 @@ extension Member {
         )
         if slowDisk.lag.lateTicks >= timeout {
             handOver(because: "its WAL syncs take longer than the other members'")
-        } else if isBackendStalled, let since = slowDisk.backendSince, since > leaderSince,
+        } else if isBackendStalled, let since = slowDisk.backendSince, now - leaderSince >= timeout,
             slowDisk.commit.at > since + timeout, backendTicks.isMultiple(of: 2 * timeout)
         {
-            // The others still write. If their databases are stalled too, the next leader stays.
-            handOver(because: "its database sync is stalled")
+            // The others still write.
+            handOverForStalledBackend()
         }
+    }
+
+    /// A leader cannot see the others' backends. So each member passes the leadership on once, and
+    /// keeps it if it is passed back before its own backend has recovered.
+    private func handOverForStalledBackend() {
+        let predecessor = slowDisk.transfer.flatMap {
+            $0.term.rawValue == term.rawValue - 1 ? $0.from : nil
+        }
+        let isRetry = slowDisk.handedOverIn == term
+        if predecessor != nil, slowDisk.handedOverIn != nil, !isRetry { return }
+        slowDisk.handedOverIn = term
+        // The predecessor may have handed over for the same reason.
+        handOver(because: "its database sync is stalled", avoiding: isRetry ? nil : predecessor)
     }
 
     private func note(isStalled: Bool, isBehind: Bool) {
@@ -129,12 +151,15 @@ extension Member {
     }
 
     /// Transfers the leadership to the connected voter that has acknowledged the most.
-    private func handOver(because reason: String) {
+    ///
+    /// - Parameter avoided: Chosen only if there is no other candidate.
+    private func handOver(because reason: String, avoiding avoided: NodeID? = nil) {
         slowDisk.lag.forgetLateness()
         let others = Set(membership.voters.map(\.id)).subtracting([configuration.memberID])
-        let candidates = raft.status.progress.filter { progress in
+        var candidates = raft.status.progress.filter { progress in
             others.contains(progress.id.member) && connections[progress.id.member] != nil
         }
+        if candidates.count > 1 { candidates.removeAll { $0.id == avoided } }
         guard !raft.isTransferringLeadership, let heir = candidates.max(by: { $0.match < $1.match })
         else { return }
         logger.warning(

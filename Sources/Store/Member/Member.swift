@@ -262,6 +262,7 @@ extension Member {
     }
 
     func step(_ message: Message) {
+        if message.kind == .timeoutNow { slowDisk.transfer = (message.from, message.term) }
         do {
             try raft.step(message)
         } catch {
