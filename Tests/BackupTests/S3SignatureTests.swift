@@ -68,4 +68,16 @@ import Testing
         #expect(awsEndpoint(of: "s3", in: "cn-north-1").hasSuffix(".amazonaws.com.cn"))
         #expect(awsEndpoint(of: "sts", in: "eusc-de-east-1").hasSuffix(".amazonaws.eu"))
     }
+
+    @Test func `STS is called in the environment's region, or else in the bucket's`() {
+        var variables: [String: String] = [:]
+        func endpoint() -> String { stsEndpoint(bucketRegion: "eu-west-1") { variables[$0] } }
+        #expect(endpoint() == "https://sts.eu-west-1.amazonaws.com")
+        variables["AWS_DEFAULT_REGION"] = "us-east-2"
+        #expect(endpoint() == "https://sts.us-east-2.amazonaws.com")
+        variables["AWS_REGION"] = "us-west-2"
+        #expect(endpoint() == "https://sts.us-west-2.amazonaws.com")
+        variables["AWS_ENDPOINT_URL_STS"] = "https://sts.example"
+        #expect(endpoint() == "https://sts.example")
+    }
 }

@@ -9,3 +9,10 @@ package func awsEndpoint(of service: String, in region: String) -> String {
     let domain = partition?.domain ?? "amazonaws.com"
     return "https://\(service).\(region).\(domain)"
 }
+
+/// As in the AWS SDKs, the caller's own region comes first: a private network may reach no other.
+package func stsEndpoint(bucketRegion: String, variable: (String) -> String?) -> String {
+    if let endpoint = variable("AWS_ENDPOINT_URL_STS") { return endpoint }
+    let region = variable("AWS_REGION") ?? variable("AWS_DEFAULT_REGION") ?? bucketRegion
+    return awsEndpoint(of: "sts", in: region)
+}

@@ -16,7 +16,7 @@ struct CredentialServices {
         webIdentityToken token: String,
         region: String
     ) throws(StoreError) -> S3Credentials.Known {
-        let endpoint = variable("AWS_ENDPOINT_URL_STS") ?? awsEndpoint(of: "sts", in: region)
+        let endpoint = stsEndpoint(bucketRegion: region, variable: variable)
         let fields: Fields = [
             ("Action", "AssumeRoleWithWebIdentity"), ("RoleArn", role),
             ("RoleSessionName", variable("AWS_ROLE_SESSION_NAME") ?? "etcd-operator"),
