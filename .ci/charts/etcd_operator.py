@@ -14,6 +14,7 @@ MONITORING = {
     "dashboard": {"enabled": True},
 }
 COMPONENT = {"app.kubernetes.io/component": "etcd-operator"}
+NO_ISTIO = {"sidecar.istio.io/inject": "false", "istio.io/dataplane-mode": "none"}
 
 
 def install(release: str = "app", /, **values: Any) -> list[Any]:
@@ -52,7 +53,7 @@ class OperatorChart(unittest.TestCase):
         selector = {"app.kubernetes.io/name": app, "app.kubernetes.io/instance": release}
         spec = deployment(objects)
         self.assertEqual(spec["selector"], {"matchLabels": selector})
-        self.assertEqual(spec["template"]["metadata"]["labels"], selector | COMPONENT)
+        self.assertEqual(spec["template"]["metadata"]["labels"], selector | COMPONENT | NO_ISTIO)
         self.assertIn(f"--lease-name={name}", container(objects)["args"])
 
     def test_names_and_selectors_are_those_of_the_released_chart(self) -> None:
@@ -100,9 +101,17 @@ class OperatorChart(unittest.TestCase):
             own = {"role": "reader"} if item["kind"] == "ServiceAccount" else {}
             self.assertEqual(metadata["annotations"], {"owner": "db"} | own)
         self.assertEqual(deployment(objects)["selector"]["matchLabels"], selector)
-        labels = selector | COMPONENT | {"team": "db", "tier": "control"}
+        labels = selector | COMPONENT | NO_ISTIO | {"team": "db", "tier": "control"}
         pod = deployment(objects)["template"]["metadata"]
-        self.assertEqual(pod, {"labels": labels, "annotations": {"owner": "pod"}})
+        annotations = {"owner": "pod", "linkerd.io/inject": "disabled"}
+        self.assertEqual(pod, {"labels": labels, "annotations": annotations})
+
+    def test_values_can_put_the_operator_into_a_mesh(self) -> None:
+        labels, annotations = {"sidecar.istio.io/inject": "true"}, {"linkerd.io/inject": "enabled"}
+        objects = install(podLabels=labels, podAnnotations=annotations)
+        pod = deployment(objects)["template"]["metadata"]
+        self.assertLessEqual(labels.items(), pod["labels"].items())
+        self.assertEqual(pod["annotations"], annotations)
 
     def test_the_digest_pins_the_operator_and_the_members(self) -> None:
         digest = "sha256:" + "a" * 64

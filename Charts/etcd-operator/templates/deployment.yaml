@@ -1,6 +1,9 @@
 {{- $labels := include "etcd-operator.labels" . }}
 {{- /* A cluster's NetworkPolicy admits the operator by this label, so no value may change it. */}}
 {{- $podLabels := merge (dict "app.kubernetes.io/component" "etcd-operator") (.Values.podLabels | default dict) }}
+{{- /* A service mesh may block the agents' port, which is in no Service. The values override these. */}}
+{{- $podLabels = merge $podLabels (.Values.commonLabels | default dict) (dict "sidecar.istio.io/inject" "false" "istio.io/dataplane-mode" "none") }}
+{{- $podAnnotations := merge (dict) (.Values.podAnnotations | default dict) (.Values.commonAnnotations | default dict) (dict "linkerd.io/inject" "disabled") }}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -13,7 +16,7 @@ spec:
     matchLabels: {{- $labels | nindent 6 }}
   template:
     metadata:
-      {{- include "etcd-operator.metadata" (dict "root" . "labels" $podLabels "annotations" .Values.podAnnotations) | nindent 6 }}
+      {{- include "etcd-operator.metadata" (dict "root" . "labels" $podLabels "annotations" $podAnnotations) | nindent 6 }}
     spec:
       serviceAccountName: {{ include "etcd-operator.name" . }}
       enableServiceLinks: false
