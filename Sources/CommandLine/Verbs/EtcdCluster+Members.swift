@@ -1,6 +1,23 @@
 package import ClusterAPI
+import Planning
 
 extension EtcdCluster {
+    /// For a command that needs a running member and finds none.
+    var noRunningMember: CommandFailure {
+        guard status?.phase == Plan.Phase.standby.rawValue else {
+            return CommandFailure(
+                .failed,
+                "\(name.argument) has no running member",
+                remedy: "run `etcd-operator plan \(name.argument)` to see why"
+            )
+        }
+        return CommandFailure(
+            .failed,
+            "\(name.argument) is a standby, which serves no clients until it is promoted",
+            remedy: "run this command on its source"
+        )
+    }
+
     package func member(named member: String) throws -> MemberStatus {
         let members = status?.members ?? []
         if let found = members.first(where: { $0.name == member }) { return found }

@@ -64,7 +64,7 @@ package struct TopCommand<Source: ClusterSource>: AsyncParsableCommand {
         let members = (cluster.status?.members ?? [])
             .filter { $0.role != .learner && $0.health != .stopped }
         if !members.isEmpty { return members }
-        throw CommandFailure(.failed, "\(cluster.name.argument) has no running member")
+        throw cluster.noRunningMember
     }
 
     private func show(
