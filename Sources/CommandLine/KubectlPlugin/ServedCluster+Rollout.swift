@@ -10,6 +10,13 @@ extension ServedCluster {
         try patch(spec: spec, dryRun: dryRun, outcome: "set to restart its members", shownAs: label)
     }
 
+    /// What to check if no operator reads the latest spec. Nil once one has.
+    func unreadSpecHint() throws -> String? {
+        if let status = try status(), status.observedGeneration >= generation { return nil }
+        return "no operator has read the latest spec; check that one is running, and that its "
+            + "watchNamespaces is empty or includes \(name.namespace)"
+    }
+
     /// - Parameter stored: Evaluated only once the operator has read the spec.
     func rolloutProgress(_ stored: @autoclosure () throws -> ClusterRecord?) throws
         -> RolloutProgress

@@ -57,9 +57,13 @@ struct NamedCluster: KubectlBackend, PlanSource, DescriptionSource, UsageSource 
     @OptionGroup var kubectl: Kubectl
 
     func showPlans(as format: OutputFormat?) throws {
-        let cluster = try kubectl.cluster(words).resource()
+        let served = try kubectl.cluster(words)
+        let cluster = try served.resource()
         let reports = [PlanReport(cluster: cluster, operatorID: nil, isLocal: false)]
         Terminal.standardOutput.write(format?.text(of: reports, asList: false) ?? reports.text)
+        if let hint = try served.unreadSpecHint() {
+            Terminal.standardError.write("note: \(hint)\n")
+        }
     }
 
     func describe(_ show: ([ClusterDescription]) -> Void) throws {

@@ -43,8 +43,14 @@ extension Kubectl: RolloutSource {
         deadline: ContinuousClock.Instant?,
         _ look: (_ name: String, RolloutProgress) throws -> Bool
     ) async throws {
+        // A running operator reads an edit well within this time.
+        let overdue = ContinuousClock.now + Duration.seconds(10)
+        let hintTime = min(overdue, deadline ?? overdue)
         try await Self.poll {
             let served = try cluster(words)
+            if ContinuousClock.now >= hintTime, let hint = try served.unreadSpecHint() {
+                return try look(served.name.name, .waiting(hint))
+            }
             return try look(served.name.name, try served.rolloutProgress(try served.record()))
         }
     }
