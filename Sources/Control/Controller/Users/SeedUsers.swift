@@ -71,6 +71,11 @@ struct SeedUsersReader {
             )
             do throws(OperatorError) {
                 written.password = try await password(of: user)
+                // It has no password now, so the backup's is an earlier holder's of the name.
+                let isOwn = user.isManaged && !user.isInherited && record.phase == .bootstrapped
+                if restore != nil, isOwn, executor.userStore != nil {
+                    written.password = written.password ?? ""
+                }
             } catch {
                 let metadata: Logger.Metadata = ["user": "\(name)", "error": "\(error)"]
                 executor.logger.warning("cannot read a user's credentials", metadata: metadata)
