@@ -191,7 +191,7 @@ struct DeltaSession: Sendable {
         var failures = 0
         while !Task.isCancelled {
             guard writer.users.isCopyDue else {
-                await host.sleep(.seconds(600), usersChanged)
+                await host.sleep(.seconds(1), usersChanged)
                 continue
             }
             let start = host.clocks.monotonicNow()
