@@ -176,7 +176,7 @@ spec:
                     type: string
                     pattern: ^([a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*)?$
                     maxLength: 253
-                    description: StorageClass of each member's PersistentVolumeClaim. If unset, the default class is used. Existing volumes keep their class. Kubernetes only.
+                    description: StorageClass of each member's PersistentVolumeClaim. If unset, the default class is used. Naming another class replaces the members, one at a time. Kubernetes only.
                   ephemeral:
                     type: boolean
                     description: If true, data is kept in an emptyDir, for tests. A member loses its data with its Pod, and the cluster loses all of it with all Pods or with the EtcdCluster. An edit that needs new Pods replaces the members. Kubernetes only.
@@ -1935,7 +1935,7 @@ spec:
                         description: Revision to restore to.
                   allowOldUsers:
                     type: boolean
-                    description: The delta log records that users or roles changed, but not how, so a restore past such a change is rejected by default. If true, the restore proceeds with the users and roles of the preceding full backup.
+                    description: A restore past a change of users or roles that the store lacks is rejected by default. If true, it proceeds with the last users and roles that were saved.
                 x-kubernetes-map-type: atomic
                 x-kubernetes-validations:
                 - rule: '!has(self.id) || (self.id != ''former-life'' && !self.id.startsWith(''data-loss-''))'

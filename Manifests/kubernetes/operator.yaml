@@ -193,6 +193,10 @@ spec:
         app.kubernetes.io/component: etcd-operator
         app.kubernetes.io/instance: etcd-operator
         app.kubernetes.io/name: etcd-operator
+        istio.io/dataplane-mode: none
+        sidecar.istio.io/inject: "false"
+      annotations:
+        linkerd.io/inject: disabled
     spec:
       serviceAccountName: etcd-operator
       enableServiceLinks: false

@@ -70,6 +70,7 @@ import Testing
 
     @Test func `rule 11: started without a log is refused and not seeded again`() {
         let seen = Orders.cluster(Orders.record(.started), directory: .empty, running: false)
+            .with { $0.members[0].hasLog = true }
         #expect(plan(seen).steps.isEmpty)
         #expect(plan(seen).notes.allSatisfy { $0.reason == .bootstrapRefused })
         let gone = Orders.cluster(Orders.record(.started), directory: .gone, running: false)
@@ -91,7 +92,7 @@ import Testing
             .ended(1, .stopped, served: false)
         #expect(plan(stopped).steps.isEmpty)
         let unseen = Orders.cluster(Orders.record(.started), directory: .empty, running: false)
-            .ended(1, .unseen(lastWords: ""), witnessed: false)
+            .ended(1, .unseen(lastWords: ""), witnessed: false).with { $0.members[0].hasLog = true }
         #expect(plan(unseen).steps.isEmpty)
     }
 

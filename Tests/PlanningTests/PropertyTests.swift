@@ -99,7 +99,9 @@ import Testing
             }
         case .resetFailedStart(let name):
             let observed = seen.members.first { $0.name == name }
-            hold(observed?.directory == .empty && observed?.exits.last?.witnessed == true)
+            let isUnwritten = record.phase == .started && seen.members.allSatisfy(\.hasLostData)
+            hold(observed?.directory == .empty)
+            hold(observed?.exits.last?.witnessed == true || isUnwritten)
         case .stop where record.recovery != nil && record.desired != .deleted:
             hold(record.recovery?.phase == .stopping && ClusterView(record, seen).hasLostQuorum)
         case .stop(let names) where record.desired == .up && seen.spec.replicas > 0:
@@ -165,7 +167,7 @@ import Testing
             .update(let name) where hasBegun(name, seen),
             .rollBack(let name, _) where hasBegun(name, seen) || !isRunning(name, seen):
             break
-        case .beginRollout, .haltRollout, .finishRollout:
+        case .beginRollout, .haltRollout, .finishRollout, .moveByReplacement:
             // They write to the record alone.
             hold(record.phase != .planned && record.desired == .up)
             let isUnderWay = record.members.contains { $0.next != nil || $0.lastGood != nil }

@@ -147,7 +147,7 @@ package actor ClusterWorker {
     private func runStages() async -> Duration {
         await statusWriter.loadOnce()
         guard let spec = await specs.current(at: clocks.monotonicNow()) else { return .seconds(10) }
-        reporter.firstError = nil
+        (reporter.firstError, reporter.isQueued) = (nil, false)
         await collectBackgroundStep()
         await journalUserChanges()
 
@@ -221,6 +221,7 @@ package actor ClusterWorker {
         seen.users = spec.users
         seen.users.claimed = userState?.claimed ?? []
         seen.upkeepNotes = executor.storage.upkeepNotes
+        seen.successorRefusal = executor.storage.successorRefusal
         seen.replacement = commands.replacement
         if let request = spec.replacementRequest {
             // A request that was refused must not be granted later, when the user has moved on.

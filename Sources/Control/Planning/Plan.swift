@@ -83,6 +83,10 @@ package struct Note: Hashable, Sendable {
     package var member: String
     /// It will not end by itself, so the cluster is `Stalled`, as with any `unmet` note.
     var needsUser = false
+    /// Although it is `unmet`, healing or the platform may yet end it.
+    var mayPass = false
+    /// Nil for the usual one of its reason.
+    var remedy: Remedy?
 
     package init(_ weight: Weight, _ reason: Reason, _ message: String, member: String = "") {
         self.weight = weight

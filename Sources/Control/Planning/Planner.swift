@@ -51,6 +51,7 @@ package struct Planner {
         { $0.repairConfiguration($1) },
         { $0.clearQuotaAlarm(&$1) },
         // Converge on the spec.
+        { cluster, _ in cluster.makeRoomForMove() },
         { $0.scale($1) },
         { $0.rollOut($1) },
         { $0.maintain(&$1) },

@@ -33,8 +33,7 @@ package struct ClusterContext: Sendable {
     let claimViews = ViewCache { ClaimView($0) }
     /// Where the operator's own Pods run.
     var operatorNamespace = ""
-    /// The number of zones that have Nodes.
-    var zoneCount: @Sendable () -> Int = { 0 }
+    var zones: @Sendable (ClusterSpec.Pod) -> Zones = { _ in Zones() }
     /// The cached EtcdBackups that name the cluster.
     var backupRequests: @Sendable () -> [EtcdBackup] = { [] }
     /// The simulator replaces these two and `sleep`.

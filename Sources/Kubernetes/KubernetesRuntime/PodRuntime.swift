@@ -31,6 +31,7 @@ package final class PodRuntime: Runtime, Placement, Volumes {
     let saves = Mutex<[String: UnsavedData]>([:])
     /// Why objects that the spec asks for are not in place, and since when on the monotonic clock.
     private let unapplied = Mutex<(errors: [OperatorError], since: Duration)?>(nil)
+    let refusedSuccessor = Mutex<Absence?>(nil)
     /// As the worker last passed it.
     let record = Mutex<ClusterRecord?>(nil)
 
@@ -94,6 +95,7 @@ package final class PodRuntime: Runtime, Placement, Volumes {
         if outcome.applied.contains(where: { $0.createsClaim(for: record.workPodName) }) {
             outcome = await maintainObjects(of: record)
         }
+        await checkSuccessor(in: record)
         let expansions = await growVolumes(of: record)
         records.publisher.setPendingActions(outcome.pending + expansions)
         let placement = zones.survey(record)
@@ -182,6 +184,9 @@ package final class PodRuntime: Runtime, Placement, Volumes {
     func objectState(of record: ClusterRecord) -> ObjectState {
         var state = ObjectState(record, at: context.clocks.wallNow())
         state.defaults = context.podDefaults
+        if record.accepted.spec.zoneSpread == .required {
+            state.hasBarredZone = context.zones(record.podForNewMembers).hasBarred
+        }
         state.revision = records.revisions?.latest
         state.volumeNeed = volumeNeed(of: record)
         return state

@@ -43,7 +43,7 @@ final class Supervisor: Sendable {
     private let logger: Logger
     private let scopes: [Scope]
     private let nodes: Informer
-    private let zones = ZoneCounter()
+    private let zones = ZoneCache()
     private let deletion: DataDeletion
     private let fleet = Fleet(sharesMachine: false)
     private let threads: [WorkerThread] = (0..<4).map { _ in WorkerThread() }
@@ -255,6 +255,7 @@ final class Supervisor: Sendable {
 
     /// Ignores heartbeats.
     private func nodeChanged(_ old: Object?, _ new: Object?) {
+        if old?["spec"] != new?["spec"] || old?.labels != new?.labels { zones.forget() }
         guard let old, let new else { return }
         if NodeView(old) == NodeView(new) { return }
         for scope in scopes {
@@ -299,9 +300,7 @@ final class Supervisor: Sendable {
             logger: logger
         )
         context.operatorNamespace = configuration.operatorNamespace
-        context.zoneCount = { [nodes, zones] in
-            zones.count(of: nodes.objects, at: Clocks.machine.monotonicNow())
-        }
+        context.zones = { [nodes, zones] pod in zones.zones(of: nodes.objects, for: pod) }
         context.backupRequests = {
             EtcdBackup.requests(for: name, in: scope.backups.objects(in: group))
         }

@@ -29,7 +29,7 @@ extension EtcdCluster {
             optional: \.spec.storage.storageClassName,
             .className,
             "StorageClass of each member's PersistentVolumeClaim. If unset, the default class is "
-                + "used. Existing volumes keep their class. Kubernetes only."
+                + "used. Naming another class replaces the members, one at a time. Kubernetes only."
         ),
         SchemaField.boolean(
             "spec.storage.ephemeral",

@@ -34,7 +34,8 @@ package enum Convergence: String, CaseIterable, Hashable, Sendable, Codable {
         case .staged:
             "restarts the members one at a time. Turning TLS on or off also replaces them, and "
                 + "restarts them again"
-        case .newVolumes: "applies only to the volumes of members that are added afterwards"
+        case .newVolumes:
+            "applies to the volumes of new members, which replace those of another storage class"
         case .creation: "has no effect once the cluster exists"
         case .restore:
             "stops all members and restores the cluster, once per id; the previous data is kept"

@@ -27,7 +27,10 @@ extension ClusterWorker {
         for step in plan.steps {
             let reason = plan.reason(for: step)
             if !step.isRestart { observer.history.invalidateProbes() }
-            if let others = fleet.acquirePermit(for: step, of: name) { return others }
+            if let others = fleet.acquirePermit(for: step, of: name) {
+                reporter.isQueued = true
+                return others
+            }
             let admission = await admitDisruption(by: step, seen)
             guard admission.isAdmitted else {
                 fleet.releasePermit(for: step, of: name)

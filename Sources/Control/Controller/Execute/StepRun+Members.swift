@@ -118,7 +118,9 @@ extension StepRun {
     func trash(_ name: String) async throws(OperatorError) -> Outcome {
         // Report data that is in use before sending any request.
         try await memberData.checkMovable(name)
-        if let outcome = try await commitBarrier(for: name, votes: false) {
+        // Without a quorum, the planner trashes only a member that has never started.
+        let needsBarrier = seen.memberList != nil || record.member(name)?.launched != false
+        if needsBarrier, let outcome = try await commitBarrier(for: name, votes: false) {
             return outcome
         }
         let place = try await volumeTrash.moveToTrash(name, in: record)

@@ -54,7 +54,9 @@ extension StepRun {
         }
         // The member does not run with its old configuration, so none is kept for a rollback.
         // A new Pod ends any old process, and the old Pod may be unable to check for one.
-        if record.wantedLaunch(of: member)?.pod == member.launch?.pod {
+        let wanted = record.reconfiguredLaunch(of: member, keepsEngine: keepsEngine)
+        let hasNewImage = record.isOnKubernetes && wanted?.program != member.launch?.program
+        if wanted?.pod == member.launch?.pod, !hasNewImage {
             try await memberData.checkUnused(name)
         }
         try await changeMembers { $0.reconfigure(member, keepsEngine: keepsEngine) }

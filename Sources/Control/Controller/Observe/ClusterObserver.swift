@@ -162,6 +162,7 @@ final class ClusterObserver {
         observed.killedAt = process.killedAt
         observed.drainingNode = process.drainingNode
         observed.receivesClients = process.receivesClients
+        (observed.podFault, observed.claim) = (process.podFault, volume.claim)
         observed.isNameResolved = process.isNameResolved
         if case .running = process.state {
             observed.probe = Probe(.unknown)

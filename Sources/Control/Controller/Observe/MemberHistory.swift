@@ -18,6 +18,7 @@ package struct MemberHistory {
     private var servingSince: Duration?
     private var firstServingAt: Duration?
     private var withoutFilesSince: Duration?
+    private var withoutClientsAt: Duration?
     /// The applied index, and the bytes received before anything is applied.
     private var progress: (index: UInt64, bytes: Int64, since: Duration)?
     /// The process's count of bytes at `loadingAt`, or when it was first observed.
@@ -88,6 +89,7 @@ package struct MemberHistory {
             }
         }
         updateLoading(member, at: now)
+        if !member.receivesClients { withoutClientsAt = now }
         withoutFilesSince = member.runsWithoutFiles ? withoutFilesSince ?? now : nil
         let reached = (member.probe.appliedIndex ?? 0, member.received ?? 0)
         // A member cannot stall before its first start.
@@ -147,6 +149,7 @@ package struct MemberHistory {
         member.loadingAt = loadingAt
         member.hasServed = hasServed
         member.withoutFilesSince = withoutFilesSince
+        member.withoutClientsAt = withoutClientsAt
         member.stalledSince = progress?.since
         member.slowSyncs = slowSyncs.count
         member.stoppedAt = stoppedAt

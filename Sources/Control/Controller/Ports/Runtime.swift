@@ -109,6 +109,8 @@ package struct ProcessObservation: Hashable, Sendable {
     package var drainingNode: String?
     /// False while the runtime keeps clients away from it.
     package var receivesClients = true
+    /// See `MemberObservation.podFault`.
+    package var podFault: String?
     /// False if its host name has not resolved to its current address yet.
     package var isNameResolved = true
 

@@ -47,6 +47,7 @@ package struct VolumeObservation: Hashable, Sendable, Codable {
     package var received: Int64?
     /// The bytes that the member's process has read, written or paged in.
     package var processedBytes: Int64?
+    package var claim: ClaimFacts?
 
     package init(state: DirectoryState) {
         self.state = state
@@ -79,6 +80,9 @@ package protocol ClusterStorage: Sendable {
 
     /// What the last `maintain` could not put in place, apart from the members themselves.
     var upkeepNotes: [Note] { get }
+
+    /// See `Observation.successorRefusal`. It is as of the last `maintain`.
+    var successorRefusal: Absence? { get }
 
     /// The uids of deleted clusters that had this one's name; nil if there are none. Throws if
     /// there is data of one that is not known to be deleted (safety rule 11).
@@ -208,4 +212,6 @@ package protocol SeedBuilder: Sendable {
 
 extension ClusterStorage {
     package var upkeepNotes: [Note] { [] }
+
+    package var successorRefusal: Absence? { nil }
 }

@@ -10,7 +10,20 @@ extension Reporter {
             // A user may have removed the stored status to allow a new bootstrap.
             previous = try? await records.status()
         }
-        let new = Planning.status(of: seen, plan: plan, failure: failure, previous: previous)
+        let ages = waits.ages(
+            of: plan,
+            seen,
+            failure: failure,
+            isQueued: isQueued,
+            previous: previous
+        )
+        let new = Planning.status(
+            of: seen,
+            plan: plan,
+            failure: failure,
+            previous: previous,
+            waited: ages
+        )
         let outcome = await statusWriter.write(new)
         if let error = outcome.failure { logError("cannot write the status", error) }
         guard outcome.isNew else { return }

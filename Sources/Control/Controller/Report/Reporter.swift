@@ -19,6 +19,9 @@ final class Reporter {
     /// The steps that have begun and have no journal line yet.
     var unfinishedSteps: [JournalEntry] = []
     var savedBackupRequests: [EtcdBackup]?
+    var waits = WaitClock()
+    /// The current reconcile's step waits for a permit.
+    var isQueued = false
     /// Used to count repetitions. The count of an older event restarts at one.
     private var recentEvents: [Event] = []
     private var notes: [Note] = []

@@ -151,6 +151,7 @@ package struct DryRun {
         case .rollBack(let name, let why):
             if let member = record.member(name) { change { $0.rollBack(member, why: why) } }
             end(name, .stopped)
+        case .moveByReplacement(let name): change { $0.moveByReplacement(name) }
         case .haltRollout(let why): change { $0.rollout?.halted = why }
         case .finishRollout:
             if let rollout = record.rollout {

@@ -117,7 +117,9 @@ struct DisruptionBudget {
 
     /// An unreachable member cannot be stopped, but its removal has fenced it.
     private func mayTrash(_ member: MemberView) -> Bool {
-        isUnlisted(member) && (isAtRest(member) || member.observed.process == .unreachable)
+        // No quorum can remove it, and the recovered cluster will not list it.
+        if member.hasNoPlace, cluster.hasLostQuorum { return true }
+        return isUnlisted(member) && (isAtRest(member) || member.observed.process == .unreachable)
             && findings.blocked[member.name]?.reason != .foreignData
     }
 
@@ -181,6 +183,9 @@ struct DisruptionBudget {
     /// A rollout is optional, so it needs a cluster with nothing else wrong or in progress.
     var refusalToRollOut: Verdict? {
         if let blocker = rolloutBlocker { return holdRollout(blocker) }
+        if let refusal = cluster.seen.successorRefusal, !cluster.isSurging {
+            return holdRollout("for the API server to accept the new Pod: \(refusal.message)")
+        }
         return cluster.awaitsDowngrade ? holdRollout("for etcd to lower the storage version") : nil
     }
 

@@ -71,10 +71,22 @@ extension ClusterView {
                 // With a quorum, a member on a blank volume is replaced.
                 note.needsUser =
                     absence.needsUser == true || absence.cause == .blank && !voters.hasQuorum
+                if !note.isForUser { note.remedy = remedy(for: absence, of: member) }
                 findings.add(note)
             }
         case .intact, .empty, .damaged, .gone, .aside: return
         }
+    }
+
+    func remedy(for absence: Absence, of member: MemberView) -> Remedy {
+        if absence.awaits == .node {
+            let isMoved = !spec.pod.isPlaced(like: record.applied.spec.pod)
+            return absence.isTiedToVolume == true && isMoved
+                ? .correctSpec("spec.pod") : .addCapacity
+        }
+        if absence.cause == .podCannotRun { return .correctSpec("spec.image or spec.pod") }
+        guard member.record.launched else { return .investigate }
+        return voters.hasQuorum ? .replace(member.name) : .declareLost(member.name)
     }
 
     /// A member that a user removed must not be started again: its peers would reject it.

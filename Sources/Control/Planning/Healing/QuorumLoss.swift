@@ -38,6 +38,10 @@ extension ClusterView {
         let what =
             causes.isEmpty
             ? "unmanaged voters are considered lost" : causes.joined(separator: ", and ")
+        if let unplaced = members.first(where: \.hasNoPlace) {
+            let why = "\(what), and \(unplaced.name) has never started, so it has none"
+            return [.act(.trash(member: unplaced.name), because: why)]
+        }
         if let unknown = memberWithUnknownData {
             let why = "\(what), and the state of \(unknown.name)'s data is unknown"
             return [findings.refuse(.quorumUnknown, why)]

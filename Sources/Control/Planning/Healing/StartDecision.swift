@@ -56,11 +56,16 @@ enum StartDecision: Hashable {
         case .started:
             if !member.record.launched { return .start(.new) }
             if member.failedFirstStart { return .withdraw }
+            let hasOtherLog = record.members.contains { $0.hasLog && $0.name != member.name }
+            let advice =
+                hasOtherLog && !member.record.hasLog
+                ? "It is replaced once the others have started"
+                : "If this cluster never served clients, delete it and its data, and create it "
+                    + "again"
             return refusal(
                 member,
                 "it was started before but has no WAL; bootstrapping it again could lose "
-                    + "acknowledged writes. If this cluster never served clients, delete it and "
-                    + "its data, and create it again"
+                    + "acknowledged writes. \(advice)"
             )
         case .bootstrapped:
             if member.id == nil { return .notYet }

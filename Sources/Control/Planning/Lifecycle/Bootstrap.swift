@@ -101,6 +101,7 @@ extension ClusterView {
             let why = "\(health), and every member has a WAL"
             return [.act(.markBootstrapped, because: why, .bootstrapping)]
         }
+        if let again = restartUnwrittenCluster(findings) { return [again] }
         let starts = startStoppedMembers(&findings) + repairConfiguration(findings)
         guard starts.isEmpty else { return starts.map { $0.during(.bootstrapping) } }
         if let why = reasonToCompleteWithoutAllWALs(health) {
@@ -115,6 +116,22 @@ extension ClusterView {
         let restarts = restartUnresponsiveMembers(findings)
         let idle = findings.idleWait?.during(.bootstrapping) ?? findings.blockedProposal() ?? wait
         return restarts + [idle]
+    }
+
+    /// A member syncs its WAL before it votes, and no endpoint is published yet. So if none has
+    /// ever shown a WAL, as after a power loss at the first start, they can all begin again.
+    private func restartUnwrittenCluster(_ findings: Findings) -> Proposal? {
+        let launched = members.filter(\.record.launched)
+        // `startStoppedMembers` handles the exits that this operator has seen.
+        let isUnwritten = members.allSatisfy { member in
+            let isBlank =
+                member.record.launched ? member.directory == .empty : member.directory.isBlank
+            return isBlank && member.observed.process == .none && !member.record.hasLog
+                && member.observed.exits.last?.witnessed != true
+        }
+        guard isUnwritten, !launched.isEmpty, findings.blocked.isEmpty else { return nil }
+        let steps = launched.map { Step.resetFailedStart(member: $0.name) }
+        return .act(steps, because: "no member has written anything yet", .bootstrapping)
     }
 
     /// A power loss can take the WAL of a member that had just started. Once the cluster counts as

@@ -12,6 +12,7 @@ extension ClusterView {
         if isSurging, let begin = beginRollout() { return [begin] }
         guard voters.hasQuorum else { return [] }
         if staying.count > wanted { return leaving.isEmpty ? scaleDown(findings) : [] }
+        if givesWayToRestore { return [] }
         // An upgrade of the only member raises the cluster version, which a new one must match.
         if staying.map(\.update) == [.probation], !joinsWithRollout { return [] }
         let size = counted(staying.count, "member")
@@ -63,6 +64,11 @@ extension ClusterView {
         let step = Step.markForRemoval(member: member.name, departure)
         // An old member leaves only after its replacement was seen to hold the same data.
         if isOutdated(member) {
+            let unready = updated.first { $0.health == .healthy && !$0.observed.receivesClients }
+            if let new = unready, member.observed.receivesClients, !member.hasDeletedClaim {
+                let what = "\(new.name) to receive clients"
+                return [.wait(for: what, because: rolloutProgress, .rollingOut)]
+            }
             let since = updated.compactMap(\.observed.servingSince).max() ?? .zero
             let isHealthy = value(of: member, findings) > .doubtful
             let excluded = findings.lost.union(isHealthy ? [] : [member.name])

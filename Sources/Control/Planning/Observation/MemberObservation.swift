@@ -54,6 +54,12 @@ package struct MemberObservation: Hashable, Sendable {
     package var drainingNode: String?
     /// False while the runtime keeps clients away from it, as a Service does until a Pod is ready.
     package var receivesClients = true
+    /// When that was last false, on the monotonic clock.
+    package var withoutClientsAt: Duration?
+    /// How another container keeps its Pod from being ready.
+    package var podFault: String?
+    /// Nil where members have no PVCs.
+    package var claim: ClaimFacts?
     /// False if its host name has not resolved to its current address yet.
     package var isNameResolved = true
     /// The number of WAL syncs in the last five minutes that took over a second.
@@ -82,6 +88,19 @@ package struct MemberObservation: Hashable, Sendable {
     var failingWithoutProgressSince: Duration? {
         guard let failingSince, let loadingAt else { return failingSince }
         return min(max(failingSince, loadingAt), failingSince + Self.longestLoad)
+    }
+}
+
+/// A member's PVC.
+package struct ClaimFacts: Hashable, Sendable, Codable {
+    package let name: String
+    /// The storage class that it has, and the one that it was asked with.
+    package let classes: [String]
+    /// It exists only for as long as its Pod.
+    package let isDeleted: Bool
+
+    package init(name: String, classes: [String], isDeleted: Bool) {
+        (self.name, self.classes, self.isDeleted) = (name, classes, isDeleted)
     }
 }
 
@@ -145,6 +164,10 @@ package struct Absence: Hashable, Sendable, Codable {
     package var awaits: Awaited?
     /// True if only a person can end it.
     package var needsUser: Bool?
+    /// True if its Pod fits a node on which its volume cannot be used.
+    package var isTiedToVolume: Bool?
+    /// True if its Pod fits a node that another member's has.
+    package var needsOwnNode: Bool?
 
     package init(_ message: String, isTransient: Bool, cause: Cause? = nil) {
         self.cause = cause

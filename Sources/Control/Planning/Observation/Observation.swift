@@ -97,6 +97,8 @@ package struct Observation: Hashable, Sendable {
     package var users = DeclaredUsers()
     /// What the spec asks for around the members, such as a Service, and is not in place.
     package var upkeepNotes: [Note] = []
+    /// Why the API server would refuse the Pod that the rollout gives a member next.
+    package var successorRefusal: Absence?
     /// Nil unless a StatefulSet is being adopted.
     package var adoption: AdoptionObservation?
     /// The step that is running in the background, across reconciles.

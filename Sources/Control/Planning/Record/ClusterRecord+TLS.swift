@@ -59,6 +59,9 @@ extension ClusterRecord {
     package mutating func accept(_ cluster: EtcdCluster) {
         let before = tlsSpec
         noteRestart(at: cluster.spec.restartedAt)
+        if cluster.spec.storage.storageClassName != accepted.spec.storage.storageClassName {
+            movesVolumes = true
+        }
         accepted = cluster
         retiringTLS = !cluster.spec.tls.isEnabled && usesTLS ? before : nil
     }

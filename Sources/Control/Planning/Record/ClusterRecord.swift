@@ -84,6 +84,9 @@ package struct ClusterRecord: Hashable, Sendable {
     @Shared package internal(set) var ledger: UserLedger?
     /// Counts the ledger's changes, so that each reaches the backup store.
     package internal(set) var ledgerVersion: Int?
+    /// True once `spec.storage.storageClassName` was edited. Earlier releases left members on their
+    /// old class, and an upgrade of the operator must replace none.
+    var movesVolumes: Bool?
     /// Set from a stop of a cluster with backups until the stores know of the next start.
     @Shared package var plannedStop: PlannedStop?
     /// Set until every member has the desired configuration.
@@ -192,7 +195,7 @@ extension ClusterRecord {
 
     package var slots: [Slot] { members.map(\.slot) }
 
-    var isOnKubernetes: Bool { members.contains { $0.slot.domain != nil } }
+    package var isOnKubernetes: Bool { members.contains { $0.slot.domain != nil } }
 
     /// The port block to use if the spec leaves the choice to the operator. During a move between
     /// blocks, this is the old one.
@@ -332,6 +335,7 @@ extension ClusterRecord: Codable {
         case formerRestarts, unusedSeeds, vacatedPorts, defaultLeases, refusedRestores
         case rollout, defaults, objectDefaults, scheduleOffset, accepted, applied, retiringTLS
         case source, sourceFolder, origins, inheritance, ownUsers, ledger, ledgerVersion
+        case movesVolumes
         case unmanagedVoters = "strangers"
         case plannedStop
     }
@@ -392,6 +396,7 @@ extension ClusterRecord: Codable {
         inheritance = try fields.optional(.inheritance)
         ledger = try fields.optional(.ledger)
         ledgerVersion = try fields.optional(.ledgerVersion)
+        movesVolumes = try fields.optional(.movesVolumes)
     }
 
     package func encode(to encoder: any Encoder) throws {
@@ -427,6 +432,7 @@ extension ClusterRecord: Codable {
         try fields.encodeIfPresent(ownUsers, forKey: .ownUsers)
         try fields.encodeIfPresent(ledger, forKey: .ledger)
         try fields.encodeIfPresent(ledgerVersion, forKey: .ledgerVersion)
+        try fields.encodeIfPresent(movesVolumes, forKey: .movesVolumes)
         try fields.encodeIfPresent(rollout, forKey: .rollout)
         try fields.encodeIfPresent(plannedStop, forKey: .plannedStop)
         try fields.encodeIfPresent(defaults, forKey: .defaults)

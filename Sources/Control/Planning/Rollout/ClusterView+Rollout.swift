@@ -5,11 +5,14 @@ extension ClusterView {
     /// Staying members that need a new configuration or a replacement.
     var outdated: [MemberView] { staying.filter(isOutdated) }
 
-    func isOutdated(_ member: MemberView) -> Bool { record.isOutdated(member.record) }
+    func isOutdated(_ member: MemberView) -> Bool {
+        record.isOutdated(member.record) || needsNewVolume(member)
+    }
 
     /// Members must be replaced rather than restarted: their address, disk or engine changes, or
     /// they are being adopted. A new member joins before each old one leaves.
     package var isSurging: Bool {
+        if staying.contains(where: needsNewVolume) { return true }
         let outdated = outdated.map(\.record)
         guard !outdated.isEmpty, record.rollout?.halted == nil else { return false }
         guard record.rollout != nil, !record.isAdopting else { return true }
@@ -26,7 +29,7 @@ extension ClusterView {
     /// proven that configuration, or the learner already has it, or the last one's version is gone.
     package var joinsWithRollout: Bool {
         guard let rollout = record.rollout, rollout.halted == nil else { return false }
-        return isSurging || hasUpgradedAllVoters
+        return isSurging || hasUpgradedAllVoters || record.rollsOutImage
             || staying.contains { member in
                 guard member.record.launch != nil else { return false }
                 if member.isJoining { return !record.isLaunchedOtherwise(member.record) }
@@ -47,6 +50,8 @@ extension ClusterView {
         let state =
             if record.isAdopting || record.adoption?.isActive == true {
                 "managed by this operator"
+            } else if staying.contains(where: needsNewVolume) {
+                "on new PVCs"
             } else if record.members.contains(where: record.hasOldPeerScheme) {
                 "on \(record.rollout?.tls?.securesPeers == true ? "https" : "http") peer URLs"
             } else if record.members.contains(where: record.isLeftFromSurge) {

@@ -13,6 +13,7 @@ extension ClusterView {
     }
 
     private func rollBack(_ member: MemberView) -> Proposal? {
+        if let move = moveByReplacement(member) { return move }
         let name = member.name
         switch member.update {
         case .current: return nil
@@ -86,12 +87,25 @@ extension ClusterView {
         if isLockedOutByUpdate(member) {
             return "denies the operator access with the new TLS settings (\(member.probe.message))"
         }
+        if let failure = lackOfClients(of: member) { return failure }
         let failsAlone = member.observed.hasFailedRestart && voters.hasQuorum
         guard member.health == .unresponsive, failsAlone || keepsSmallClusterDown(member) else {
             return nil
         }
         let duration = seconds(since: member.observed.failingSince)
         return "has been unhealthy for \(duration) with the new configuration"
+    }
+
+    /// The member serves, but its new Pod does not stay ready. Without a known fault, it may be
+    /// pulling a sidecar's image.
+    private func lackOfClients(of member: MemberView) -> String? {
+        let (fault, healing) = (member.observed.podFault, spec.healing)
+        guard member.hasNewPod, member.update == .probation, !member.observed.receivesClients,
+            let since = member.observed.servingSince,
+            elapsed(since: since) >= healing.unhealthyAfter
+                + (fault == nil ? healing.nodeTimeout : .zero)
+        else { return nil }
+        return "gets no clients with the new configuration: \(fault ?? "its Pod is not ready")"
     }
 
     /// A new image or Pod template can keep the member from being placed at all.

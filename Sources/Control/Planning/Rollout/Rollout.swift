@@ -21,6 +21,8 @@ package struct Rollout: Hashable, Sendable, Codable {
     package var tls: RolloutTLS?
     /// The etcd release that updated members report; nil if it is not known.
     package var version: String?
+    /// True once a member's volume has ruled out the target's placement.
+    package var replacesMembers: Bool?
 
     package init(target: EtcdCluster, goal: EtcdCluster, program: String, sha256: String) {
         self.target = target
@@ -115,6 +117,21 @@ extension ClusterRecord {
         return rollout.target.spec.pod
     }
 
+    /// The rollout gives the members another image of the same etcd. New members get it at once,
+    /// because the old one may be impossible to pull.
+    package var rollsOutImage: Bool {
+        guard isOnKubernetes, let rollout, rollout.halted == nil,
+            rollout.target.spec.renewsProgram(of: applied.spec),
+            rollout.target.spec.tls == applied.spec.tls
+        else { return false }
+        if case .etcd(let new?, _, _) = rollout.target.spec.engine,
+            case .etcd(let old?, _, _) = applied.spec.engine
+        {
+            return new == old
+        }
+        return rollout.target.spec.engine == applied.spec.engine
+    }
+
     /// Whether the member needs a new configuration or a replacement.
     package func isOutdated(_ member: Member) -> Bool {
         member.adopted != nil || isMisplaced(member) || isLaunchedOtherwise(member)
@@ -126,11 +143,13 @@ extension ClusterRecord {
     }
 
     /// Whether the rollout must replace the member, because its data would not survive the change:
-    /// it is in another engine's format, or in a Pod that has to be recreated.
+    /// it is in another engine's format, in a Pod that has to be recreated, or on a volume that
+    /// cannot follow.
     package func cannotUpdateInPlace(_ member: Member) -> Bool {
         guard let rollout, let launch = member.launch else { return false }
         let spec = rollout.target.spec
         if launch.isEmbedded != spec.isEmbedded { return true }
+        if rollout.replacesMembers == true, !spec.pod.isPlaced(like: launch.pod) { return true }
         return spec.storage.isEphemeral
             && (launch.program != rollout.program || launch.pod ?? ClusterSpec.Pod() != spec.pod)
     }
@@ -164,7 +183,11 @@ extension ClusterRecord {
     package func reconfiguredLaunch(of member: Member, keepsEngine: Bool) -> LaunchRecord? {
         guard keepsEngine, let rollout, let launch = member.launch,
             launch.isEmbedded != rollout.target.spec.isEmbedded
-        else { return wantedLaunch(of: member) }
+        else {
+            let wanted = wantedLaunch(of: member)
+            let isTied = self.rollout?.replacesMembers == true && member.hasLog
+            return isTied ? wanted?.placed(like: member.launch?.pod) : wanted
+        }
         // Take the engine from the member: the rollout that set it may never have finished.
         var spec = rollout.target.spec
         spec.engine =

@@ -41,11 +41,14 @@ extension ClusterView {
     /// Why a member cannot run in a Pod that the spec no longer asks for. A bad template can pass
     /// its probation, as a tight memory limit does, and then has no rollback.
     private func failureInPod(_ member: MemberView) -> String? {
-        guard !member.isLeaving, member.update == .current, !member.isRunning,
-            let launch = member.record.launch, launch.pod ?? ClusterSpec.Pod() != spec.pod,
-            member.record.launched,
+        guard !member.isLeaving, [.current, .rollingBack].contains(member.update),
+            !member.isRunning, member.record.launched,
+            let launch = member.record.next ?? member.record.launch,
             hasNotServed(member, for: spec.healing.unhealthyAfter)
         else { return nil }
+        let hasNewImage =
+            record.isOnKubernetes && spec.renewsProgram(of: record.spec(behind: launch))
+        guard hasNewImage || launch.pod ?? ClusterSpec.Pod() != spec.pod else { return nil }
         switch member.directory {
         case .unreachable(let absence):
             let blamesPod = absence.cause == .podCannotRun || absence.cause == .outOfMemory
@@ -86,11 +89,22 @@ extension ClusterView {
         let outdated = outdated
         guard let member = outdated.last(where: { !isLeader($0) }) ?? outdated.first else {
             guard members.allSatisfy({ $0.update == .current }) else { return [] }
+            // Its volume may yet turn out to rule out the new placement.
+            let isUnplaced = members.contains { $0.record.launched && $0.absence?.awaits == .node }
+            if isUnplaced,
+                record.rollout?.target.spec.pod.isPlaced(like: record.applied.spec.pod) == false
+            {
+                return []
+            }
             let why = "\(counted(members.count, "member")) updated"
             return [.act(.finishRollout, because: why, .rollingOut)]
         }
         // `scale` replaces these members instead.
         if isSurging { return [] }
+        if let refusal = seen.successorRefusal, !refusal.isTransient {
+            let why = "the new Pod of \(member.name) would be refused: \(refusal.message)"
+            return [.act(.haltRollout(why: why), because: why, .rollingOut)]
+        }
         let step = Step.update(member: member.name)
         guard let successor = successor(ofLeader: member) else {
             return [.act(step, because: rolloutProgress, .rollingOut)]
@@ -98,6 +112,9 @@ extension ClusterView {
         let why = "the leader \(member.name) is the last member to update"
         return [.act(.moveLeader(to: successor.name), because: why, .rollingOut).preparing(step)]
     }
+
+    /// How long an updated member has to serve, and receive clients.
+    var probation: Duration { min(.seconds(10), spec.healing.unhealthyAfter / 2) }
 
     /// Waits for the updated member to prove its configuration; nil if no member is doing so.
     private func endProbation(_ findings: Findings) -> Proposal? {
@@ -113,13 +130,20 @@ extension ClusterView {
                 recheckAfter: .milliseconds(200)
             )
         }
-        let probation = min(.seconds(10), spec.healing.unhealthyAfter / 2)
-        if elapsed(since: since) < probation {
+        if !member.observed.receivesClients, record.isLaunchedOtherwise(member.record) {
+            let why = "\(name) gets no clients, and the spec has changed since"
+            return .act(.update(member: name), because: why, .rollingOut)
+        }
+        if let left = member.probationLeft(in: self), left > .zero {
+            let what =
+                member.observed.receivesClients
+                ? "\(name) to stay healthy for \(probation.text)" : "\(name) to receive clients"
+            let delay: Duration = member.observed.receivesClients ? left : .milliseconds(500)
             return .wait(
-                for: "\(name) to stay healthy for \(probation.text)",
+                for: what,
                 because: rolloutProgress,
                 .rollingOut,
-                recheckAfter: min(probation - elapsed(since: since), .seconds(2))
+                recheckAfter: min(delay, .seconds(2))
             )
         }
         guard voters.hasQuorum else { return nil }
@@ -132,6 +156,14 @@ extension ClusterView {
 }
 
 extension MemberView {
+    /// Nil while it does not serve.
+    func probationLeft(in cluster: ClusterView) -> Duration? {
+        guard let since = observed.servingSince else { return nil }
+        guard observed.receivesClients else { return cluster.probation }
+        return cluster.probation
+            - cluster.elapsed(since: max(since, observed.withoutClientsAt ?? since))
+    }
+
     /// It would refuse its data, whose version only a healthy cluster can lower.
     fileprivate func wouldBeDowngraded(by launch: LaunchRecord) -> Bool {
         guard record.hasLog, let old = record.launch?.embeddedVersion else { return false }

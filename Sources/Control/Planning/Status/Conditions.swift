@@ -11,7 +11,12 @@ extension ClusterStatus {
     }
 
     /// Sets the conditions that every cluster has. The members and endpoints must be set already.
-    mutating func setConditions(_ seen: Observation, _ plan: Plan, _ failure: String?) {
+    mutating func setConditions(
+        _ seen: Observation,
+        _ plan: Plan,
+        _ failure: String?,
+        _ waited: [Wait.Cause: Duration]
+    ) {
         let now = seen.now.wall
         let voters = seen.memberList?.voters ?? seen.recordedVoters
         let managed = members.count { $0.health == .healthy && $0.role != .learner }
@@ -39,8 +44,7 @@ extension ClusterStatus {
 
         let isAvailable = hasQuorum && managed > 0 && !endpoints.isEmpty
         if isAvailable {
-            let full: ConditionValue? = seen.quotaAlarm.map { (.false, $0.reason, $0.message) }
-            set(.available, full ?? (.true, .serving, health), at: now)
+            set(.available, seen.obstacleForClients ?? (.true, .serving, health), at: now)
         } else if isStopped || isStandby {
             set(.available, unserved, reason: phase, message: health, at: now)
         } else {
@@ -89,23 +93,28 @@ extension ClusterStatus {
         } else {
             set(.ready, .false, reason: phase, message: failure ?? plan.reason, at: now)
         }
-        setOutlook(plan, isAtRest: isStopped && !plan.isChanging || plan.phase == .paused, at: now)
+        let isAtRest = isStopped && !plan.isChanging || plan.phase == .paused
+        let isSettled = isAtRest || condition(.ready)?.status == .true
+        // A settled cluster is stalled only by what needs a user.
+        let urgent = Set(plan.notes.filter(\.isForUser).map(\.reason))
+        let overdue = plan.waits(seen, failure: failure).first { wait in
+            let reason = wait.cause.reason
+            let isRefusal = reason == plan.blockedBy && condition(.ready)?.status != .true
+            return (!isSettled || urgent.contains(reason) || isRefusal)
+                && waited[wait.cause] ?? .zero >= wait.deadline
+        }
+        setOutlook(overdue, seen, isAtRest: isAtRest)
     }
 
     /// Tells a cluster that is not ready yet from one that needs a user.
-    private mutating func setOutlook(_ plan: Plan, isAtRest: Bool, at now: Timestamp) {
+    private mutating func setOutlook(_ overdue: Wait?, _ seen: Observation, isAtRest: Bool) {
         guard let ready = condition(.ready) else { return }
-        var stall: (reason: String, message: String)?
-        let unmet = plan.notes.first { note in
-            note.weight == .unmet || note.needsUser
-                || note.weight == .degraded && note.reason == .outOfMemory
+        let now = seen.now.wall
+        if let overdue {
+            let advice = overdue.remedy.advice(for: seen.name, onKubernetes: seen.isOnKubernetes)
+            let message = overdue.message + (advice.map { "; \($0)" } ?? "")
+            return markStalled(reason: overdue.cause.reason.rawValue, message: message, at: now)
         }
-        if let unmet {
-            stall = (unmet.reason.rawValue, unmet.message)
-        } else if let blocker = plan.blockedBy, blocker != .paused, ready.status != .true {
-            stall = (blocker.rawValue, plan.reason)
-        }
-        if let stall { return markStalled(reason: stall.reason, message: stall.message, at: now) }
         if ready.status == .true || isAtRest {
             set(.reconciling, .false, reason: ready.reason, message: "", at: now)
         } else {
@@ -157,6 +166,20 @@ extension Observation {
             )
         case .unknown:
             (.unknown, .dataUncompared, "not all voters could be compared \(revision)")
+        }
+    }
+
+    /// Why a client may be unable to write, although a quorum serves.
+    fileprivate var obstacleForClients: ConditionValue? {
+        if let quotaAlarm { return (.false, quotaAlarm.reason, quotaAlarm.message) }
+        let voters = serving.filter { !$0.probe.isLearner }
+        if let first = voters.first, !voters.contains(where: \.receivesClients) {
+            let why = "no member's Pod is ready, so the Service has no endpoint"
+            return (.false, .notServing, why + (first.podFault.map { ": \($0)" } ?? ""))
+        }
+        // The operator's own connections outlast a certificate.
+        return certificateExpiry.map { expiry in
+            (.unknown, .certificatesExpired, "a certificate expired at \(expiry)")
         }
     }
 

@@ -18,6 +18,7 @@ extension Observation {
         if case .read(let record) = record, let removals = record.repeatedRemovals(at: now.wall) {
             warnings.append(removals)
         }
+        if let storageClassWarning { warnings.append(storageClassWarning) }
         if let stopNote { warnings.append(stopNote.message) }
         if !usersInDoubt.isEmpty {
             warnings.append(

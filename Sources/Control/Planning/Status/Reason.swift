@@ -104,6 +104,7 @@ package enum Reason: String, Hashable, Sendable, CaseIterable, CustomStringConve
     case nameUnresolved = "NameUnresolved"
     case noBackup = "NoBackup"
     case noDrill = "NoDrill"
+    case noProgress = "NoProgress"
     case noQuorum = "NoQuorum"
     case noSpace = "NoSpace"
     case notDeclared = "NotDeclared"

@@ -3,7 +3,8 @@ import ClusterAPI
 extension ClusterView {
     /// Notes what the user should know whichever plan is chosen. It proposes nothing.
     func report(_ findings: inout Findings) -> [Proposal] {
-        for member in members where member.runsOnDeletedFiles {
+        noteMoves(&findings)
+        for member in members where member.runsOnDeletedFiles && !member.hasDeletedClaim {
             let what =
                 member.directory == .intact
                 ? "its database file was deleted: stop whatever is deleting files; its WAL may not "
@@ -38,7 +39,14 @@ extension ClusterView {
         for member in members where member.lifecycle == .voter && member.health == .healthy {
             guard !member.observed.receivesClients else { continue }
             let message = "\(member.name) is healthy, but its Pod is not ready yet"
-            findings.note(.underway, .memberPending, message, member: member.name)
+            guard let fault = member.observed.podFault else {
+                findings.note(.underway, .memberPending, message, member: member.name)
+                continue
+            }
+            let why = "\(member.name) is healthy, but gets no clients: \(fault)"
+            var note = Note(.degraded, .memberPending, why, member: member.name)
+            note.remedy = .correctSpec("spec.pod.sidecars")
+            findings.add(note)
         }
         return []
     }

@@ -2,11 +2,14 @@ package import ClusterAPI
 
 /// Computes a cluster's status from the observation and the plan. The previous status is needed so
 /// that conditions keep their transition times.
+///
+/// - Parameter waited: From `WaitClock`. A wait that it lacks has just begun.
 package func status(
     of seen: Observation,
     plan: Plan,
     failure: String?,
-    previous: ClusterStatus?
+    previous: ClusterStatus?,
+    waited: [Wait.Cause: Duration] = [:]
 ) -> ClusterStatus {
     var status = ClusterStatus()
     status.conditions = previous?.conditions ?? []
@@ -27,7 +30,7 @@ package func status(
         status.clusterID = previous?.clusterID
     }
     status.standby = StandbyView(seen)?.status
-    status.setConditions(seen, plan, failure)
+    status.setConditions(seen, plan, failure, waited)
     status.replacement = plan.replacement
     status.backup = seen.backupStatus
     status.restore = seen.restoreStatus

@@ -65,6 +65,8 @@ extension ClusterView {
         guard let value = seen.certificateHealth, value.status == .false else { return }
         // While the last good set is valid, the cluster is as healthy as before.
         let weight: Note.Weight = seen.certificateExpiry == nil ? .unmet : .degraded
-        findings.note(weight, value.reason, value.message)
+        var note = Note(weight, value.reason, value.message)
+        note.needsUser = weight == .degraded && record.tlsSpec?.mode == .provided
+        findings.add(note)
     }
 }

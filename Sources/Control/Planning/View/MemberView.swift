@@ -91,6 +91,12 @@ package final class MemberView: Sendable {
     /// It responds, and has known no leader for a long time.
     var isLeaderless: Bool { health == .unresponsive && probe.verdict == .noLeader }
 
+    /// It was to join, and has never had a Pod to start in.
+    var hasNoPlace: Bool {
+        !record.isVoter && !record.launched && health == .unreachable
+            && absence?.cause == .podCannotRun
+    }
+
     /// The operator can stop it, and has reason to expect an exit.
     var isStoppable: Bool { observed.startedAt != nil && !isStuck }
 

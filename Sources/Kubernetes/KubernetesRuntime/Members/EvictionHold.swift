@@ -73,10 +73,18 @@ final class EvictionHold: Sendable {
         // A paused cluster must not block drains for good.
         let isPaused = record.accepted.spec.paused
         if !isPaused, !record.promotableLearners.isEmpty { return raisedBudget(record) }
+        if hasVoterOnDeletedClaim(record) { return raisedBudget(record) }
         let last = shared.lastEnsured(.disruptionBudgets, record.budgetName)
         let isRaised = last?.annotations[Self.holdKey] != nil
         if isPaused, !isRaised { return nil }
         return ClusterObjects(record, owner: context.owner).disruptionBudget
+    }
+
+    /// Its data would end with its Pod.
+    private func hasVoterOnDeletedClaim(_ record: ClusterRecord) -> Bool {
+        reader.cachedClaims(of: record).contains { claim in
+            claim.isTerminating && claim.member.flatMap(record.member)?.isVoter == true
+        }
     }
 
     /// The previous operator may have stopped a voter a moment ago.

@@ -42,6 +42,12 @@ package struct MemberEvidence: Sendable {
 
     static let memoryRemedy = "raise spec.pod.resources.limits.memory"
 
+    /// As the schedulers of different releases say it, in lower case.
+    private static let volumeConflicts = [
+        "volume node affinity", "persistentvolume's node affinity", "[volumebinding]",
+        "no available volume zone",
+    ]
+
     /// How long a delay is normal, such as the scheduler's wait for a terminating Pod.
     private static let shortDelay = Duration.seconds(15)
     /// The same for provisioning a volume, attaching it and pulling the image.
@@ -58,10 +64,13 @@ package struct MemberEvidence: Sendable {
             process.isNameResolved = report.isNameResolved
             if let node, node.isDraining { process.drainingNode = node.name }
             process.receivesClients = pod?.isReady == true
+            process.podFault = podFault
             return process
         }
         let isStopped = isProvenStopped || (isHibernating && pod == nil && readError == nil)
-        return ProcessObservation(state: isStopped ? .none : .unreachable)
+        var process = ProcessObservation(state: isStopped ? .none : .unreachable)
+        process.receivesClients = readError != nil || pod?.isReady == true
+        return process
     }
 
     package func volume(at now: Timestamp) -> VolumeObservation {
@@ -69,6 +78,7 @@ package struct MemberEvidence: Sendable {
             return VolumeObservation(state: isFenced ? .gone : .unreachable(absence(at: now)))
         }
         var volume = report.volume
+        volume.claim = claim?.facts
         let isRunning = report.processID != nil
         if case .unknown(let why) = volume.state {
             volume.state = .unknown(podAdvice(why))
@@ -83,6 +93,16 @@ package struct MemberEvidence: Sendable {
             volume.state = .gone
         }
         return volume
+    }
+
+    private var podFault: String? {
+        guard let pod, !pod.isReady else { return nil }
+        for sidecar in pod.sidecars where !sidecar.isRunning {
+            guard let failure = sidecar.failure ?? sidecar.lastExit.map({ _ in "keeps exiting" })
+            else { continue }
+            return "container \(sidecar.name) \(failure)"
+        }
+        return nil
     }
 
     /// The agent is silent, the data is lost, and nothing shows that a process may run on it.
@@ -155,6 +175,10 @@ package struct MemberEvidence: Sendable {
         if let upkeepFailure {
             // A Pod that still runs may have a running member.
             let cause: Absence.Cause? = pod?.container.isRunning == true ? nil : .podCannotRun
+            // An admission webhook that is down says nothing about the Pod.
+            if pod == nil, upkeepFailure.contains("failed calling webhook") {
+                return Absence(upkeepFailure, isTransient: true)
+            }
             var absence = Absence(upkeepFailure, isTransient: false, cause: cause)
             // Unlike Pods, PVCs do not make room by themselves.
             if claim == nil, upkeepFailure.contains("exceeded quota") { absence.needsUser = true }
@@ -179,6 +203,12 @@ package struct MemberEvidence: Sendable {
         guard pod.nodeName != nil else {
             var absence = schedulingAbsence(of: pod, age: now.since(pod.creationTime ?? now))
             absence.awaits = .node
+            let cause = pod.schedulingFailure?.lowercased() ?? ""
+            if claim?.isBound == true, Self.volumeConflicts.contains(where: { cause.contains($0) })
+            {
+                absence.isTiedToVolume = true
+            }
+            if pod.needsOwnNode, cause.contains("anti-affinity") { absence.needsOwnNode = true }
             return absence
         }
         if let down = nodeAbsence { return down }
@@ -188,6 +218,9 @@ package struct MemberEvidence: Sendable {
             return Absence(message, isTransient: false, cause: .outOfMemory)
         }
         if container.isRunning {
+            if !isLaunched, silentFor < Self.shortDelay {
+                return Absence("its agent is starting", isTransient: true)
+            }
             let message = agentError ?? "its agent is not responding"
             return Absence(message, isTransient: silentFor < Self.shortDelay)
         }

@@ -25,10 +25,10 @@ package final class ZoneSurvey: Sendable {
         let spec = record.accepted.spec
         guard voters.count == spec.replicas, spec.pod.nodeSelector[NodeView.zoneLabel] == nil
         else { return (zones, nil) }
-        return (zones, Self.warning(forVotersIn: voters, of: context.zoneCount()))
+        return (zones, Self.warning(forVotersIn: voters, of: context.zones(spec.pod).count))
     }
 
-    /// - Parameter available: The number of zones that have nodes.
+    /// - Parameter available: The number of zones that have nodes for the members.
     package static func warning(forVotersIn zones: [String], of available: @autoclosure () -> Int)
         -> String?
     {
@@ -41,20 +41,5 @@ package final class ZoneSurvey: Sendable {
         return "zone \(zone) holds \(held) of \(zones.count) members, and so the quorum, although "
             + "there are \(count) zones; set spec.zoneSpread to Required, and move a member with "
             + "`kubectl etcd-operator replace`"
-    }
-
-}
-
-/// Counts the zones once a minute for all clusters, since there may be thousands of nodes.
-final class ZoneCounter: Sendable {
-    private let counted = Mutex<(zones: Int, at: Duration)?>(nil)
-
-    func count(of nodes: @autoclosure () -> [Object], at now: Duration) -> Int {
-        counted.withLock { last in
-            if let last, now - last.at < .seconds(60) { return last.zones }
-            let count = Set(nodes().compactMap { $0.label(NodeView.zoneLabel) }).count
-            last = (count, now)
-            return count
-        }
     }
 }

@@ -1,6 +1,7 @@
 import ClusterAPI
 package import KubernetesAPI
 import KubernetesModel
+import Planning
 
 /// What the runtime reads from a PVC.
 package struct ClaimView: Hashable, Sendable {
@@ -73,6 +74,14 @@ package struct ClaimView: Hashable, Sendable {
 
     private static func size(_ text: Object) -> Quantity? {
         text.stringValue.flatMap { try? Quantity(parsing: $0) }
+    }
+
+    var facts: ClaimFacts? {
+        if isEphemeral { return nil }
+        // An admission webhook may have changed the class, and would do so again.
+        let asked: String? = request?.split(separator: " ", maxSplits: 1).last.map { String($0) }
+        let classes: [String] = [storageClass, asked].compactMap(\.self)
+        return ClaimFacts(name: name, classes: classes, isDeleted: isTerminating)
     }
 
     func isMounted(by pod: PodView) -> Bool { isEphemeral || name == pod.claimName }

@@ -15,12 +15,15 @@ extension ClusterObjects {
     ]
     private static let defaultResources: Object = ["requests": ["cpu": "100m", "memory": "128Mi"]]
 
-    /// - Parameter isPlaced: Its volume is bound, and so decides its zone.
+    /// - Parameters:
+    ///   - isPlaced: Its volume is bound, and so decides its zone.
+    ///   - hasBarredZone: See `Zones.hasBarred`.
     package func pod(
         of member: String,
         template: PodTemplate,
         pullPolicy: String?,
-        isPlaced: Bool = true
+        isPlaced: Bool = true,
+        hasBarredZone: Bool = false
     ) -> Object {
         let settings = template.settings
         var pod = ownedObject(member, under: settings)
@@ -51,7 +54,7 @@ extension ClusterObjects {
         customize(&container, with: settings)
         var spec = placement(settings)
         if record.accepted.spec.zoneSpread == .required, !isPlaced {
-            spreadOverZones(&spec)
+            spreadOverZones(&spec, honoringTaints: hasBarredZone)
             pod["metadata", "annotations", MetadataKey.zoneSpread] = "Required"
         }
         spec["containers"] = .list([container] + settings.sidecars.map { Object($0) })
@@ -232,11 +235,13 @@ extension ClusterObjects {
         return spec
     }
 
-    private func spreadOverZones(_ spec: inout Object) {
+    private func spreadOverZones(_ spec: inout Object, honoringTaints: Bool) {
         let own = spec["topologySpreadConstraints"].items
         var rule = ignoringWorkPods(term(NodeView.zoneLabel))
         rule["maxSkew"] = 1
         rule["whenUnsatisfiable"] = "DoNotSchedule"
+        // Not always: a zone that is down has tainted nodes too, and is to be waited for.
+        if honoringTaints { rule["nodeTaintsPolicy"] = "Honor" }
         // Kubernetes refuses a second such constraint, so the user's wins.
         let isTaken = own.contains {
             $0.keeping("topologyKey", "whenUnsatisfiable")

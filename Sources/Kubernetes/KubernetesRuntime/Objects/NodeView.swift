@@ -3,7 +3,7 @@ package import KubernetesAPI
 /// What the runtime reads from a Node.
 package struct NodeView: Hashable, Sendable {
     /// Of Cluster Autoscaler and Karpenter.
-    private static let drainTaints: Set<String> = [
+    static let drainTaints: Set<String> = [
         "ToBeDeletedByClusterAutoscaler", "karpenter.sh/disrupted", "karpenter.sh/disruption",
     ]
 
@@ -27,10 +27,9 @@ package struct NodeView: Hashable, Sendable {
         isOutOfService = taints.contains("node.kubernetes.io/out-of-service")
     }
 
-    /// The fields that `init` reads, which are all that is cached. A heartbeat changes none.
+    /// Only the fields that `init` and `Zones` read are cached. A heartbeat changes none.
     package static func reduce(_ node: Object) -> Object {
-        var kept: Object = ["metadata": node["metadata"].keeping("name")]
-        kept["metadata", "labels", zoneLabel] = node["metadata", "labels", zoneLabel]
+        var kept: Object = ["metadata": node["metadata"].keeping("name", "labels")]
         kept["spec"] = node["spec"].keeping("taints", "unschedulable")
         kept["status", "conditions"] = [node.condition("Ready").keeping("type", "status")]
         return kept

@@ -280,7 +280,8 @@ extension ObjectState {
             of: name,
             template: wanted,
             pullPolicy: defaults.pullPolicy,
-            isPlaced: claim?.isUnbound == false && claim?.isEphemeral == false
+            isPlaced: claim?.isUnbound == false && claim?.isEphemeral == false,
+            hasBarredZone: hasBarredZone
         )
         return ObjectAction(.createPod(pod), for: name, because: reason)
     }

@@ -53,6 +53,8 @@ package struct ObjectState: Sendable {
     var defaults = PodDefaults()
     /// Nil if its objects could not be read.
     var work: Work?
+    /// See `Zones.hasBarred`.
+    var hasBarredZone = false
     /// False while a new cluster lacks its Secret or Services.
     var mayCreate = true
     /// `RecordRevisions.latest`.

@@ -16,8 +16,8 @@ package struct PodTemplate: Hashable, Sendable {
         incarnation = record.incarnation
         let others: [LaunchRecord] = record.staying.compactMap { $0.lastGood ?? $0.launch }
         let own: LaunchRecord? = member.next ?? member.launch
-        if own == nil, let rollout = record.replacingRollout {
-            // A surge's new member: its images are proven before it is added as a learner.
+        if own == nil, let rollout = record.rollout(forNew: member) {
+            // Its images are proven before it is added as a learner.
             images = MemberImages(program: rollout.program)
             settings = rollout.target.spec.pod
         } else if let launch = own ?? others.last {
@@ -41,9 +41,10 @@ package struct PodTemplate: Hashable, Sendable {
 }
 
 extension ClusterRecord {
-    /// The rollout, while it replaces members instead of restarting them.
-    fileprivate var replacingRollout: Rollout? {
+    /// The rollout, while it replaces members instead of restarting them, or their image.
+    fileprivate func rollout(forNew member: Member) -> Rollout? {
         guard let rollout, rollout.halted == nil else { return nil }
+        if rollsOutImage, !member.isVoter { return rollout }
         return staying.contains(where: cannotUpdateInPlace) ? rollout : nil
     }
 }

@@ -63,6 +63,7 @@ package struct PodView: Hashable, Sendable {
     let scheduledTime: Timestamp?
     let container: Container
     let initContainers: [Container]
+    let sidecars: [Container]
 
     package init(_ pod: Object) {
         let phase = pod["status", "phase"].stringValue
@@ -92,6 +93,8 @@ package struct PodView: Hashable, Sendable {
         scheduledTime = scheduling["lastTransitionTime"].stringValue.flatMap { Timestamp($0) }
         container = Container(pod["status", "containerStatuses"].item(named: Self.containerName))
         initContainers = pod["status", "initContainerStatuses"].items.map { Container($0) }
+        sidecars = pod["status", "containerStatuses"].items.map { Container($0) }
+            .filter { $0.name != Self.containerName }
     }
 
     /// The fields that `init` reads, which are all that is cached.

@@ -77,7 +77,7 @@ extension ClusterView {
             let isOver = waited >= limit || waited < .zero
             if isOver, absence.cause == .noRoom, record.replaced == nil { return nil }
             absence.isTransient = !isOver || absence.cause == .noRoom
-            if absence.awaits == .node, !isOver {
+            if absence.awaits == .node, !isOver, !found.isTransient {
                 absence.message += "; an autoscaler has \(limit.text) to add a node"
                 if absence.cause == .noRoom {
                     absence.message +=

@@ -9,12 +9,20 @@ extension ClusterView {
             findings.note(.unmet, .restoreFailed, message)
         }
         guard record.phase == .bootstrapped, let wanted = wantedRestore else { return [] }
+        if let drop = dropUnplacedMember(for: wanted) { return [drop] }
         // A restore that sets or disables the passwords lets a locked-out operator in again.
         let auth = RestoredAuth(spec.auth, isEmbeddedRestore: false)
         let denial = seen.lockout != nil && auth != .kept ? nil : seen.refusal
         // With the members stopped, any of these would leave the restore unable to finish.
         if let why = dataInUse ?? unreadableDirectory ?? denial ?? unmanagedVoterBlocker {
-            findings.note(.unmet, .restoreFailed, "cannot start restore \(wanted.id): \(why)")
+            var note = Note(.unmet, .restoreFailed, "cannot start restore \(wanted.id): \(why)")
+            // With a quorum, the member is replaced if it does not return.
+            if voters.hasQuorum, let away = members.first(where: { $0.health == .unreachable }),
+                let absence = away.absence, absence.needsUser != true
+            {
+                (note.mayPass, note.remedy) = (true, remedy(for: absence, of: away))
+            }
+            findings.add(note)
             return []
         }
         let begin = beginRestore(wanted, &findings)
@@ -28,6 +36,30 @@ extension ClusterView {
             return []
         }
         return prepareSeed(from: prepared, &findings) ?? begin
+    }
+
+    /// A member that has found no place holds no data, and must not hold up a restore.
+    private func dropUnplacedMember(for wanted: ClusterSpec.Restore) -> Proposal? {
+        guard voters.hasQuorum, leaving.isEmpty, isRestoreInEarnest,
+            let member = staying.first(where: { $0.lifecycle == .planned }),
+            member.absence?.isTransient == false
+        else { return nil }
+        let why = "\(member.name) has never joined, and restore \(wanted.id) does not wait for it"
+        let departure = Departure(.scaledDown, why, at: seen.now.wall)
+        return .act(.markForRemoval(member: member.name, departure), because: why)
+    }
+
+    /// No member is added in the place of one that a restore has dropped.
+    var givesWayToRestore: Bool {
+        guard let last = record.departed.last else { return false }
+        return last.id == nil && last.cause == .scaledDown && isRestoreInEarnest
+    }
+
+    /// A restore is wanted, and nothing shows that it cannot run.
+    private var isRestoreInEarnest: Bool {
+        guard let wanted = wantedRestore, seen.backupsBlocker == nil else { return false }
+        guard let prepared = seen.fetched(for: wanted) else { return true }
+        return prepared.failure == nil && seen.seedBuildFailure(from: prepared) == nil
     }
 
     func noteDelay(of restore: String, by absence: Absence, _ findings: inout Findings) {
@@ -49,7 +81,11 @@ extension ClusterView {
         guard let prepared = seen.fetched(for: wanted) else {
             if let blocker = seen.backupsBlocker {
                 let reason: Reason = origin == .earlierCluster ? .bootstrapBlocked : .restoreFailed
-                findings.note(.unmet, reason, "cannot read backups: \(blocker)")
+                var note = Note(.unmet, reason, "cannot read backups: \(blocker)")
+                // A new cluster's Secrets may come late, and a work Pod leaves a node that is down.
+                let isNodeDown = seen.members.contains { $0.process == .unreachable }
+                note.mayPass = origin == .requested && (record.phase == .planned || isNodeDown)
+                findings.add(note)
                 return []
             }
             let reason: Reason =

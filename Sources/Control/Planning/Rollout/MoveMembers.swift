@@ -1,0 +1,121 @@
+import ClusterAPI
+
+/// A member whose volume cannot stay is replaced in a surge: its PVC was deleted, has another
+/// storage class, or ties it to nodes that the spec has left.
+extension ClusterView {
+    func needsNewVolume(_ member: MemberView) -> Bool {
+        guard record.phase == .bootstrapped, !record.isAdopting, member.record.isVoter else {
+            return false
+        }
+        if member.hasDeletedClaim { return true }
+        return record.movesVolumes == true && record.rollout?.halted == nil
+            && member.hasOtherStorageClass(than: spec)
+    }
+
+    /// Returns the member to its old nodes, and has the rollout replace members from now on. One
+    /// that was down may have been given the new placement already.
+    func moveByReplacement(_ member: MemberView) -> Proposal? {
+        guard let rollout = record.rollout, rollout.halted == nil, member.record.launched,
+            member.record.lastGood == nil, let absence = member.absence,
+            absence.isTiedToVolume == true, !absence.isTransient
+        else { return nil }
+        let own = (member.record.next ?? member.record.launch)?.pod ?? ClusterSpec.Pod()
+        let old = member.update == .pending ? member.record.launch?.pod : record.applied.spec.pod
+        if own.isPlaced(like: old) { return nil }
+        let why = "the volume of \(member.name) cannot follow it to the nodes in spec.pod"
+        return .act(.moveByReplacement(member: member.name), because: why, .rollingOut)
+    }
+
+    /// Where there is a node for each member and no more, an old member has to leave first.
+    func makeRoomForMove() -> [Proposal] {
+        guard staying.count == spec.replicas + 1, leaving.isEmpty, voters.isFullyHealthy,
+            VoterSet.toleratesFailure(voters.count),
+            let new = staying.first(where: { $0.lifecycle == .planned }),
+            new.absence?.needsOwnNode == true
+        else { return [] }
+        let moving = staying.filter { member in
+            needsNewVolume(member)
+                || record.rollout?.replacesMembers == true
+                    && record.cannotUpdateInPlace(member.record)
+        }
+        // The data on a deleted PVC cannot wait for an autoscaler.
+        let isUrgent = moving.contains(where: \.hasDeletedClaim)
+        let limit = isUrgent ? spec.healing.unhealthyAfter : spec.healing.nodeTimeout
+        guard isUnreachable(new, for: limit),
+            let old = moving.last(where: { !isLeader($0) }) ?? moving.first
+        else { return [] }
+        let why = "\(new.name) is to replace \(old.name), and needs its node"
+        let departure = Departure(.scaledDown, why, at: seen.now.wall)
+        return [.act(.markForRemoval(member: old.name, departure), because: why, .rollingOut)]
+    }
+
+    func noteMoves(_ findings: inout Findings) {
+        for member in members where member.hasDeletedClaim {
+            let message =
+                "PVC \(member.observed.claim?.name ?? "") was deleted, and only Pod \(member.name) "
+                + "keeps its data: do not delete that Pod before the member has been replaced"
+            findings.note(.degraded, .dataVanished, message, member: member.name)
+        }
+    }
+}
+
+extension MemberView {
+    var hasDeletedClaim: Bool { observed.claim?.isDeleted == true && runsOnDeletedFiles }
+
+    fileprivate func hasOtherStorageClass(than spec: ClusterSpec) -> Bool {
+        observed.claim?.lacksClass(of: spec) ?? false
+    }
+}
+
+extension ClaimFacts {
+    /// Which class is the default is unknown, so a spec without one fits all.
+    fileprivate func lacksClass(of spec: ClusterSpec) -> Bool {
+        spec.storage.storageClassName.map { !classes.isEmpty && !classes.contains($0) } ?? false
+    }
+}
+
+extension Observation {
+    /// For a class that was changed under a release that moved no members for it.
+    var storageClassWarning: String? {
+        guard case .read(let record) = record, record.movesVolumes != true else { return nil }
+        let names = members.compactMap(\.claim).filter { $0.lacksClass(of: spec) }.map(\.name)
+        if names.isEmpty { return nil }
+        return
+            "spec.storage.storageClassName is not the class of \(names.joined(separator: ", ")); "
+            + "to move a member, run `kubectl etcd-operator replace`"
+    }
+}
+
+extension ClusterSpec.Pod {
+    /// Both allow the same nodes.
+    func isPlaced(like other: ClusterSpec.Pod?) -> Bool { placed(like: other) == self }
+
+    func placed(like other: ClusterSpec.Pod?) -> ClusterSpec.Pod {
+        var pod = self
+        let old = other ?? ClusterSpec.Pod()
+        (pod.nodeSelector, pod.affinity) = (old.nodeSelector, old.affinity)
+        (pod.tolerations, pod.antiAffinity) = (old.tolerations, old.antiAffinity)
+        pod.topologySpreadConstraints = old.topologySpreadConstraints
+        return pod
+    }
+}
+
+extension LaunchRecord {
+    func placed(like other: ClusterSpec.Pod?) -> LaunchRecord {
+        var launch = self
+        let settings = (pod ?? ClusterSpec.Pod()).placed(like: other)
+        launch.pod = settings.isDefault ? nil : settings
+        return launch
+    }
+}
+
+extension ClusterRecord {
+    package mutating func moveByReplacement(_ name: String) {
+        rollout?.replacesMembers = true
+        let old = applied.spec.pod
+        update(name) { member in
+            if member.next == nil { member.launch = member.launch?.placed(like: old) }
+            member.next = nil
+        }
+    }
+}

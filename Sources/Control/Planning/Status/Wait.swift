@@ -1,0 +1,162 @@
+import ClusterAPI
+
+/// Something that keeps a cluster from its spec. The cluster is `Reconciling` until the deadline,
+/// and `Stalled` after it.
+package struct Wait: Hashable, Sendable {
+    /// Tells one wait from another across reconciles, in which its message may vary.
+    package struct Cause: Hashable, Sendable {
+        package let reason: Reason
+        /// Empty if it is about the cluster as a whole.
+        package let member: String
+    }
+
+    package let cause: Cause
+    package let message: String
+    /// Zero for what cannot end by itself.
+    package let deadline: Duration
+    package let remedy: Remedy
+    /// It is a part of some work, so its time counts from the last progress.
+    let isUnderway: Bool
+}
+
+/// What a user can do to end a wait.
+package enum Remedy: Hashable, Sendable {
+    /// The wait's message says so itself, with names that only its rule knows.
+    case asStated
+    case correctSpec(String)
+    /// A node or a volume is lacking.
+    case addCapacity
+    /// The member is out of reach, and the cluster cannot go on without knowing of its data.
+    case declareLost(String)
+    case replace(String)
+    /// Nothing more is known.
+    case investigate
+
+    /// In the words of the cluster's runtime; nil if the message has it.
+    func advice(for cluster: ClusterName, onKubernetes: Bool) -> String? {
+        let program = onKubernetes ? "kubectl etcd-operator" : "etcd-operator"
+        func argument(_ member: String) -> String {
+            ClusterName(namespace: cluster.namespace, name: member).argument
+        }
+        return switch self {
+        case .asStated: nil
+        case .correctSpec(let field): "correct \(field)"
+        case .addCapacity:
+            "add a node or a volume that fits the Pod, or correct spec.pod or spec.storage"
+        case .declareLost(let member):
+            "bring \(member) back, or if it is stopped and its data is lost for good, add its ID "
+                + "to the annotation etcd-operator.dev/lost-members"
+        case .replace(let member):
+            "to give up on \(member), run `\(program) replace \(argument(member))`"
+        case .investigate: "see `\(program) describe \(cluster.argument)` and the members' logs"
+        }
+    }
+}
+
+extension Plan {
+    /// All that the cluster waits for, the most telling first. One that is not as specified always
+    /// has a wait, even if no rule has said why.
+    ///
+    /// - Parameter failure: The error of this reconcile.
+    package func waits(_ seen: Observation, failure: String? = nil) -> [Wait] {
+        let limits = WaitLimits(seen)
+        func wait(
+            _ reason: Reason,
+            _ message: String,
+            _ deadline: Duration,
+            _ remedy: Remedy,
+            member: String = "",
+            isUnderway: Bool = false
+        ) -> Wait {
+            let cause = Wait.Cause(reason: reason, member: member)
+            return Wait(
+                cause: cause,
+                message: message,
+                deadline: deadline,
+                remedy: remedy,
+                isUnderway: isUnderway
+            )
+        }
+        func converted(_ note: Note) -> Wait {
+            wait(
+                note.reason,
+                note.message,
+                limits.deadline(of: note),
+                note.remedy ?? limits.remedy(for: note),
+                member: note.member,
+                isUnderway: note.weight == .underway
+            )
+        }
+        let others = notes.filter { !$0.isForUser }
+        var all: [Wait] = notes.filter(\.isForUser).map(converted)
+        if let blockedBy, blockedBy != .paused {
+            all.append(wait(blockedBy, reason, limits.deadline(ofRefusal: blockedBy), .asStated))
+        }
+        all += others.filter { $0.weight == .degraded }.map(converted)
+        if let failure { all.append(wait(.stepFailed, failure, limits.healing, .investigate)) }
+        let underway = others.filter { $0.weight == .underway }
+        // One about a member says more than that a rollout or a replacement is going on.
+        all += (underway.filter { $0.member != "" } + underway.filter { $0.member == "" })
+            .map(converted)
+        let what = waitingFor.map { "waiting for \($0): \(reason)" } ?? reason
+        return all + [wait(.noProgress, what, limits.healing, .investigate, isUnderway: true)]
+    }
+}
+
+extension Note {
+    /// The operator can do nothing about it.
+    var isForUser: Bool {
+        weight == .unmet || needsUser || weight == .degraded && reason == .outOfMemory
+    }
+}
+
+/// The deadline and the remedy of each kind of wait.
+private struct WaitLimits {
+    /// What other controllers supply some time after an installation: Secrets, and a cloud role's
+    /// access to the backup store.
+    private static let supplied: Set<Reason> = [
+        .certificatesInvalid, .passwordUnusable, .bootstrapBlocked,
+    ]
+
+    private let seen: Observation
+    private let isOnKubernetes: Bool
+    /// By then the operator has waited for a node, and replaced a member that had none.
+    let healing: Duration
+
+    init(_ seen: Observation) {
+        self.seen = seen
+        isOnKubernetes = seen.isOnKubernetes
+        let own = seen.spec.healing
+        healing = own.nodeTimeout + own.replaceAfter + own.unhealthyAfter
+    }
+
+    func deadline(ofRefusal reason: Reason) -> Duration {
+        isOnKubernetes && Self.supplied.contains(reason) ? .seconds(180) : .zero
+    }
+
+    func deadline(of note: Note) -> Duration {
+        if note.isForUser { return note.mayPass ? healing : deadline(ofRefusal: note.reason) }
+        return switch note.reason {
+        case .quorumLost: healing + seen.spec.healing.quorumLoss.after
+        case .everythingLost: healing + seen.spec.healing.dataLoss.after
+        default: healing
+        }
+    }
+
+    func remedy(for note: Note) -> Remedy {
+        if note.isForUser, !note.mayPass { return .asStated }
+        switch note.reason {
+        case .configurationRefused, .binaryMissing: return .correctSpec("the members' settings")
+        case .memberUnhealthy, .replacementHeld, .diskFailure, .dataLost, .dataDamaged, .slowDisk:
+            let mayReplace = !note.member.isEmpty && VoterSet(seen).hasQuorum
+            return mayReplace ? .replace(note.member) : .investigate
+        default: return .investigate
+        }
+    }
+}
+
+extension Observation {
+    var isOnKubernetes: Bool {
+        if case .read(let record) = record { record.isOnKubernetes } else { false }
+    }
+}

@@ -1,0 +1,61 @@
+package import ClusterAPI
+package import KubernetesAPI
+import KubernetesModel
+import Synchronization
+
+/// The zones that a cluster's members can run in.
+package struct Zones: Hashable, Sendable {
+    /// Kubernetes and autoscalers set these while a node is unwell, starting or leaving.
+    private static let passingTaints = ["node.kubernetes.io/", "node.cloudprovider.kubernetes.io/"]
+
+    package private(set) var count = 0
+    /// Some zone has only nodes that are tainted for other work.
+    package private(set) var hasBarred = false
+
+    init() {}
+
+    package init(of nodes: [Object], for pod: ClusterSpec.Pod) {
+        let tolerations = pod.tolerations.map { Object($0) }
+        var isOpen: [String: Bool] = [:]
+        for node in nodes where pod.nodeSelector.allSatisfy({ node.label($0.key) == $0.value }) {
+            guard let zone = node.label(NodeView.zoneLabel) else { continue }
+            let isBarred = node["spec", "taints"].items.contains { Self.bars($0, tolerations) }
+            isOpen[zone] = isOpen[zone] == true || !isBarred
+        }
+        count = isOpen.values.count { $0 }
+        hasBarred = count < isOpen.count
+    }
+
+    private static func bars(_ taint: Object, _ tolerations: [Object]) -> Bool {
+        let key = taint["key"].stringValue ?? ""
+        guard taint["effect"] != "PreferNoSchedule", !NodeView.drainTaints.contains(key),
+            !passingTaints.contains(where: key.hasPrefix)
+        else { return false }
+        return !tolerations.contains { toleration in
+            func allows(_ field: String, ifEmpty: Bool) -> Bool {
+                let own = toleration[field].stringValue ?? ""
+                return own == taint[field].stringValue ?? "" || ifEmpty && own.isEmpty
+            }
+            return allows("key", ifEmpty: true) && allows("effect", ifEmpty: true)
+                && (toleration["operator"] == "Exists" || allows("value", ifEmpty: false))
+        }
+    }
+}
+
+/// Shares the result among clusters until a node changes, since there may be thousands of both.
+final class ZoneCache: Sendable {
+    private let known = Mutex<[ClusterSpec.Pod: Zones]>([:])
+
+    func zones(of nodes: @autoclosure () -> [Object], for pod: ClusterSpec.Pod) -> Zones {
+        var key = ClusterSpec.Pod()
+        (key.nodeSelector, key.tolerations) = (pod.nodeSelector, pod.tolerations)
+        return known.withLock { known in
+            if let found = known[key] { return found }
+            let found = Zones(of: nodes(), for: key)
+            known[key] = found
+            return found
+        }
+    }
+
+    func forget() { known.withLock { $0 = [:] } }
+}

@@ -1,0 +1,132 @@
+import ClusterAPI
+import Planning
+import Testing
+
+/// An edit or a restore gets through, whatever has gone wrong before.
+@Suite struct CorrectionTests {
+    /// The rollout of this edit has begun.
+    private func rollingOut(program: String = "old", _ edit: (inout ClusterSpec) -> Void)
+        -> Observation
+    {
+        var seen = Orders.pods()
+        edit(&seen.spec)
+        let spec = seen.spec
+        return seen.with { record in
+            record.accepted.spec = spec
+            let hash = program == "old" ? "1" : "2"
+            record.beginRollout(to: record.accepted, program: program, sha256: hash, trustHash: nil)
+        }.verified
+    }
+
+    /// The last member has been given the rollout's configuration.
+    private func updating(_ seen: Observation, hasStarted: Bool) -> Observation {
+        seen.with { record in
+            record.members[2].next = record.wantedLaunch(of: record.members[2])
+            if hasStarted { record.members[2].takeNextLaunch() }
+        }
+    }
+
+    @Test func `a member whose new Pod is never ready is rolled back`() {
+        let seen = updating(rollingOut { $0.pod.labels = ["new": "pod"] }, hasStarted: true)
+            .with(2) { $0.receivesClients = false }
+        let young = seen.with(2) { $0.servingSince = seen.now.monotonic - .seconds(60) }
+        #expect(plan(young).waitingFor == "orders-2 to receive clients")
+        let failing = plan(young.with(2) { $0.podFault = "container exporter failed" })
+        #expect(failing.steps.map(\.kind) == ["RollBackMember"])
+        #expect(failing.reason.contains("exporter"))
+
+        var corrected = young
+        corrected.spec.pod.labels = ["another": "pod"]
+        let spec = corrected.spec
+        corrected = corrected.with { record in
+            record.accepted.spec = spec
+            record.beginRollout(to: record.accepted, program: "old", sha256: "1", trustHash: nil)
+        }
+        #expect(plan(corrected).steps == [.update(member: "orders-2")])
+    }
+
+    @Test func `no member is stopped for a Pod that the API server refuses`() {
+        var seen = rollingOut { $0.pod.labels = ["new": "pod"] }
+        #expect(plan(seen).steps == [.update(member: "orders-2")])
+        seen.successorRefusal = Absence("failed calling webhook", isTransient: true)
+        #expect(plan(seen).steps.isEmpty)
+        seen.successorRefusal = Absence("violates PodSecurity", isTransient: false)
+        #expect(plan(seen).steps.map(\.kind) == ["HaltRollout"])
+    }
+
+    @Test func `a member whose image is lost gets the new one, and so does a new member`() {
+        let seen = rollingOut(program: "new") { $0.image = "new" }
+        let down = seen.unreachable(1, for: .seconds(60), cause: .podCannotRun)
+        #expect(plan(down).steps == [.reconfigure(member: "orders-1", keepsEngine: true)])
+        #expect(seen.view.joinsWithRollout)
+    }
+
+    @Test func `members whose volumes cannot follow are replaced`() {
+        var absence = Absence("cannot be scheduled", isTransient: false, cause: .podCannotRun)
+        (absence.awaits, absence.isTiedToVolume) = (.node, true)
+        let begun = rollingOut { $0.pod.nodeSelector = ["pool": "b"] }
+        let tied = updating(begun, hasStarted: false).unreachable(2, for: .seconds(20))
+            .with(2) { $0.directory = .unreachable(absence) }
+        #expect(plan(tied).steps == [.moveByReplacement(member: "orders-2")])
+        #expect(plan(begun.with { $0.moveByReplacement("orders-2") }).steps == [.allocateMember])
+    }
+
+    @Test func `members on deleted PVCs are replaced, a new one first`() {
+        var seen = Orders.pods()
+        for index in 0..<3 {
+            seen = seen.with(index) { member in
+                member.directory = .gone
+                member.claim = ClaimFacts(name: "claim-\(index)", classes: [], isDeleted: true)
+            }
+        }
+        let next = plan(seen.verified)
+        #expect(next.steps == [.allocateMember])
+        #expect(next.notes.contains { $0.message.contains("PVC claim-1 was deleted") })
+    }
+
+    @Test func `a new storage class moves members only after an edit`() {
+        var seen = Orders.pods().verified.with(0) { member in
+            member.claim = ClaimFacts(name: "claim-0", classes: ["slow"], isDeleted: false)
+        }
+        seen.spec.storage.storageClassName = "fast"
+        var edited = seen.known.accepted
+        edited.spec = seen.spec
+        #expect(plan(seen.with { $0.accept(edited) }).steps == [.allocateMember])
+
+        let upgraded = seen.with { $0.accepted = edited }
+        let next = plan(upgraded)
+        let warnings = status(of: upgraded, plan: next, failure: nil, previous: nil).warnings
+        #expect(next.steps.isEmpty && warnings?.first?.contains("claim-0") == true)
+    }
+
+    @Test func `a member that has found no node does not hold up a restore`() {
+        var seen = Orders.joining().unreachable(3, for: .seconds(20), awaits: .node)
+        var restore = ClusterSpec.Restore()
+        (restore.id, restore.backup) = ("back", "latest")
+        (seen.spec.restore, seen.spec.replicas) = (restore, 4)
+        guard case .markForRemoval(let name, let departure)? = plan(seen).steps.first else {
+            Issue.record("\(plan(seen))")
+            return
+        }
+        seen = seen.with { record in
+            record.update(name) { $0.departure = departure }
+            record.forget(name)
+        }
+        seen.members.removeLast()
+        #expect(name == "orders-3" && !plan(seen).steps.contains(.allocateMember))
+    }
+
+    @Test func `a member that has found no node does not hold up a recovery`() {
+        var seen = Orders.joining().unreachable(3, for: .seconds(20), cause: .podCannotRun)
+            .lost(1).lost(2)
+        seen.memberList = nil
+        #expect(plan(seen).steps == [.trash(member: "orders-3")])
+    }
+
+    @Test func `a cluster that lost power before it wrote anything starts again`() {
+        let seen = Orders.cluster(Orders.record(.started), directory: .empty, running: false)
+        #expect(plan(seen).steps.map(\.kind) == Array(repeating: "ResetFailedStart", count: 3))
+        let written = seen.with { $0.members[0].hasLog = true }
+        #expect(plan(written).blockedBy == .bootstrapRefused)
+    }
+}

@@ -1,0 +1,104 @@
+import ClusterAPI
+import Planning
+import Testing
+
+extension Orders {
+    /// Three members in Pods.
+    static func pods(_ phase: ClusterRecord.Phase = .bootstrapped) -> Observation {
+        var record = ClusterRecord(
+            cluster: EtcdCluster(metadata: Metadata(name: "orders")),
+            uid: "u1",
+            token: "orders-u1",
+            slots: (0..<3).map {
+                .init(member: "orders-\($0)", domain: "orders-peers.default.svc")
+            },
+            source: "orders"
+        )
+        guard phase == .bootstrapped else {
+            return cluster(record, directory: .empty, running: false)
+        }
+        record.activity = .serving
+        let launch = LaunchRecord(program: "old", sha256: "1", arguments: ["--compatibility=3.5"])
+        for index in 0..<3 {
+            (record.members[index].launched, record.members[index].hasLog) = (true, true)
+            record.members[index].launch = launch
+        }
+        return cluster(record)
+    }
+}
+
+/// Every wait has a deadline and a remedy.
+@Suite struct WaitTests {
+    private struct Watcher {
+        var seen: Observation
+        var clock = WaitClock()
+        var last: ClusterStatus?
+
+        /// Reconciles after so many seconds, and returns the condition `Stalled` if it is true.
+        mutating func stall(after seconds: Int) -> Condition? {
+            seen.now.monotonic += .seconds(seconds)
+            let plan = plan(seen)
+            let ages = clock.ages(of: plan, seen, failure: nil, previous: last)
+            last = status(of: seen, plan: plan, failure: nil, previous: last, waited: ages)
+            return last?.condition(.stalled).flatMap { $0.status == .true ? $0 : nil }
+        }
+    }
+
+    private static var unplaced: Observation {
+        Orders.joining().unreachable(3, for: .seconds(20), cause: .podCannotRun, awaits: .node)
+    }
+
+    @Test func `a late Secret stalls a cluster only after three minutes`() {
+        var seen = Orders.pods(.planned).with { record in
+            record.accepted.spec.tls.mode = .provided
+            record.applied.spec.tls.mode = .provided
+        }
+        seen.spec.tls.mode = .provided
+        seen.certificates = CertificateObservation(problem: "Secret server does not exist")
+        var watcher = Watcher(seen: seen)
+        #expect(watcher.stall(after: 0) == nil && watcher.stall(after: 179) == nil)
+        #expect(watcher.last?.condition(.reconciling)?.status == .true)
+        #expect(watcher.stall(after: 1)?.message.contains("Secret server") == true)
+    }
+
+    @Test func `a member without a node stalls the cluster in the end, with a remedy`() {
+        var watcher = Watcher(seen: Self.unplaced)
+        #expect(watcher.stall(after: 0) == nil && watcher.stall(after: 600) == nil)
+        let stall = watcher.stall(after: 600)
+        #expect(stall?.reason == "MemberUnreachable")
+        #expect(stall?.message.contains("add a node") == true)
+
+        watcher.clock = WaitClock()
+        #expect(watcher.stall(after: 1) != nil, "a new operator keeps it")
+        watcher.seen.generation += 1
+        #expect(watcher.stall(after: 1) == nil, "an edit gets its own time")
+    }
+
+    @Test func `time in which the cluster was ready does not count`() {
+        var watcher = Watcher(seen: Orders.healthy().verified)
+        #expect(watcher.stall(after: 0) == nil && watcher.stall(after: 86_400) == nil)
+        watcher.seen = watcher.seen.with(0) { $0.receivesClients = false }
+        #expect(watcher.stall(after: 1) == nil && watcher.stall(after: 1) == nil)
+        #expect(watcher.stall(after: 3600)?.reason == "MemberPending")
+    }
+
+    @Test func `a cluster that gets nowhere without a known cause is stalled too`() {
+        var watcher = Watcher(seen: Orders.healthy().with(2) { $0.probe = Probe(.unknown) })
+        #expect(watcher.stall(after: 0) == nil)
+        let stall = watcher.stall(after: 3600)
+        #expect(stall?.reason == "NoProgress")
+        #expect(stall?.message.contains("etcd-operator describe orders") == true)
+    }
+
+    @Test func `a cluster is not available without an endpoint`() {
+        var seen = Orders.pods()
+        for index in 0..<3 {
+            seen = seen.with(index) {
+                ($0.receivesClients, $0.podFault) = (false, "exporter failed")
+            }
+        }
+        let found = status(of: seen, plan: plan(seen), failure: nil, previous: nil)
+        #expect(found.condition(.available)?.status == .false)
+        #expect(found.condition(.available)?.message.contains("exporter failed") == true)
+    }
+}
