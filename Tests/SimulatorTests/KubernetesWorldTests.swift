@@ -43,6 +43,17 @@ import Testing
         _ = try await expectNoViolation(arguments)
     }
 
+    @Test(
+        arguments: [
+            (5036, "a node pool that changes while members are down"),
+            (7_000_049, "a quorum loss beside a member without a node"),
+            (7_000_212, "the removal of a sidecar during a probation"),
+        ]
+    )
+    func `a correction gets through`(seed: Int, of _: String) async throws {
+        _ = try await expectNoViolation(["--first", "\(seed)", "--seeds", "1"])
+    }
+
     /// The other checkers are ignored, since they might notice the bug first.
     @Test(
         arguments: [
@@ -54,6 +65,7 @@ import Testing
             ("truncatesSnapshot", "no acknowledged write is lost"),
             ("losesSafetyBackup", "a restore can be undone, and reuses no revision"),
             ("missesSpecEdits", "convergence"), ("keepsOldUsers", "right access"),
+            ("ignoresReadiness", "the operator judges through the Service"),
         ] as [(String, String)]
     )
     func `an injected bug is found by its checker`(bug: String, checker: String) async throws {

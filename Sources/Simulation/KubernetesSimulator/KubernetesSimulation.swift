@@ -146,6 +146,13 @@ package final class KubernetesSimulation {
             guard process.flags["snapshot-count"] == "\(user.snapshotCount)",
                 labels[SimulatedUser.revisionLabel] == "r\(user.podRevision)"
             else { return "\(process.name) has an outdated configuration" }
+            let claim = world.volume(of: process.name).flatMap {
+                world.store.get(.claims, $0.claimName)
+            }
+            let wanted: String? = user.storageClass == 0 ? nil : "class-\(user.storageClass)"
+            guard claim?["spec", "storageClassName"].stringValue == wanted,
+                world.container(of: process.name)?.node.pool == user.pool
+            else { return "\(process.name) has not been moved" }
             guard world.volume(of: process.name)?.isSound == true else {
                 return "\(process.name) runs on a deleted PVC"
             }

@@ -13,7 +13,11 @@ extension KubernetesWorld: MemberWorld {
     var isFull: Bool { false }
 
     func areConnected(_ data: String, _ other: String) -> Bool {
-        isBehindPartition(data) == isBehindPartition(other)
+        isBehindPartition(data) == isBehindPartition(other) && !isHung(data) && !isHung(other)
+    }
+
+    func isHung(_ data: String) -> Bool {
+        containers.contains { $0.isHung && $0.volume.data == data }
     }
 
     func isBehindPartition(_ data: String) -> Bool {
@@ -22,7 +26,7 @@ extension KubernetesWorld: MemberWorld {
 
     /// The leader that the member follows, if the member is a voter and a quorum confirms both.
     func leader(ofServingVoter replica: Replica) -> Replica? {
-        guard !replica.isLearner, confirms(replica) else { return nil }
+        guard !replica.isLearner, !isHung(replica.data), confirms(replica) else { return nil }
         return leader(of: replica)
     }
 

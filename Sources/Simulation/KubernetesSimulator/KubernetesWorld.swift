@@ -49,6 +49,10 @@ final class KubernetesWorld: @unchecked Sendable {  // because one thread drives
     var podQuota = 0
     /// What the user has asked to restore, by the restore's ID.
     var snapshots: [String: SimulatedSnapshot] = [:]
+    /// No new Pod can start with these.
+    var lostImages: Set<String> = []
+    /// The waits of the last plan, which the status may report.
+    var waits: [Wait] = []
     var wallOffset = Duration.zero
     /// Every version of the record's ConfigMap, oldest first.
     private(set) var recordHistory: [Object] = []

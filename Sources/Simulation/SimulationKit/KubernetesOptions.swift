@@ -63,6 +63,8 @@ package enum KubernetesBug: String, Sendable, CaseIterable {
     case losesSafetyBackup
     /// A seed keeps the declared users as its snapshot has them.
     case keepsOldUsers
+    /// The operator takes every Pod for ready.
+    case ignoresReadiness
 
     /// The faults that expose the bug.
     fileprivate var faults: [Fault] {
@@ -74,6 +76,7 @@ package enum KubernetesBug: String, Sendable, CaseIterable {
         case .truncatesSnapshot: [.claimDeletion]
         case .missesSpecEdits, .staysInService: [.settings]
         case .losesSafetyBackup: [.restore]
+        case .ignoresReadiness: [.badSidecar]
         case .keepsOldUsers: [.restore, .users]
         }
     }
@@ -98,7 +101,7 @@ extension Options {
         let late: [Fault] = [.lateNode, .lateVolume]
         for fault in late where requests.chance(0.25) { faults[fault] = 60_000 }
         if requests.chance(0.5) { faults[.lostSeed] = 20_000 }
-        let drawn: [Fault] = late + [.replacement, .lostSeed] + Fault.ofUsers
+        let drawn: [Fault] = late + [.replacement, .lostSeed] + Fault.ofUsers + Fault.ofSecondDay
         for fault in Fault.ofKubernetes where !drawn.contains(fault) {
             let isOn = generator.chance(0.35)
             let interval = generator.pick([20_000, 60_000, 120_000])
@@ -109,7 +112,10 @@ extension Options {
             faults[.forceDeletion] = 20_000
             faults[.nodePartition] = 60_000
         }
-        guard generator.chance(0.25) else { return drawUsers(&requests) }
+        guard generator.chance(0.25) else {
+            drawUsers(&requests)
+            return drawSecondDay(&requests)
+        }
         kubernetes.originals = generator.pick([1, 3])
         kubernetes.removesMemberOnStop = generator.chance(0.5)
         if generator.chance(0.4) { faults[.edit] = 60_000 }
@@ -121,6 +127,18 @@ extension Options {
         faults[.users] = generator.pick([10_000, 30_000])
         if generator.chance(0.5) { faults[.credentialsOutage] = 60_000 }
         if generator.chance(0.7) { faults[.restore] = 60_000 }
+    }
+
+    private mutating func drawSecondDay(_ generator: inout Generator) {
+        guard generator.chance(0.45) else { return }
+        for fault in Fault.ofSecondDay where generator.chance(0.3) { faults[fault] = 90_000 }
+        guard faults[.lostImage] > 0 else { return }
+        // A restore or recovery builds its seeds with the members' image, and takes no correction.
+        let rebuilding: [Fault] = [
+            .restore, .claimDeletion, .wipe, .nodeFailure, .forceDeletion, .nodeDeletion,
+            .recordRollback,
+        ]
+        for fault in rebuilding { faults[fault] = 0 }
     }
 
     /// Replaces the seed's faults with those that expose the bug, so that few seeds find it.

@@ -93,6 +93,11 @@ final class AccessChecker {
         }
         guarded.insert(name)
         if [passwords[name], storedPassword(of: name)].contains(password) { return }
+        if passwords[name] == nil || storedPassword(of: name) == nil {
+            // It is not in use yet: it gets the password that is provided, or none.
+            let provided = world.tenants.providedPasswords[name, default: []].suffix(2) + [""]
+            if provided.contains(where: { aliased($0, of: name) == password }) { return }
+        }
         guard password == aliased("", of: name), world.faultEnds[.credentialsOutage] != nil else {
             // The Secret of a user that has just been deleted is gone.
             if Set(allowed.map { $0?.uid }).count > 1 { return }

@@ -12,6 +12,12 @@ extension KubernetesChecker {
             case .rebuild(.keepOneSeed): world.stage.count(.oneSeedKept)
             case .rebuild(.makeRoom): world.stage.count(.roomMade)
             case .rebuild(.skipReplacedData(let id)): skippedSafetyBackups.insert(id)
+            case .moveByReplacement: world.stage.count(.movedByReplacement)
+            case .markUpdated(let name) where world.store.get(.pods, name)?.hasSidecar == true:
+                report(
+                    Self.readiness,
+                    "the rollout goes on after \(name), whose Pod is never ready"
+                )
             default: break
             }
         }

@@ -16,8 +16,9 @@ final class KubernetesChecker: @unchecked Sendable {  // because one thread driv
     static let patience = "a late node or volume is waited for"
     static let service = "a member leaves the Service before it stops"
     static let access = "right access"
+    static let readiness = "the operator judges through the Service"
     static let allNames = [
-        service, access,
+        service, access, readiness,
         oneCluster, neededClaims, quorum, durability, restores, adoption, patience, convergence,
     ]
 
@@ -41,6 +42,8 @@ final class KubernetesChecker: @unchecked Sendable {  // because one thread driv
     /// The highest revision that a write was acknowledged at.
     var revision: Int64 = 0
 
+    private var hadGoodPodAt = 0
+
     /// The IDs of the clusters that have run, oldest first.
     private var clusters: [UInt64] = []
     /// The index of the newest that has acknowledged a write.
@@ -61,6 +64,21 @@ final class KubernetesChecker: @unchecked Sendable {  // because one thread driv
         guard stage.violations.isEmpty, !stage.ignored.contains(checker) else { return }
         for line in world.stateSummary() { world.note(.phase, line) }
         stage.report(checker, text)
+    }
+
+    /// Without a Pod that can ever be ready, the cluster is not available.
+    func operatorPublished(_ status: Object) {
+        let pods = world.store.all(.pods).filter { $0.name != KubernetesWorld.workPodName }
+        // The operator may not have seen the last good Pod go yet.
+        guard !pods.isEmpty, pods.allSatisfy(\.hasSidecar) else {
+            hadGoodPodAt = world.stage.now
+            return
+        }
+        if status.condition("Available")["status"] == "True",
+            world.stage.now - hadGoodPodAt > 90_000_000
+        {
+            report(Self.readiness, "the cluster is Available, and its Service has no endpoint")
+        }
     }
 
     // MARK: - Writes

@@ -6,7 +6,7 @@ import SimulationKit
 /// Faults of nodes, and what administrators do about them.
 extension FaultInjector {
     /// The reachable nodes that run a container, in random order.
-    private func busyNodes(_ generator: inout Generator) -> [SimulatedNode] {
+    func busyNodes(_ generator: inout Generator) -> [SimulatedNode] {
         var busy = world.nodes.filter { (node: SimulatedNode) -> Bool in
             node.state == .up && world.containers.contains { $0.node === node }
         }
@@ -14,7 +14,7 @@ extension FaultInjector {
         return busy
     }
 
-    private func disconnect(_ node: SimulatedNode, as state: SimulatedNode.State) {
+    func disconnect(_ node: SimulatedNode, as state: SimulatedNode.State) {
         world.note(.fault, "\(node.name) is \(state)")
         node.state = state
         // Its Pods count as ready for as long as it does.
@@ -90,7 +90,7 @@ extension FaultInjector {
         node.isOutOfService = true
         world.publish(node)
         for volume in world.volumes where volume.node === node { deleteClaim(of: volume) }
-        world.addNode()
+        world.addNode(pool: node.pool)
     }
 
     // MARK: - Partitions

@@ -8,7 +8,7 @@ import SimulationKit
 /// Injects the scheduled faults. Each method returns false if its fault cannot happen now.
 final class FaultInjector {
     unowned let world: KubernetesWorld
-    private let user: SimulatedUser
+    let user: SimulatedUser
     private let rates: FaultRates
     private lazy var schedule = FaultSchedule(world.stage, rates) {
         [unowned self] fault, generator in
@@ -45,7 +45,7 @@ final class FaultInjector {
         switch fault {
         case .operatorKill, .operatorCrash, .deposedLeader, .staleCache:
             return disturbOperator(fault, &generator)
-        case .lostAnswer, .writeConflict, .delayedOrder, .credentialsOutage:
+        case .lostAnswer, .writeConflict, .delayedOrder, .credentialsOutage, .webhookOutage:
             begin(fault, &generator)
         case .users: return world.tenants.edit(&generator)
         case .apiOutage: beginOutage(&generator)
@@ -92,7 +92,7 @@ final class FaultInjector {
         case .restore:
             if user.restore != nil, generator.chance(0.25) { return user.withdrawRestore() }
             return user.requestRestore(&generator)
-        default: return false
+        default: return injectSecondDay(fault, &generator)
         }
         return true
     }

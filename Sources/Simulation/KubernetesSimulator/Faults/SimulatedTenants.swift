@@ -27,6 +27,8 @@ final class SimulatedTenants {
 
     private unowned let world: KubernetesWorld
     private(set) var declared: [String: Declaration] = [:]
+    /// Oldest first.
+    private(set) var providedPasswords: [String: [String]] = [:]
     private var passwords = 0
 
     init(_ world: KubernetesWorld) { self.world = world }
@@ -74,6 +76,7 @@ final class SimulatedTenants {
 
     private func providePassword(of name: String, _ generator: inout Generator) {
         passwords += 1
+        providedPasswords[name, default: []].append("secret-\(passwords)")
         var secret = Object.named("\(name)-password", in: KubernetesWorld.cluster.namespace)
         secret["data", "password"] = .string(Data("secret-\(passwords)".utf8).base64EncodedString())
         world.store.remove(.secrets, secret.name)

@@ -21,6 +21,13 @@ final class SimulatedUser {
     /// A flag, whose change restarts the members in their Pods.
     var snapshotCount = 10_000
     var podRevision = 0
+    var hasBadSidecar = false
+    /// The number of `spec.image`, and of the storage class. With 0, the spec has none.
+    private var image = 0
+    var storageClass = 0
+    /// The nodes that the spec selects; it has no selector until that is changed.
+    var pool = "a" { didSet { selectsPool = true } }
+    private var selectsPool = false
     var action = ClusterSpec.Adoption.Action.proceed
     /// The ID in `spec.restore`.
     private(set) var restore: String?
@@ -52,6 +59,12 @@ final class SimulatedUser {
             spec["adopt", "action"] = .string(action.rawValue)
             world.note(.fault, "the user's action is \(action.rawValue)")
         }
+        if hasBadSidecar { spec["pod", "sidecars"] = [["name": "exporter", "image": "exporter"]] }
+        if image > 0 { spec["image"] = .string("etcd-operator:\(image)") }
+        if storageClass > 0 {
+            spec["storage", "storageClassName"] = .string("class-\(storageClass)")
+        }
+        if selectsPool { spec["pod", "nodeSelector", "pool"] = .string(pool) }
         if options.hasUsers { spec["auth", "enabled"] = true }
         if let restore {
             spec["restore", "id"] = .string(restore)
@@ -63,7 +76,9 @@ final class SimulatedUser {
         object["metadata", "namespace"] = .string(KubernetesWorld.cluster.namespace)
         object["metadata", "generation"] = .integer(generation)
         object["spec"] = spec
-        let settings = "snapshotCount \(snapshotCount), Pod revision \(podRevision)"
+        let settings =
+            "snapshotCount \(snapshotCount), Pod revision \(podRevision), image \(image), class "
+            + "\(storageClass), pool \(pool)\(hasBadSidecar ? ", a bad sidecar" : "")"
         world.note(.fault, "the user applies \(replicas) replicas, \(settings)")
         world.store.put(.etcdClusters, object)
     }
@@ -125,8 +140,43 @@ final class SimulatedUser {
         }
         if record.rollout?.halted != nil {
             snapshotCount += 1
-            applySpec()
+            // The message has the cause, which may be a lack of nodes.
+            if selectsPool { world.addNode(pool: pool) }
+            correctSpec()
+        } else {
+            followRemedy(record)
         }
+    }
+
+    /// Does what a stalled cluster's status advises, and nothing else.
+    private func followRemedy(_ record: ClusterRecord) {
+        guard let stall = world.status?.condition(.stalled), stall.status == .true,
+            let wait = world.waits.first(where: { $0.cause.reason.rawValue == stall.reason })
+        else { return }
+        switch wait.remedy {
+        case .correctSpec:
+            world.stage.count(.specCorrected)
+            correctSpec()
+        case .addCapacity:
+            let pod = world.store.get(.pods, wait.cause.member)
+            world.note(.ask, "the user adds a node")
+            world.stage.count(.capacityAdded)
+            world.addNode(pool: pod?["spec", "nodeSelector", "pool"].stringValue ?? pool)
+        case .replace(let name):
+            guard let id = record.member(name)?.id else { return }
+            world.stage.count(.stalledMemberReplaced)
+            requestReplacement(of: id)
+        // `declareLostMembers` does so as soon as it is true.
+        case .declareLost, .asStated, .investigate: return
+        }
+    }
+
+    private func correctSpec() {
+        hasBadSidecar = false
+        if world.store.all(.pods).contains(where: { world.lostImages.contains($0.image) }) {
+            image += 1
+        }
+        applySpec()
     }
 
     /// A deleted PVC stays for as long as its Pod, which the operator keeps if it needs the data.

@@ -22,6 +22,8 @@ final class Container: ProcessHost, @unchecked Sendable {  // because one thread
     private(set) var memberProcess: SimulatedProcess?
     /// The kubelet has sent SIGTERM.
     var isTerminating = false
+    /// Neither its member nor its agent responds or exits.
+    var isHung = false
     /// When its readiness probe last succeeded.
     var readyAt: Int?
     private var exits: [EndedProcess] = []

@@ -18,7 +18,7 @@ extension KubernetesWorld {
                 schedule(pod)
                 continue
             }
-            if host.isOutOfService {
+            if host.isOutOfService || host.isDeleted {
                 store.remove(.pods, pod.name)
             } else if !host.isReady, pod.isReady {
                 store.edit(.pods, pod.name) { $0.setReady(false) }
@@ -29,8 +29,8 @@ extension KubernetesWorld {
 
     // MARK: - Nodes
 
-    func addNode() {
-        let added = SimulatedNode(name: "node\(nodes.count + 1)")
+    func addNode(pool: String = "a") {
+        let added = SimulatedNode(name: "node\(nodes.count + 1)", pool: pool)
         added.heardAt = stage.now
         nodes.append(added)
         publish(added)
@@ -38,6 +38,7 @@ extension KubernetesWorld {
 
     /// Writes the Node object.
     func publish(_ node: SimulatedNode) {
+        if node.isDeleted { return }
         var object: Object = [:]
         object["metadata", "name"] = .string(node.name)
         object["spec", "unschedulable"] = .bool(node.isCordoned)
@@ -98,15 +99,22 @@ extension KubernetesWorld {
         let incarnation = pod.label("incarnation")
         let peers: [Object] = store.all(.pods).filter { $0.label("incarnation") == incarnation }
         let taken: [String] = peers.compactMap { $0.nodeName }
-        let candidates = nodes.filter { (candidate: SimulatedNode) -> Bool in
-            guard candidate.isReady, !candidate.isCordoned, !candidate.isOutOfService,
-                !taken.contains(candidate.name)
-            else { return false }
-            if let home = bound?.node { return candidate === home }
-            return pod.name == Self.workPodName || !hasVolumeInUse(candidate)
+        let pool = pod["spec", "nodeSelector", "pool"].stringValue
+        let selected = nodes.filter { (candidate: SimulatedNode) -> Bool in
+            candidate.isReady && !candidate.isCordoned && !candidate.isOutOfService
+                && !candidate.isDeleted && candidate.pool == pool ?? candidate.pool
+        }
+        let reachable = selected.filter { $0 === bound?.node ?? $0 }
+        let candidates = reachable.filter { (candidate: SimulatedNode) -> Bool in
+            guard !taken.contains(candidate.name) else { return false }
+            return bound?.node != nil || pod.name == Self.workPodName || !hasVolumeInUse(candidate)
         }
         if candidates.isEmpty || isActive(.lateNode) {
-            let message = candidates.isEmpty ? "no node is available" : Self.noRoom
+            var message = candidates.isEmpty ? "no node is available" : Self.noRoom
+            if pool != nil, candidates.isEmpty, !selected.isEmpty {
+                let rule = reachable.isEmpty ? "PersistentVolume's node affinity" : "anti-affinity"
+                message = "some nodes didn't match \(rule)"
+            }
             let condition: Object = ["type": "PodScheduled", "message": .string(message)]
             store.edit(.pods, pod.name) { $0["status", "conditions"] = .list([condition]) }
             return

@@ -23,7 +23,7 @@ extension KubernetesWorld {
             guard let node = node(of: pod), node.state == .up else { continue }
             sync(pod, on: node)
         }
-        for container in containers { container.superviseMember() }
+        for container in containers where !container.isHung { container.superviseMember() }
     }
 
     func node(of pod: Object) -> SimulatedNode? {
@@ -52,12 +52,12 @@ extension KubernetesWorld {
     private func sync(_ pod: Object, on node: SimulatedNode) {
         let uid = pod.uid
         let running = containers.first { $0.podUID == uid }
-        if pod.isTerminating { return shutDown(pod, running) }
+        if pod.isTerminating, running?.isHung != true { return shutDown(pod, running) }
         guard let running else { return startContainer(of: pod, on: node) }
         if let process = running.memberProcess, process.terminatedAt == nil,
             let replica = process.replica, leader(ofServingVoter: replica) != nil
         {
-            if running.agent?.wantsClients != false { running.readyAt = stage.now }
+            if running.agent?.wantsClients != false, !pod.hasSidecar { running.readyAt = stage.now }
             checker.memberServes(pod.name)
         }
         var isReady = false
@@ -69,8 +69,10 @@ extension KubernetesWorld {
 
     private func startContainer(of pod: Object, on node: SimulatedNode) {
         var state: Object = ["name": "member"]
-        guard let volume = mountableVolume(of: pod), !awaitsVolume(pod) else {
-            state["state", "waiting", "reason"] = "ContainerCreating"
+        let lacksImage = pod.phase != "Running" && lostImages.contains(pod.image)
+        guard let volume = mountableVolume(of: pod), !awaitsVolume(pod), !lacksImage else {
+            let reason = lacksImage ? "ImagePullBackOff" : "ContainerCreating"
+            state["state", "waiting", "reason"] = .string(reason)
             if pod.phase == "Running" { state["lastState", "terminated", "reason"] = "Error" }
             store.edit(.pods, pod.name) { stored in
                 stored["status", "containerStatuses"] = .list([state])
@@ -83,10 +85,14 @@ extension KubernetesWorld {
         containers.append(started)
         started.startAgent()
         state["state", "running", "startedAt"] = .string("\(wallNow)")
+        var sidecar: Object = ["name": "exporter"]
+        sidecar["state", "terminated", "exitCode"] = 64
         store.edit(.pods, pod.name) { stored in
             stored["status", "phase"] = "Running"
             stored["status", "podIP"] = .string(started.podIP)
-            stored["status", "containerStatuses"] = .list([state])
+            stored["status", "containerStatuses"] = .list(
+                pod.hasSidecar ? [state, sidecar] : [state]
+            )
             stored.setReady(false)
         }
     }

@@ -27,6 +27,12 @@ extension Object {
     var nodeName: String? { self["spec", "nodeName"].stringValue }
 
     /// Of a Pod.
+    var image: String { self["spec", "containers"].items.first?["image"].stringValue ?? "" }
+
+    /// Of a Pod. Every sidecar in this world exits at once.
+    var hasSidecar: Bool { self["spec", "containers"].items.count > 1 }
+
+    /// Of a Pod.
     var claimName: String {
         let volume: Object = self["spec", "volumes"].items.first ?? .null
         return volume["persistentVolumeClaim", "claimName"].stringValue ?? ""

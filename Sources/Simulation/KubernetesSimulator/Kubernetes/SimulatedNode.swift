@@ -17,6 +17,10 @@ final class SimulatedNode {
     var isReady = true
     var isCordoned = false
     var isOutOfService = false
+    /// It has no Node object any more.
+    var isDeleted = false
+    /// The value of its label `pool`.
+    let pool: String
 
-    init(name: String) { self.name = name }
+    init(name: String, pool: String) { (self.name, self.pool) = (name, pool) }
 }

@@ -55,11 +55,15 @@ struct APIPort: APIServer {
             let mark = Object.string("\(world.stage.now)")
             store.edit(request.resource, request.name) { $0["metadata", "labels", "seen"] = mark }
         }
+        if request.verb == .create, request.resource == .pods, world.isActive(.webhookOutage) {
+            throw APIError(status: 500, reason: "InternalError", message: "failed calling webhook")
+        }
         if request.verb == .create, request.resource == .pods, world.isActive(.podQuota),
             store.all(.pods).count >= world.podQuota
         {
             throw APIError(status: 403, reason: "Forbidden", message: "exceeded quota: pods")
         }
+        if request.query["dryRun"] != nil { return request.body }
         let before = store.get(request.resource, request.name)
         let response: Object
         do throws(APIError) {
@@ -69,6 +73,9 @@ struct APIPort: APIServer {
             throw error
         }
         trace(request)
+        if request.isStatus, request.resource == .etcdClusters {
+            world.checker.operatorPublished(response)
+        }
         if request.resource == .configMaps, request.name == KubernetesWorld.recordName, let before {
             world.checker.operatorSaved(record: response, over: before)
         }

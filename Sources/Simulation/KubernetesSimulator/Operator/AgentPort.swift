@@ -61,7 +61,7 @@ struct AgentPort: AgentConnection {
     func connect() async throws(OperatorError) -> Container {
         if process.isDead { throw noResponse("the operator has exited") }
         let found = world.containers.first { $0.podUID == recipient.podUID }
-        if let found, found.node.state == .up { return found }
+        if let found, found.node.state == .up, !found.isHung { return found }
         await world.sleep(2_000_000)
         throw noResponse("timed out")
     }

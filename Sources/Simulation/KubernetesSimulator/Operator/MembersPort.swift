@@ -114,7 +114,7 @@ struct MembersPort: Members {
 
     private func reachable(_ url: String) -> Replica? {
         guard !process.isDead, let found = world.processes.first(where: { $0.clientURL == url }),
-            !world.isBehindPartition(found.data)
+            !world.isBehindPartition(found.data), !world.isHung(found.data)
         else { return nil }
         return found.replica
     }

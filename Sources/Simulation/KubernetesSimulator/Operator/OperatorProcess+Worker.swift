@@ -95,11 +95,18 @@ extension OperatorProcess {
         return [SimulatedUser.lostMembersKey: ids.joined(separator: ",")]
     }
 
-    private func decide(_ seen: Observation) -> Plan {
+    private func decide(_ observed: Observation) -> Plan {
+        var seen = observed
+        for index in seen.members.indices where world.options.bug == .ignoresReadiness {
+            (seen.members[index].receivesClients, seen.members[index].withoutClientsAt) = (
+                true, nil
+            )
+        }
         var plan = Planning.plan(seen.expiredTrash.isEmpty ? seen : seen.withInventedBackup)
         plan.jobs.removeAll { $0.kind != .fetching }
         if !isDead { world.checker.operatorPlanned(plan) }
         if !isDead, !isDeposed { world.checker.access.operatorPlanned(plan, seen) }
+        if !isDead, !isDeposed { world.waits = plan.waits(seen) }
         if let occasion = plan.replacementOccasion { world.stage.count(occasion) }
         trace(plan)
         return plan

@@ -75,6 +75,10 @@ extension Site {
             let found = past.authRevision
         else { return false }
         if isEnd { return found < leader?.story.auth.revision ?? 0 }
+        // A backup's auth revision is read before its snapshot, which may have later users.
+        if past.point.revision <= past.backup.revision, found == past.backup.authRevision {
+            return false
+        }
         let state = timeline.states.first { $0.revision == past.point.revision }
         return found < state?.users ?? 0 && (try? past.checkUsers()) != nil
     }

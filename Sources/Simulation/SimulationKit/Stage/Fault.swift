@@ -203,6 +203,22 @@ package enum Fault: String, CaseIterable, Sendable {
     /// The primary is scaled to 0 while clients write, and then up again.
     case hibernation
 
+    // The second day on Kubernetes.
+
+    /// The user adds a sidecar that exits at once.
+    case badSidecar
+    /// The members' image can no longer be pulled, and one Pod is deleted.
+    case lostImage
+    /// The user names the other pool of nodes, which may have too few of them.
+    case nodePool
+    case storageClass
+    /// A machine is destroyed, and its Node deleted.
+    case nodeDeletion
+    /// A member and its agent hang on their disk, on a node that stays Ready.
+    case hungDisk
+    /// An admission webhook fails every creation of a Pod for a while.
+    case webhookOutage
+
     /// Those of the worlds of members.
     package static let ofMembers = Array(allCases.prefix { $0 != .operatorKill })
     package static let ofOperators: [Fault] = {
@@ -216,7 +232,9 @@ package enum Fault: String, CaseIterable, Sendable {
         ]
         let own = Fault.allCases.drop { $0 != .staleCache }.prefix { $0 != .replacement }
         return shared + Array(own) + [.restore, .replacement, .lostSeed] + Fault.ofUsers
+            + Fault.ofSecondDay
     }()
+    static let ofSecondDay = Array(allCases.drop { $0 != .badSidecar })
     static let ofUsers: [Fault] = [.users, .credentialsOutage]
     package static let ofSites: [Fault] = {
         let shared: [Fault] = [

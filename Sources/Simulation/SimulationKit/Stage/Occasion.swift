@@ -150,6 +150,12 @@ package enum Occasion: String, CaseIterable, Sendable {
     case roomMade
     /// A rebuilt cluster began with a user locked out, because its Secret could not be read.
     case userLockedOut
+    /// A rollout turned to replacing members, because their volumes could not follow.
+    case movedByReplacement
+    /// The user followed this remedy of a stalled cluster.
+    case specCorrected
+    case capacityAdded
+    case stalledMemberReplaced
     case adoptionCompleted
     case adoptionCanceled
     /// A Pod of an adopted StatefulSet added its member again.
