@@ -18,7 +18,7 @@ import Testing
         let counters = [
             "stepBootstrapped", "stepMemberPromoted", "stepRolledOut", "podEvicted",
             "replacementGranted", "replacementRefused", "adoptionCompleted", "adoptionCanceled",
-            "roomMade", "leftServiceFirst", "declaredUserWritten", "accessCheckedAfterSwitch",
+            "roomMade", "leftServiceFirst", "declaredUserWritten",
         ]
         for counter in counters {
             let reached: Int = summary.occasions[counter] ?? 0
@@ -52,6 +52,12 @@ import Testing
     )
     func `a correction gets through`(seed: Int, of _: String) async throws {
         _ = try await expectNoViolation(["--first", "\(seed)", "--seeds", "1"])
+    }
+
+    /// In this seed, a deleted user is declared again, and its Secret comes after the restore.
+    @Test func `a restore brings back no earlier password of a name`() async throws {
+        let summary = try await expectNoViolation(["--first", "83", "--seeds", "1"])
+        #expect(summary.occasions["accessCheckedAfterSwitch"] ?? 0 > 0)
     }
 
     /// The other checkers are ignored, since they might notice the bug first.
