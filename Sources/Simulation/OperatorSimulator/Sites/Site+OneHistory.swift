@@ -13,8 +13,13 @@ extension Site {
         checkAuthor(String(timeline.clusterID, radix: 16), of: segment.lineage, in: store)
         guard let revert = timeline.revert, segment.last > revert.revision,
             world.abandonedObjects.contains(where: { name in
-                store.objects[name] != nil
-                    && DeltaObject(name: name, size: 0)?.lineage == segment.lineage
+                guard store.objects[name] != nil, let old = DeltaObject(name: name, size: 0),
+                    old.lineage == segment.lineage
+                else { return false }
+                // The operator compares only overlapping segments that it can decrypt. With two
+                // stores, those may have gone to the other one while this one was down.
+                let isComparable = spec.isEncrypted || !old.isSealed
+                return isComparable && (spec.stores.count == 1 || segment.first <= old.last)
             })
         else { return }
         report(
