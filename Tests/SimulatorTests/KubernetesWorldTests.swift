@@ -48,6 +48,8 @@ import Testing
             (5036, "a node pool that changes while members are down"),
             (7_000_049, "a quorum loss beside a member without a node"),
             (7_000_212, "the removal of a sidecar during a probation"),
+            (8_000_079, "a node pool that changes again before a Pod is scheduled"),
+            (8_000_124, "a crash while a member without a node is dropped"),
         ]
     )
     func `a correction gets through`(seed: Int, of _: String) async throws {

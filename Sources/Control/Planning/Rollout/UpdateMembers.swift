@@ -90,7 +90,7 @@ extension ClusterView {
         guard let member = outdated.last(where: { !isLeader($0) }) ?? outdated.first else {
             guard members.allSatisfy({ $0.update == .current }) else { return [] }
             // Its volume may yet turn out to rule out the new placement.
-            let isUnplaced = members.contains { $0.record.launched && $0.absence?.awaits == .node }
+            let isUnplaced = members.contains { $0.record.launched && $0.absence != nil }
             if isUnplaced,
                 record.rollout?.target.spec.pod.isPlaced(like: record.applied.spec.pod) == false
             {

@@ -93,8 +93,8 @@ package final class MemberView: Sendable {
 
     /// It was to join, and has never had a Pod to start in.
     var hasNoPlace: Bool {
-        !record.isVoter && !record.launched && health == .unreachable
-            && absence?.cause == .podCannotRun
+        guard let absence, !absence.isTransient, absence.cause != .unconfirmed else { return false }
+        return !record.isVoter && !record.launched && health == .unreachable
     }
 
     /// The operator can stop it, and has reason to expect an exit.
