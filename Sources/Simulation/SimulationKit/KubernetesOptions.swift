@@ -132,13 +132,6 @@ extension Options {
     private mutating func drawSecondDay(_ generator: inout Generator) {
         guard generator.chance(0.45) else { return }
         for fault in Fault.ofSecondDay where generator.chance(0.3) { faults[fault] = 90_000 }
-        guard faults[.lostImage] > 0 else { return }
-        // A restore or recovery builds its seeds with the members' image, and takes no correction.
-        let rebuilding: [Fault] = [
-            .restore, .claimDeletion, .wipe, .nodeFailure, .forceDeletion, .nodeDeletion,
-            .recordRollback,
-        ]
-        for fault in rebuilding { faults[fault] = 0 }
     }
 
     /// Replaces the seed's faults with those that expose the bug, so that few seeds find it.

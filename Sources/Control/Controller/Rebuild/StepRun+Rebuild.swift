@@ -21,6 +21,7 @@ extension StepRun {
         case .abandonSurvivor(let damage): return try await abandonSurvivor(damage: damage)
         case .skipSalvage: return try await skipSalvage()
         case .makeRoom(let names): try await makeRoom(of: names)
+        case .correctSeeds: try await correctSeeds()
         case .buildSeed: return try await buildSeed()
         case .usePreparedSeed: return try await usePreparedSeed()
         case .dropRestore: return try await dropRestore()

@@ -96,6 +96,22 @@ extension StepRun {
         try await changeMembers { $0.recovery?.room = room }
     }
 
+    func correctSeeds() async throws(OperatorError) {
+        guard let launch = record.recovery?.source.flatMap(record.seedLaunch(from:)) else { return }
+        // The snapshot was made for this etcd. A rollout changes that afterwards.
+        var spec = seen.spec
+        let engine = record.spec(behind: launch).engine
+        if !spec.engine.isSameEtcd(as: engine) { spec.engine = engine }
+        let pinned = try programs.pin(programs.path(for: spec))
+        let correction = SeedCorrection(
+            program: pinned.program,
+            sha256: pinned.sha256,
+            pod: spec.pod,
+            generation: seen.generation
+        )
+        try await changeMembers { $0.recovery?.correction = correction }
+    }
+
     func buildSeed() async throws(OperatorError) -> Outcome {
         let reported = await executor.highestReportedRevision(of: record)
         guard let source = record.recovery?.source,

@@ -28,6 +28,8 @@ package enum RebuildStep: Hashable, Sendable {
     case dropRestore
     /// Give up the Pods of stopped members, so that the seed's fits.
     case makeRoom(members: [String])
+    /// Give the seeds the spec's image and Pod settings.
+    case correctSeeds
     /// Create the first members of the new cluster, and record that cluster.
     case buildSeed
     /// Record the new cluster with the seeds that were built beforehand.
@@ -92,6 +94,8 @@ package enum RebuildStep: Hashable, Sendable {
             )
         case .makeRoom(let members):
             ("MakeRoom", nil, "give up the Pods of \(members.joined(separator: ", "))")
+        case .correctSeeds:
+            ("CorrectSeedMembers", nil, "give the new members the spec's image and Pod settings")
         case .buildSeed:
             ("CreateSeedMember", .seedBuilt, "create the first members of the new cluster")
         case .usePreparedSeed:

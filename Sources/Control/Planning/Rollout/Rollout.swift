@@ -124,12 +124,7 @@ extension ClusterRecord {
             rollout.target.spec.renewsProgram(of: applied.spec),
             rollout.target.spec.tls == applied.spec.tls
         else { return false }
-        if case .etcd(let new?, _, _) = rollout.target.spec.engine,
-            case .etcd(let old?, _, _) = applied.spec.engine
-        {
-            return new == old
-        }
-        return rollout.target.spec.engine == applied.spec.engine
+        return rollout.target.spec.engine.isSameEtcd(as: applied.spec.engine)
     }
 
     /// Whether the member needs a new configuration or a replacement.
@@ -249,5 +244,15 @@ extension ClusterRecord {
             )
         }
         return target
+    }
+}
+
+extension ClusterSpec.Engine {
+    /// Whether the two differ in their image at most.
+    package func isSameEtcd(as other: Self) -> Bool {
+        if case .etcd(let own?, _, _) = self, case .etcd(let others?, _, _) = other {
+            return own == others
+        }
+        return self == other
     }
 }

@@ -99,7 +99,17 @@ extension Plan {
         all += (underway.filter { $0.member != "" } + underway.filter { $0.member == "" })
             .map(converted)
         let what = waitingFor.map { "waiting for \($0): \(reason)" } ?? reason
-        return all + [wait(.noProgress, what, limits.healing, .investigate, isUnderway: true)]
+        let remedy = seen.seedAbsence?.remedyForSeed ?? .investigate
+        return all + [wait(.noProgress, what, limits.healing, remedy, isUnderway: true)]
+    }
+}
+
+extension Absence {
+    /// Nil unless this keeps a seed from running, for a known cause.
+    var remedyForSeed: Remedy? {
+        if isTransient { return nil }
+        if awaits == .node || cause == .noRoom { return .addCapacity }
+        return cause == .podCannotRun ? .correctSpec("spec.image or spec.pod") : nil
     }
 }
 

@@ -29,8 +29,9 @@ extension PodRuntime {
         var absence = Absence(
             "\(seed), a member of the new cluster: \(known.absence.message)",
             isTransient: known.absence.isTransient,
-            cause: known.evidence.lacksRoom ? .noRoom : nil
+            cause: known.absence.cause == .podCannotRun ? .podCannotRun : nil
         )
+        if known.evidence.lacksRoom { absence.cause = .noRoom }
         absence.awaits = known.absence.awaits
         if absence.isTransient || absence.cause == .noRoom && absence.awaits == .node {
             return absence

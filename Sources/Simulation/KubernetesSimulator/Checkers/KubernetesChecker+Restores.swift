@@ -11,6 +11,7 @@ extension KubernetesChecker {
             switch step {
             case .rebuild(.keepOneSeed): world.stage.count(.oneSeedKept)
             case .rebuild(.makeRoom): world.stage.count(.roomMade)
+            case .rebuild(.correctSeeds): world.stage.count(.seedsCorrected)
             case .rebuild(.skipReplacedData(let id)): skippedSafetyBackups.insert(id)
             case .moveByReplacement: world.stage.count(.movedByReplacement)
             case .markUpdated(let name) where world.store.get(.pods, name)?.hasSidecar == true:

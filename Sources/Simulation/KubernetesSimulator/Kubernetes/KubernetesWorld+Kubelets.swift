@@ -69,7 +69,10 @@ extension KubernetesWorld {
 
     private func startContainer(of pod: Object, on node: SimulatedNode) {
         var state: Object = ["name": "member"]
-        let lacksImage = pod.phase != "Running" && lostImages.contains(pod.image)
+        // The work Pod has the operator's own image, which no edit of the spec corrects.
+        let lacksImage =
+            pod.phase != "Running" && pod.name != Self.workPodName
+            && lostImages.contains(pod.image)
         guard let volume = mountableVolume(of: pod), !awaitsVolume(pod), !lacksImage else {
             let reason = lacksImage ? "ImagePullBackOff" : "ContainerCreating"
             state["state", "waiting", "reason"] = .string(reason)

@@ -148,6 +148,8 @@ package enum Occasion: String, CaseIterable, Sendable {
     case nodeOutOfService
     /// Stopped members gave up their Pods for a seed.
     case roomMade
+    /// Seeds took an edited image or Pod settings during a switch.
+    case seedsCorrected
     /// A rebuilt cluster began with a user locked out, because its Secret could not be read.
     case userLockedOut
     /// A rollout turned to replacing members, because their volumes could not follow.

@@ -141,6 +141,7 @@ extension ClusterView {
         {
             return .act(.makeRoom(members: spare), because: absence.message)
         }
+        if let correction = correctSeeds(after: absence, in: recovery) { return correction }
         let delay: Duration = absence.isTransient ? .milliseconds(300) : .seconds(1)
         return .wait(for: "the first member's Pod", because: absence.message, recheckAfter: delay)
     }

@@ -65,7 +65,10 @@ extension ClusterView {
     func noteDelay(of restore: String, by absence: Absence, _ findings: inout Findings) {
         guard absence.isTransient else {
             let message = "cannot start restore \(restore) without \(absence.message)"
-            return findings.note(.unmet, .restoreFailed, message)
+            var note = Note(.unmet, .restoreFailed, message)
+            // The message of a lack of room has its own advice.
+            if absence.cause == .podCannotRun { note.remedy = absence.remedyForSeed }
+            return findings.add(note)
         }
         let message = "restore \(restore) is waiting for \(absence.message)"
         findings.note(.underway, .restorePreparing, message)

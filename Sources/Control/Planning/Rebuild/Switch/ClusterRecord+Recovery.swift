@@ -100,11 +100,9 @@ extension ClusterRecord {
     /// The record of the new cluster, whose members are the seeds. Nil if the survivor or its
     /// configuration is unknown.
     package func successor(from source: Recovery.Source) -> ClusterRecord? {
-        guard let (seeds, newID) = seeds(of: source),
-            let model = member(source.model ?? source.survivor),
-            // Prefer the configuration that is known to start.
-            let launch = model.lastGood ?? model.launch
-        else { return nil }
+        guard let (seeds, newID) = seeds(of: source), let launch = seedLaunch(from: source) else {
+            return nil
+        }
         var next = self
         next.succeed(with: seeds, clusterID: newID, token: source.token)
         next.configureMembers(like: launch)

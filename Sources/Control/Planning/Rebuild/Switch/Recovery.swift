@@ -36,6 +36,8 @@ package struct Recovery: Hashable, Sendable, Codable {
     package var lastFailure: Failure?
     /// Set once stopped members have given up their Pods, so that the seed's fits.
     package var room: Room?
+    /// Set once the seeds could not run with the old members' image or Pod settings.
+    @Shared package var correction: SeedCorrection?
     /// The old members whose directories are yet to be moved to the trash.
     package var retiring: [String]
     /// The old cluster's ID, once the new cluster has replaced it.

@@ -1,0 +1,42 @@
+package import ClusterAPI
+
+/// The image and Pod settings of an edited spec, for seeds that cannot run with the old members'.
+/// No rollout can bring the edit, because the old members are stopped.
+package struct SeedCorrection: Hashable, Sendable, Codable {
+    let program: String
+    let sha256: String
+    let pod: ClusterSpec.Pod
+    /// Of the spec.
+    let generation: Int64
+
+    package init(program: String, sha256: String, pod: ClusterSpec.Pod, generation: Int64) {
+        (self.program, self.sha256, self.pod, self.generation) = (program, sha256, pod, generation)
+    }
+}
+
+extension ClusterRecord {
+    /// The configuration that the seeds start with.
+    package func seedLaunch(from source: Recovery.Source) -> LaunchRecord? {
+        let model = member(source.model ?? source.survivor)
+        // Prefer the configuration that is known to start.
+        var launch = model?.lastGood ?? model?.launch
+        guard let correction = recovery?.correction else { return launch }
+        launch?.program = correction.program
+        launch?.sha256 = correction.sha256
+        launch?.pod = correction.pod.isDefault ? nil : correction.pod
+        return launch
+    }
+}
+
+extension ClusterView {
+    /// Nil unless the spec has an edit that may let an absent seed run.
+    func correctSeeds(after absence: Absence, in recovery: Recovery) -> Proposal? {
+        guard !absence.isTransient, rolloutHalt == nil,
+            recovery.correction?.generation != seen.generation,
+            let launch = recovery.source.flatMap(record.seedLaunch(from:)),
+            recovery.correction != nil || launch.pod ?? ClusterSpec.Pod() != spec.pod
+                || spec.renewsProgram(of: record.spec(behind: launch))
+        else { return nil }
+        return .act(.correctSeeds, because: "\(absence.message); the spec has changed since")
+    }
+}
