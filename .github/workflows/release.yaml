@@ -1,5 +1,6 @@
 # Publishes a tagged commit. Started by hand, it does everything but sign and publish.
-# The steps are in .ci/release, .ci/package-plugin and .ci/test-kind, which .ci/test-release tests.
+# The steps are in .ci/release, .ci/package-plugin and Tests/System/test-kind, which
+# Tests/System/test-release tests.
 name: Release
 
 on:
@@ -152,7 +153,7 @@ jobs:
           name: assembled
           path: assembled
       # Uses the runner's Docker, helm and skopeo.
-      - run: .ci/test-kind assembled "$NODE_IMAGE"
+      - run: Tests/System/test-kind assembled "$NODE_IMAGE"
         env:
           NODE_IMAGE: kindest/node:${{ matrix.kubernetes }}@${{ matrix.digest }}
 

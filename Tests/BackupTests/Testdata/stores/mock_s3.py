@@ -1,4 +1,4 @@
-"""As much of S3 and STS as `.ci/measure requests` needs. It checks no signatures."""
+"""As much of S3 and STS as `Tests/Benchmarks/measure requests` needs. It checks no signatures."""
 
 import re
 import time

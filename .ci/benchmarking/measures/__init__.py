@@ -1,4 +1,0 @@
-"""The subcommands of .ci/measure.
-
-A module's docstring is its help. `configure` adds its options, and `measure` runs it.
-"""

@@ -1,3 +1,0 @@
-"""The parts of .ci/etcd-suites."""
-
-SUITES = ("e2e", "common", "robustness")
