@@ -9,8 +9,8 @@ import TestKit
 import Testing
 
 extension EndToEndTests {
-    /// What earlier releases stored opens intact. `.ci/make-fixture` makes the archives and shows
-    /// which keys were written at which revision.
+    /// What earlier releases stored opens intact. `Tests/FixtureTools/make-fixture` makes the
+    /// archives and shows which keys were written at which revision.
     @Suite(.serialized) struct ReleaseFixtureTests {
         static let releases = ["502078e", "0306a36"] + ReleaseCaseTests.releases
 

@@ -12,7 +12,7 @@ import TestKit
 import Testing
 
 /// What earlier releases stored on Kubernetes and sent between operator and agents is still
-/// understood. `.ci/make-kubernetes-fixture` records the archives.
+/// understood. `Tests/FixtureTools/make-kubernetes-fixture` records the archives.
 @Suite struct KubernetesFixtureTests {
     static let releases = ["0306a36"] + releasesWithRecords
     /// Their archives also have a declared user, and each state that three records went through.

@@ -15,7 +15,7 @@ import Testing
         #expect(decoded.unmanagedVoters == record.unmanagedVoters)
     }
 
-    /// `.ci/make-fixture` describes the cases.
+    /// `Tests/FixtureTools/make-fixture` describes the cases.
     @Test(arguments: ["10a1ba88", "55a1731c"])
     func `a release's state files are written back unchanged`(release: String) async throws {
         let directory = try await unpackRelease(release)

@@ -1,4 +1,5 @@
-/// Unpacks the archive that `.ci/make-fixture` made of a release. The caller removes the directory.
+/// Unpacks the archive that `Tests/FixtureTools/make-fixture` made of a release. The caller removes
+/// the directory.
 ///
 /// - Parameter paths: The files and directories to unpack; all if empty.
 package func unpackRelease(

@@ -1,5 +1,5 @@
-// Preloaded into the operator by .ci/make-kubernetes-fixture. Appends the plaintext of its
-// connections to agents to a file, as lines of "CONNECTION DIRECTION HEX".
+// Preloaded into the operator by Tests/FixtureTools/make-kubernetes-fixture. Appends the plaintext
+// of its connections to agents to a file, as lines of "CONNECTION DIRECTION HEX".
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <openssl/ssl.h>
