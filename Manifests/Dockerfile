@@ -2,7 +2,8 @@
 #
 #   docker build -f Manifests/Dockerfile --build-arg COMMIT=$(git rev-parse HEAD) -t NAME:TAG .
 #
-# The arguments VERSION, SOURCE and CREATED only fill in labels. .ci/build-image passes them too.
+# The arguments VERSION, SOURCE and CREATED only fill in labels. .ci/packaging/build-image passes
+# them too.
 FROM docker.io/library/swift:6.3.1-bookworm AS build
 WORKDIR /src
 COPY .ci/setup .ci/
@@ -16,7 +17,8 @@ COPY Sources Sources
 COPY Tests Tests
 ARG COMMIT
 RUN BUILD_COMMIT=$COMMIT .ci/build
-COPY .ci/components .ci/image .ci/copy-executable.c .ci/
+COPY .ci/image .ci/
+COPY .ci/packaging/components .ci/packaging/copy-executable.c .ci/packaging/
 COPY LICENSE ./
 COPY Manifests/debian/copyright Manifests/debian/
 RUN .ci/image --root /image

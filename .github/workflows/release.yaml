@@ -1,5 +1,5 @@
 # Publishes a tagged commit. Started by hand, it does everything but sign and publish.
-# The steps are in .ci/release, .ci/package-plugin and Tests/System/test-kind, which
+# The steps are in .ci/release, .ci/packaging/package-plugin and Tests/System/test-kind, which
 # Tests/System/test-release tests.
 name: Release
 
@@ -88,7 +88,7 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
-      - run: .ci/package-plugin built
+      - run: .ci/packaging/package-plugin built
         # A job that times out counts as cancelled, which would stop the release.
         timeout-minutes: 90
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0

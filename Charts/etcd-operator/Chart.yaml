@@ -2,7 +2,7 @@ apiVersion: v2
 name: etcd-operator
 description: Runs, heals and scales etcd clusters declared as EtcdCluster resources.
 type: application
-# .ci/generate-manifests writes both versions.
+# .ci/packaging/generate-manifests writes both versions.
 version: 0.3.0
 appVersion: 0.3.0
 # The CRD's validation rules use CEL quantities.

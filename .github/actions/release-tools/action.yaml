@@ -1,5 +1,5 @@
 name: Install the release's tools
-description: Puts the tools of .ci/release-tools on PATH.
+description: Puts the tools of .ci/packaging/release-tools on PATH.
 runs:
   using: composite
   steps:
@@ -9,4 +9,4 @@ runs:
         init-shell: none
         post-cleanup: none
     - shell: bash
-      run: .ci/release-tools >>"$GITHUB_PATH"
+      run: .ci/packaging/release-tools >>"$GITHUB_PATH"

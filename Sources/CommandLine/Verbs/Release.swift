@@ -1,4 +1,4 @@
 package enum Release {
-    /// `.ci/generate-manifests` copies it into the chart.
+    /// `.ci/packaging/generate-manifests` copies it into the chart.
     package static let current = "0.3.0"
 }
