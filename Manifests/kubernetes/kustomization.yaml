@@ -5,7 +5,7 @@ apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
   - namespace.yaml
-  - crds.yaml
+  - ../crds
   - operator.yaml
 images:
   - name: etcd-operator

@@ -119,8 +119,8 @@ class ControlPlane:
 
     def install(self) -> None:
         """Applies the manifests, and mounts the service account as a kubelet would."""
-        names = ("namespace", "crds", "operator")
-        self.kubectl("create", *(f"-f={ROOT}/Manifests/kubernetes/{name}.yaml" for name in names))
+        paths = ("kubernetes/namespace.yaml", "crds", "kubernetes/operator.yaml")
+        self.kubectl("create", *(f"-f={ROOT}/Manifests/{path}" for path in paths))
         self.wait("the CRDs are served", lambda: self.serves(f"/apis/{GROUP}/etcdclusters"), 60)
         path = f"/api/v1/namespaces/{NAMESPACE}/serviceaccounts/{ACCOUNT}/token"
         response = self.api.send("POST", path, {"spec": {"expirationSeconds": 86400}})
