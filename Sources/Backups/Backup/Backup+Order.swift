@@ -1,7 +1,8 @@
 package import ClusterAPI
 
 extension [Backup] {
-    /// Oldest first. Times order only clusters, and backups without counters among themselves.
+    /// Sorts the backups oldest first. Counters order the backups of one cluster; times only order
+    /// different clusters, and backups without a counter.
     ///
     /// - Parameter limit: A backup with a later time was taken while a clock was ahead.
     package func inOrder(upTo limit: Timestamp? = nil) -> [Backup] {
@@ -29,7 +30,7 @@ extension [Backup] {
         let counted = filter { $0.counter != nil }.sorted { rank($0) < rank($1) }
         var groups: [[Backup]] = [[]] + counted.map { [$0] }
         for backup in self where backup.counter == nil {
-            // An earlier release may have run again since.
+            // An earlier release, which writes no counter, may have run after a newer one.
             let before = counted.lastIndex { other in
                 backup.revision >= other.revision && backup.name > (other.follows ?? "")
             }
@@ -39,9 +40,9 @@ extension [Backup] {
     }
 }
 
-/// A name is all that an unreadable backup offers, so names keep their order too.
+/// Backup names sort chronologically, because only the name of an unreadable backup is known.
 extension Backup {
-    /// A clock that was further ahead must not falsify all later names.
+    /// Names that are further in the future than this do not affect the time in new names.
     private static let maxClockStep = Duration.seconds(7 * 86_400)
 
     /// The time in a new backup's name: now, or just after the last name if the clock was set back.
@@ -59,8 +60,8 @@ extension Backup {
         return Timestamp(String(text))
     }
 
-    /// Whether the backup called `name` may be newer than this one. Two of one second may be in
-    /// either order.
+    /// Whether the backup called `name` may be newer than this one. Two backups from the same
+    /// second may be in either order.
     package func mayPrecede(_ name: String) -> Bool {
         let length = "full-20261122-101500".count
         return self.name.prefix(length) <= name.prefix(length)
@@ -68,8 +69,8 @@ extension Backup {
 }
 
 extension BackupSeries.Contents {
-    /// Without the later timelines of the same cluster. A machine that was reverted to before a
-    /// restore has forgotten them, and must neither count on them nor prune them.
+    /// The contents without the cluster's later timelines. A machine that was reverted to before a
+    /// restore has no record of them, and must neither rely on them nor prune them.
     package func upTo(_ current: TimelineID) -> Self {
         let later = lineages.union(lost.map(\.lineage)).filter { lineage in
             guard let id = TimelineID(lineage) else { return false }

@@ -1,36 +1,39 @@
 package import ClusterAPI
 import PlainText
 
-/// One backup: its manifest, which is stored last. What has none is no backup (safety rule 27).
+/// A backup's manifest. It is stored last, and data without a manifest does not count as a backup
+/// (safety rule 27).
 package struct Backup: Hashable, Sendable, Codable {
-    /// Why it was taken.
+    /// Why the backup was taken.
     package enum Cause: String, Hashable, Sendable, Codable {
         case scheduled = "Scheduled"
-        /// Somebody asked for it.
+        /// Requested by a user.
         case manual = "Manual"
-        /// The present, before a restore puts something else in its place.
+        /// Preserves the current data before a restore replaces it.
         case safety = "Safety"
     }
 
     static let format = 1
     package static let maxCounter = 1 << 50
-    /// Bytes; no database is so large, and sums of such numbers stay numbers.
+    /// The largest valid size in bytes: above any real database, and low enough that sums do not
+    /// overflow.
     private static let largest: Int64 = 1 << 50
 
-    /// Grows when older programs would misread it.
+    /// Incremented when older releases would misread the manifest.
     package var format = Backup.format
-    /// `full-20261122-101500-1f2e3d4c`: when it was begun, and a random number. A label, as names
-    /// of resources are.
+    /// The start time and a random number, such as `full-20261122-101500-1f2e3d4c`. It is a valid
+    /// DNS label, like a resource name.
     package var name: String
     package var namespace: String
     package var cluster: String
-    /// Tells the cluster from others that had or will have its name.
+    /// Distinguishes the cluster from earlier or later clusters with the same name.
     package var uid: String
-    /// Counts the times the cluster was built anew: revisions of one are not those of another.
+    /// The timeline number, which counts the cluster's rebuilds. Revisions of different timelines
+    /// are unrelated.
     package var incarnation: Int
     /// etcd's cluster id in lower-case hexadecimal.
     package var clusterID: String
-    /// When it was begun.
+    /// When the backup started.
     package var time: Timestamp
     /// Orders the backups of a timeline: one above the highest that its writer knew. Nil if an
     /// earlier release took it.
@@ -41,38 +44,37 @@ package struct Backup: Hashable, Sendable, Codable {
     /// The operator took it outside the schedule, for example after a restore. This is not a
     /// `Cause`, because earlier releases treat a manifest with an unknown cause as damaged.
     package var isAutomatic: Bool?
-    /// The last revision that it holds.
+    /// The last revision in the snapshot.
     package var revision: Int64
-    /// Older revisions are gone; -1: none are.
+    /// Older revisions are compacted; -1 if none are.
     package var compactRevision: Int64
-    /// `HashKV` at that revision, computed from the file.
+    /// `HashKV` at `revision`, computed from the file.
     package var hash: UInt32
-    /// The member that it was taken from.
+    /// The member that the snapshot was taken from.
     package var member: String
-    /// Another member that had the same hash; nil where there was none to ask.
+    /// Another member that had the same hash; nil if no other member was available.
     package var confirmedBy: String?
-    /// What that member announced.
+    /// The etcd version that `member` reported.
     package var etcdVersion: String
-    /// Of who wrote it (`Fence`).
+    /// The writer's fencing epoch (`Fence`).
     package var epoch: Int
     /// etcd's snapshot file, as `etcdctl snapshot save` writes it.
     package var snapshot: ObjectFile.Sum
-    /// The same as it is stored.
+    /// The snapshot file as stored, after compression and encryption.
     package var object: ObjectFile.Sum
-    /// The key that it is sealed with; nil: it is not.
+    /// The ID of the encryption key; nil if the backup is not encrypted.
     package var keyID: String?
-    /// Restores that the cluster had begun by then, by their ids; nil: none. A cluster whose own
-    /// files are lost does not carry them out again.
+    /// The IDs of the restores that the cluster had started by then; nil if none. They keep a
+    /// cluster that has lost its state files from repeating those restores.
     package var restores: [String]?
     /// The cluster's `metadata.generation` at that time.
     package var generation: Int64?
     /// The name of the `EtcdBackup` that asked for it.
     package var request: String?
-    /// The cluster had gone back to an earlier state by itself: the log of changes is of another
-    /// history, and does not bring this backup forward. Nil: it had not.
+    /// True if the cluster had diverged from its delta log by reverting to an earlier state, so
+    /// that the log cannot be replayed onto this backup. Nil otherwise.
     package var isAstray: Bool?
-    /// etcd's count of changes of users and roles, before the copy was begun; nil where nobody
-    /// could tell.
+    /// etcd's auth revision before the snapshot started; nil if unknown.
     package var authRevision: UInt64?
     /// How its timeline began; nil for a safety backup, and where that is unknown.
     package var origin: TimelineOrigin?
@@ -80,7 +82,7 @@ package struct Backup: Hashable, Sendable, Codable {
     package var users: [String]?
     /// The number of leases; nil if unknown.
     package var leases: Int64?
-    /// The cluster's declaration at that time; nil where only the rest is remembered.
+    /// The cluster resource at that time; nil in cached manifests, which omit it.
     package var resource: FieldTree?
 
     package init(
@@ -130,9 +132,9 @@ package struct Backup: Hashable, Sendable, Codable {
         self.resource = resource
     }
 
-    /// A name for a backup that begins now.
+    /// The name for a backup that starts at `time`.
     ///
-    /// - Parameter random: Keeps two of the same second apart.
+    /// - Parameter random: Distinguishes two backups from the same second.
     package static func name(at time: Timestamp, random: UInt32) -> String {
         let moment = Timestamp(seconds: time.seconds).description.filter {
             $0.isNumber || $0 == "T"
@@ -140,20 +142,21 @@ package struct Backup: Hashable, Sendable, Codable {
         return "full-\(moment.replacing("T", with: "-"))-\(paddedHexadecimal(random))"
     }
 
-    /// One life of the cluster; nothing of another is ever written into its folder.
+    /// Identifies the timeline. Each timeline has a directory of its own.
     package var lineage: String { "\(uid)-\(incarnation)" }
 
     var folder: String { "\(namespace)/\(cluster)/\(lineage)" }
     var manifestName: String { "\(folder)/\(name).json" }
     var tombstoneName: String { "\(folder)/\(name).deleted" }
-    /// Of an object that says that the backup's data was read and is damaged.
+    /// The name of the marker object that records that the backup's data was found damaged.
     var damageName: String { "\(folder)/\(name).damaged" }
     var objectName: String { "\(folder)/\(name).db.zst\(keyID == nil ? "" : ".sealed")" }
 
-    /// What goes with every seal of the object.
+    /// The associated data for encrypting the object.
     var context: String { "\(folder)/\(name)" }
 
-    /// Nil for a manifest that nobody of ours wrote for this place: its parts lead to others.
+    /// Whether the manifest is valid and belongs under this name. The fields of a misplaced or
+    /// forged manifest would point to other objects.
     func isAt(_ manifestName: String) -> Bool {
         let parts = [namespace, cluster, uid, name]
         return format >= 1 && parts.allSatisfy { !$0.isEmpty && !$0.contains("/") && $0 != ".." }

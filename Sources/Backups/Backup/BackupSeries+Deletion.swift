@@ -1,8 +1,8 @@
 package import ClusterAPI
 
-/// Deleting backups, which takes a day.
+/// Deleting backups, with a grace period of one day.
 extension BackupSeries {
-    /// Has a backup go in a day. Until then `restoreDeleted` takes that back.
+    /// Marks a backup for deletion in a day. Until then, `restoreDeleted` undoes this.
     package func delete(_ backup: Backup) throws(StoreError) {
         _ = try store.create(backup.tombstoneName, [])
     }
@@ -11,10 +11,10 @@ extension BackupSeries {
         try store.remove(backup.tombstoneName)
     }
 
-    /// Removes what was to go for a day, and what uploads have left that ended long ago. The
-    /// manifest goes first: without it, the rest does not count as a backup.
+    /// Removes backups whose grace period has expired, and the remains of old interrupted uploads.
+    /// The manifest is removed first, because without it the rest does not count as a backup.
     ///
-    /// - Returns: The names of the backups that are gone.
+    /// - Returns: The names of the removed backups.
     /// - Throws: The first error, after trying the other objects too.
     package func purge(_ contents: Contents, at now: Timestamp) throws(StoreError) -> [String] {
         let limit = now.advanced(by: .zero - BackupSeries.grace)
@@ -47,8 +47,8 @@ extension BackupSeries {
             gone.append(backup.name)
             marks += ["\(stem).damaged", "\(stem).deleted"]
         }
-        // A bucket's retention policy protects each mark from its own creation, and so for longer
-        // than the backup. One that is refused is tried again in later runs.
+        // A bucket's retention policy protects each marker from the time of its own creation, so
+        // for longer than the backup. Later runs retry a refused deletion.
         for mark in marks where failures.last?.kind != .unavailable {
             do throws(StoreError) {
                 try store.remove(mark)
@@ -66,7 +66,8 @@ extension BackupSeries {
                 failures.append(error)
             }
         }
-        // Without permission to list them, the bucket's lifecycle rules must remove them.
+        // Without permission to list incomplete uploads, the bucket's lifecycle rules must remove
+        // them.
         try? store.abandonUploads(folder, before: limit)
         if let failure = failures.first { throw failure }
         return gone
@@ -99,7 +100,7 @@ extension BackupSeries {
                 return continues
             }
         }
-        // A week of segments expires at once, and their names would take much memory.
+        // Work in batches: a week of segments can expire at once, and their names take much memory.
         for start in stride(from: 0, to: contents.deltas.count, by: 1000) {
             try store.remove(contents.deltas[start...].prefix(1000).filter(isSpent).map(name(of:)))
         }
@@ -118,7 +119,7 @@ extension BackupSeries {
     /// Without the permission to delete, every further attempt would only delay the backup.
     private static let maxPurgeFailures = 20
 
-    /// Removes at once what is left of a backup that cannot be used.
+    /// Immediately removes the remains of an unusable backup.
     package func discard(_ name: String, of contents: Contents) throws(StoreError) {
         guard let problem = contents.problems[name], !problem.contains(BackupSeries.tooNew) else {
             throw StoreError(
@@ -133,6 +134,6 @@ extension BackupSeries {
         for part in parts { try store.remove(part) }
     }
 
-    /// How long what is deleted can be had back.
+    /// How long a deleted backup can be recovered.
     package static let grace = Duration.seconds(86_400)
 }

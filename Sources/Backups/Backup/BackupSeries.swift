@@ -2,22 +2,22 @@ package import ClusterAPI
 package import DiskIO
 import FoundationEssentials
 
-/// The backups of one cluster in a store, of all its lives:
+/// The backups of one cluster in a store, across all its timelines:
 ///
 ///     <namespace>/<cluster>/<uid>-<incarnation>/
-///         full-<time>-<random>.db.zst     etcd's snapshot file, compressed; with a key `.sealed`
+///         full-<time>-<random>.db.zst     etcd's snapshot file, compressed; `.sealed` if encrypted
 ///         full-<time>-<random>.json       its manifest, written last
-///         full-<time>-<random>.deleted    it goes a day after this was written
-///         full-<time>-<random>.damaged    somebody has read all of it, and it was damaged
-///         delta-*                         what has changed between two revisions (`DeltaObject`),
-///                                         also with `.damaged` at its end
+///         full-<time>-<random>.deleted    marks it for deletion a day later
+///         full-<time>-<random>.damaged    marks it as found damaged by a full read
+///         delta-*                         the changes between two revisions (`DeltaObject`),
+///                                         also with a `.damaged` marker
 ///         users-*                         the users and roles after a change (`UsersObject`)
-///         epoch-<number>                  who may write
+///         epoch-<number>                  the writer's fencing epoch (`Fence`)
 ///     <namespace>/<cluster>/timelines/<uid>-<incarnation>     how that timeline began
 ///     <namespace>/<cluster>/users/<uid>/                      `StoredLedger`
 ///     <namespace>/<cluster>/stores/<random>                   tells two stores apart
 ///
-/// Everything that is known of backups can be read from there (safety rule 29).
+/// All information about backups can be read from the store (safety rule 29).
 ///
 /// With a secondary store, `contents` and the methods that fetch or verify use both stores. The
 /// methods that write use only `store`, so writers call them on each of `copies`.
@@ -25,7 +25,8 @@ package struct BackupSeries {
     package let store: any ObjectStore
     package let secondary: (any ObjectStore)?
     package let cluster: ClusterName
-    /// There is a key: what has no seal and should have one is not trusted.
+    /// Whether an encryption key is configured. If so, objects that should be encrypted and are not
+    /// are distrusted.
     package var hasKey = false
 
     let preferred = PreferredStore()
@@ -43,41 +44,41 @@ package struct BackupSeries {
         self.store = store
     }
 
-    /// What a look at the store has found.
+    /// The result of listing the store.
     package struct Contents: Hashable, Sendable {
-        /// Those that are whole, as far as sizes tell; oldest first.
+        /// The backups whose data has the expected size, oldest first.
         package var backups: [Backup] = []
-        /// Names of those that are to go, and since when.
+        /// When each backup was marked for deletion, by backup name.
         package var deleted: [String: Timestamp] = [:]
-        /// Those whose sizes are right and whose data was found damaged. They may be again what
-        /// they were: then `verify` says so.
+        /// Backups that have the expected size but whose data was found damaged. `verify` clears
+        /// the mark if the data is intact again.
         package var damaged: [Backup] = []
-        /// What is wrong with others, by their names.
+        /// Why each unusable backup is unusable, by backup name.
         package var problems: [String: String] = [:]
         /// Backups that may be intact but cannot be read now. `problems` names them too.
         package var unreadable: [UnreadableBackup] = []
-        /// Objects without a manifest: uploads that were cut off, or still go on.
+        /// Objects without a manifest: uploads that were interrupted or are in progress.
         package var unfinished: [StoredObject] = []
-        /// Those that were there before and are not now, though nobody has let them go.
+        /// Earlier backups that have disappeared from the store without being deleted.
         package var lost: [Backup] = []
-        /// Parts of the delta logs of all lives.
+        /// The delta log segments of all timelines.
         package var deltas: [DeltaObject] = []
         /// The copies of users and roles in those logs.
         package var users: Set<UsersObject> = []
         /// Segments that were found damaged or are archived. A restore cannot use them.
         package var damagedDeltas: [DeltaObject] = []
-        /// Those that are archived, in order.
+        /// The archived segments, in order.
         var archivedDeltas: [DeltaObject] = []
-        /// What `recentContents` has left out, by lineage.
+        /// The segments that `recentContents` has left out, by timeline.
         package var omitted: [String: Omission] = [:]
         /// Why segments cannot be read, by their location (`SegmentCheck`).
         package var unreadableDeltas: [String: String] = [:]
         /// With two stores, the listing of each, the primary first.
         package var listings: [StoreListing] = []
         package var outage: Outage?
-        /// The highest epoch of each lineage, or that of its newest backup if all markers expired.
+        /// The highest epoch of each timeline, or that of its newest backup if all markers expired.
         package var epochs: [String: Int] = [:]
-        /// The lineages that have any object in the store.
+        /// The timelines that have any object in the store.
         package var lineages: Set<String> = []
         package var origins: [TimelineID: TimelineOrigin] = [:]
         /// The timelines whose origin is an object of its own in this store.
@@ -91,21 +92,21 @@ package struct BackupSeries {
         var leftoverMarks: [String] = []
         /// Segments that should be encrypted and are not. They are not among `deltas`.
         package var unsealedDeltas: [DeltaObject] = []
-        /// When something was stored last, by the store's clock.
+        /// The time of the last write, by the store's clock.
         package var newest: Timestamp?
-        /// When that was found, by this machine's clock.
+        /// When the store was listed, by this machine's clock.
         package var found: Timestamp?
 
         package init() {}
 
-        /// Names of those that should have a seal and have none. Whoever may write to the store and
-        /// has no key could have made them: they are gone back to only by their names.
+        /// The names of backups that should be encrypted and are not. Anyone with write access to
+        /// the store could have forged them, so they are only restored when named explicitly.
         package var unsealed: Set<String> = []
 
-        /// Those that count.
+        /// The backups that are not marked for deletion.
         package var kept: [Backup] { backups.filter { deleted[$0.name] == nil } }
 
-        /// Those that may be chosen without being named.
+        /// The backups that may be chosen automatically.
         package var trusted: [Backup] { kept.filter { !unsealed.contains($0.name) } }
 
         /// A backup by its name. `latest` is the newest full backup of the cluster that
@@ -119,7 +120,7 @@ package struct BackupSeries {
                 .last
         }
 
-        /// Passes over what has no seal and came after what has one.
+        /// Distrusts unencrypted objects that are newer than the cluster's first encrypted backup.
         mutating func distrustUnsealed() {
             var first: [String: Backup] = [:]
             for backup in backups {
@@ -147,23 +148,23 @@ package struct BackupSeries {
             }
         }
 
-        /// What the clusters were, the newest of each last.
+        /// The trusted backups other than safety backups, with each cluster's newest last.
         package var present: [Backup] {
             trusted.filter { $0.cause != .safety }.corrected(upTo: limit)
         }
 
-        /// No backup can be of a later time, by any clock; nil where nobody knows one.
+        /// The latest plausible backup time, by either clock; nil if unknown.
         package var limit: Timestamp? {
             [newest, found].compactMap(\.self).max()?.advanced(by: .seconds(300))
         }
     }
 
-    /// Looks at everything.
+    /// Lists all backups and segments.
     ///
     /// - Parameters:
     ///   - known: Manifests that were read before; they never change.
-    ///   - uid: Only what belongs to the cluster with this uid.
-    ///   - others: The uids of clusters that do not count.
+    ///   - uid: Limits the result to the cluster with this uid.
+    ///   - others: The uids of clusters to exclude.
     package func contents(
         known: [Backup] = [],
         of uid: String? = nil,
@@ -278,15 +279,15 @@ package struct BackupSeries {
         for backup in contents.lost {
             contents.problems[backup.name] = BackupSeries.lostManifest
         }
-        // A manifest that cannot be read is one all the same: somebody may mend it. What has lost
-        // its own is worth more than an upload that was cut off.
+        // Data is not an unfinished upload if its manifest is unreadable, which a user may repair,
+        // or is known to be lost.
         let manifests = Set(contents.lost.map(\.manifestName)).union(sizes.keys)
         contents.unfinished = objects.filter { object in
             guard let end = object.name.firstRange(of: ".db.zst") else { return false }
             return !manifests.contains("\(object.name[..<end.lowerBound]).json")
         }
         contents.backups = contents.backups.inOrder()
-        // A safety backup carries the epoch of the lineage that uploaded it, not of its own.
+        // A safety backup carries the epoch of the timeline that uploaded it, not of its own.
         for backup in contents.backups.reversed() where backup.cause != .safety {
             contents.epochs[backup.lineage] = contents.epochs[backup.lineage] ?? backup.epoch
         }
@@ -297,7 +298,7 @@ package struct BackupSeries {
         }
         contents.markers = Set(all.map(\.name).filter { $0.hasPrefix(markersFolder + "/") })
         try readOrigins(among: all, into: &contents) { (uid ?? $0) == $0 && !others.contains($0) }
-        // First for the backups, which decide how much of each log is needed.
+        // Classify the backups first, because they decide how much of each log is needed.
         if hasKey { contents.distrustUnsealed() }
         try inventory.moveSegments(to: &contents)
         if hasKey { contents.distrustUnsealed() }
@@ -333,11 +334,12 @@ package struct BackupSeries {
         return backup
     }
 
-    /// Stores what was encoded, reads it back whole, and says only then that it is there.
+    /// Uploads an encoded backup, verifies it by reading it back, and only then writes the
+    /// manifest.
     ///
     /// - Parameters:
     ///   - object: The file that `ObjectFile.encode` made with `sealContext`.
-    ///   - progress: Told the bytes that are stored, and then those that were read back.
+    ///   - progress: Receives the count of bytes uploaded, and then also of those read back.
     package func add(
         _ backup: Backup,
         _ object: any DiskFile,
@@ -360,7 +362,7 @@ package struct BackupSeries {
         guard let found = try put(manifest, as: backup.manifestName, atMost: limit) else {
             return
         }
-        // A share went away, or the power, and has left half of it under the name.
+        // A power loss or a disconnected network share may have left a partial manifest.
         let isHalf = (try? JSONDecoder().decode(Backup.self, from: Data(found))) == nil
         if isHalf { try store.remove(backup.manifestName) }
         guard isHalf, try put(manifest, as: backup.manifestName, atMost: limit) == nil else {
@@ -368,10 +370,10 @@ package struct BackupSeries {
         }
     }
 
-    /// Stores a few bytes and reads them back: a store may say that it has them and be wrong, and
-    /// the answer to a try before may have been lost.
+    /// Writes a small object and reads it back, because a store may falsely acknowledge a write,
+    /// and the response to an earlier attempt may have been lost.
     ///
-    /// - Returns: What it has under the name instead; nil where they are there.
+    /// - Returns: Nil on success, or the different content that the store has under this name.
     func put(
         _ bytes: [UInt8],
         as name: String,
@@ -382,7 +384,7 @@ package struct BackupSeries {
         return found == bytes ? nil : found
     }
 
-    /// What goes with every seal of a backup's object.
+    /// The associated data for encrypting a backup's object.
     package static func sealContext(
         of cluster: ClusterName,
         uid: String,
@@ -392,7 +394,7 @@ package struct BackupSeries {
         "\(cluster.namespace)/\(cluster.name)/\(uid)-\(incarnation)/\(name)"
     }
 
-    /// Reads all of a backup's data and finds out whether it is what was stored.
+    /// Reads all of a backup's data and checks it against the manifest.
     package func check(
         _ backup: Backup,
         _ ring: KeyRing,
@@ -401,10 +403,10 @@ package struct BackupSeries {
         try fetch(backup, ring, to: nil, progress: progress)
     }
 
-    /// The same, and the store remembers what came of it: a backup that is damaged counts no more,
-    /// until it is found whole.
+    /// Runs `check` and records the result in the store. A damaged backup is ignored until it is
+    /// found intact again.
     ///
-    /// - Parameter contents: In which the backup was found.
+    /// - Parameter contents: The listing that contains the backup.
     package func verify(
         _ backup: Backup,
         in contents: Contents,
@@ -418,11 +420,11 @@ package struct BackupSeries {
             try check(backup, ring, progress: progress)
         } catch {
             guard error.kind == .damaged else { throw error }
-            // It may have been damaged on its way here only.
+            // Retry, because the data may only have been corrupted in transit.
             do throws(StoreError) {
                 try check(backup, ring, progress: progress)
             } catch {
-                // Where that cannot be written down it is damaged all the same.
+                // Report the damage even if the marker cannot be written.
                 if error.kind == .damaged { _ = try? store.create(backup.damageName, []) }
                 throw error
             }
@@ -430,7 +432,7 @@ package struct BackupSeries {
         if contents.damaged.contains(backup) { try store.remove(backup.damageName) }
     }
 
-    /// Writes a backup's snapshot file; what is written counts only if this returns.
+    /// Downloads a backup's snapshot file to `target`, which is invalid if this throws.
     package func fetch(
         _ backup: Backup,
         _ ring: KeyRing,

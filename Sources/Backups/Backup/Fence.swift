@@ -1,24 +1,25 @@
 import ClusterAPI
 
-/// Who may write a cluster's backups (safety rule 29).
+/// Fencing that allows only one writer of a cluster's backups (safety rule 29).
 ///
-/// Each writer takes the next epoch by making an object that nobody has made before, and stops when
-/// it sees a higher one: then another machine has taken over, perhaps from a copy of this one's
-/// files. A bucket's lifecycle rule may expire or archive that marker before the backups written
-/// under it, so the writer replaces it as long as the store holds other objects of the lineage.
+/// Each writer takes the next epoch by exclusively creating a marker object, and stops when it sees
+/// a higher one: then another machine has taken over, perhaps from a copy of this one's files. A
+/// bucket's lifecycle rule may expire or archive that marker before the backups written under it,
+/// so the writer replaces it as long as the store holds other objects of the timeline.
 package struct Fence: Hashable, Sendable, Codable {
     package private(set) var lineage: String
     package private(set) var epoch: Int
-    /// The machine and the folder that the writer works in, to know a copy.
+    /// The writer's machine and state directory, used to detect a copy of that directory.
     package private(set) var place: String
-    /// The store gives the same epoch to two: then only a look at it tells of another.
+    /// False if the store can give the same epoch to two writers. Only reading the marker then
+    /// reveals the other writer.
     package fileprivate(set) var isEnforced: Bool
 
-    /// Goes on writing, or begins to.
+    /// Keeps the writer's epoch, or takes a new one.
     ///
     /// - Parameters:
-    ///   - known: What the writer knows from before; nil: it has never written.
-    ///   - seizes: Somebody says that the other one is gone.
+    ///   - known: The writer's previous fence; nil if it has never written.
+    ///   - seizes: Take over from the previous writer.
     package static func pass(
         _ known: Fence?,
         lineage: String,
@@ -63,13 +64,14 @@ package struct Fence: Hashable, Sendable, Codable {
             epoch += 1
             creation = try take(epoch)
         }
-        // Some stores ignore that they were asked to refuse.
+        // Some stores ignore the condition of a conditional create.
         let isEnforced = creation == .made ? try take(epoch) == .refused : false
         return Fence(lineage: lineage, epoch: epoch, place: place, isEnforced: isEnforced)
     }
 
-    /// The epoch for writing to two stores, which the writer must then `claim` in each. It keeps
-    /// its own, or takes one above all that it knows: a store that was away may lack the last.
+    /// The epoch for writing to two stores, which the writer must then `claim` in each. The writer
+    /// keeps its own epoch, or takes one above all that it knows, because a store that was
+    /// unreachable may lack the last.
     package static func shared(
         _ known: Fence?,
         lineage: String,
@@ -83,9 +85,9 @@ package struct Fence: Hashable, Sendable, Codable {
         return Fence(lineage: lineage, epoch: highest + 1, place: place, isEnforced: true)
     }
 
-    /// Looks for what was written from this place among what the store has.
+    /// Checks that the store still has this writer's data.
     ///
-    /// - Throws: `.misconfigured` where it is not there.
+    /// - Throws: `.misconfigured` if it does not.
     package func check(
         in contents: BackupSeries.Contents,
         _ series: BackupSeries,
@@ -95,7 +97,7 @@ package struct Fence: Hashable, Sendable, Codable {
         throw series.emptied()
     }
 
-    /// The highest epoch of this writer's lineage; 0 if the store holds nothing of the lineage.
+    /// The highest epoch of this writer's timeline; 0 if the store holds nothing of the timeline.
     fileprivate func highestEpoch(in contents: BackupSeries.Contents) -> Int {
         // Delta segments record no epoch, but prove that the store was not emptied.
         contents.epochs[lineage] ?? (contents.lineages.contains(lineage) ? epoch : 0)
@@ -105,7 +107,7 @@ package struct Fence: Hashable, Sendable, Codable {
 /// The result of reading an `epoch-<number>` object.
 private enum EpochMarker: Equatable {
     case missing
-    /// It is archived, or its encryption key is refused.
+    /// The marker is archived, or its encryption key is refused.
     case unreadable
     case writer(String)
 }
@@ -113,8 +115,8 @@ private enum EpochMarker: Equatable {
 extension BackupSeries {
     /// Asks the store whether a writer may continue, and rewrites its marker if that has expired.
     ///
-    /// - Returns: False: another operator has taken over.
-    /// - Throws: `.misconfigured` where the store does not have what was written there.
+    /// - Returns: False if another operator has taken over.
+    /// - Throws: `.misconfigured` if the store has lost this writer's data.
     package func admits(_ writer: Fence) throws(StoreError) -> Bool {
         var own = try marker(of: writer.epoch, writer.lineage)
         if own == .missing {
@@ -128,7 +130,7 @@ extension BackupSeries {
     }
 
     /// Like `admits`, for one of two stores. A store that lacks the epoch is new, was emptied or
-    /// was away, and accepts nothing before `claim`.
+    /// was unreachable, and accepts nothing before `claim`.
     package func admitsAsOneOfTwo(_ writer: Fence) throws(StoreError) -> Bool {
         if try marker(of: writer.epoch, writer.lineage) == .missing,
             try recentContents().epochs[writer.lineage] ?? 0 < writer.epoch
@@ -224,12 +226,13 @@ extension BackupSeries {
         }
     }
 
-    /// The object that says who may write.
+    /// The name of an epoch's marker object.
     func epochName(_ epoch: Int, of lineage: String) -> String {
         "\(cluster.namespace)/\(cluster.name)/\(lineage)/epoch-\(epoch)"
     }
 
-    /// Below a mount point there is a folder, too, and it looks like a store that is empty.
+    /// The error for a store that has lost its data. An unmounted volume also looks like an empty
+    /// store.
     fileprivate func emptied() -> StoreError {
         StoreError(
             .misconfigured,

@@ -3,13 +3,13 @@ import ClusterAPI
 /// The objects of a series in one store, collected page by page. Segments are most of them, so
 /// those are kept compactly, and a log that outlasts a page can be skipped.
 struct Inventory {
-    /// All but segments and outdated heartbeats, of every cluster.
+    /// The objects of every cluster, except segments and outdated heartbeats.
     private(set) var objects: [StoredObject] = []
-    /// The lineages whose logs were skipped, each with its first segment.
+    /// The first segment of each timeline whose log was skipped.
     private var skipped: [String: DeltaObject] = [:]
     private var segments: [DeltaObject] = []
     private var archived: Set<DeltaObject> = []
-    /// The lineages that have segments.
+    /// The timelines that have segments.
     private(set) var lineages: Set<String> = []
     /// When a wanted object was last stored.
     private(set) var newest: Timestamp?
@@ -39,7 +39,8 @@ struct Inventory {
                 // This sorts between the segments and the epochs.
                 let jump = ListRequest(series.folder, after: "\(lineage)/delta.")
                 page = try series.store.page(jump)
-                // Some services ignore the start. An empty page must not pass for lost backups.
+                // Some services ignore the start-after parameter. An empty page must not be
+                // mistaken for lost backups.
                 canSkip = page.position != nil && page.objects.allSatisfy { jump.includes($0.name) }
                 if canSkip {
                     let head = segments.extract { $0.lineage == lineage }
@@ -126,14 +127,15 @@ struct Inventory {
 }
 
 extension BackupSeries.Contents {
-    /// The start of a log, which was not listed.
+    /// The start of a log that was left out of a listing.
     package struct Omission: Hashable, Sendable {
         let oldest: DeltaObject
         /// The segments that begin before this revision are left out.
         package let before: Int64
     }
 
-    /// That of the newest usable backup, or of an older one that a timeline without backups needs.
+    /// The revision of the newest usable backup, or of an older one that a timeline without backups
+    /// needs.
     fileprivate func firstNeededRevision(of lineage: String) -> Int64 {
         let forks = originsInUse.compactMap(\.parent).filter { $0.timeline.description == lineage }
         let limit = forks.map(\.revision).min() ?? .max

@@ -1,37 +1,37 @@
 package import ClusterAPI
 
-/// Which backups stay, and why. A function of nothing but the backups and the time.
+/// Decides which backups to keep, and why. A pure function of the backups and the time.
 package enum Retention {
     package struct Verdict: Hashable, Sendable {
         package let backup: Backup
         package let isKept: Bool
         package let reason: String
-        /// No rule needs it. It may still be kept, because deletions per run are limited.
+        /// No rule needs the backup. It may still be kept, because deletions per run are limited.
         package var isExpired = false
     }
 
-    /// Those of the present life that stay whatever the policy says.
+    /// The number of backups of the current timeline that are kept regardless of the policy.
     package static let least = 3
 
     /// With continuous backup, every point in time this recent stays restorable. After a restore,
     /// all earlier ones do for this long.
     package static let recoveryWindow = Duration.seconds(86_400)
 
-    /// Judges the backups of one cluster, in their order.
+    /// Decides for each backup of one cluster, in order, whether it is kept.
     ///
-    /// The newest three and a quarter of the rest at most go at one time, so that a clock or a
-    /// policy that is wrong can be noticed before all is gone. Each life of the cluster is judged
-    /// for itself, and of those before the present one the last backup stays, with what a restore
-    /// has saved after it.
+    /// The newest three are always kept, and at most a quarter are deleted in one run, so that a
+    /// wrong clock or policy can be noticed before everything is gone. Each timeline is judged
+    /// separately. An earlier timeline keeps its last regular backup, and the safety backup that a
+    /// restore took after it.
     ///
     /// - Parameters:
-    ///   - now: As the store has it; a clock that is ahead would make all of them old.
-    ///   - limit: None can be of a later time (`Contents.limit`): one that says so was taken while
-    ///     a clock was wrong, and must not outlive those that were taken since.
-    ///   - restored: The backup that a recent restore went on from; it stays (safety rule 30).
-    ///   - needed: Other backups that stay, and why, by their names.
+    ///   - now: The store's time. A local clock that is ahead would make all backups look old.
+    ///   - limit: The latest plausible time (`Contents.limit`). A backup with a later time was
+    ///     taken while a clock was wrong, and must not outlive newer backups.
+    ///   - restored: The backup that a recent restore used, which is kept (safety rule 30).
+    ///   - needed: Other backups to keep, with the reason, by name.
     ///   - restoreTime: When the cluster was last restored.
-    ///   - isContinuous: The cluster writes a delta log.
+    ///   - isContinuous: Whether the cluster writes a delta log.
     package static func verdicts(
         on backups: [Backup],
         _ policy: ClusterSpec.Backup.Retention,
@@ -65,7 +65,8 @@ package enum Retention {
             }
             reasons.merge(needed) { known, _ in known }
             var spared = Set(own.suffix(lineage == present ? least : 1).map(\.name))
-            // What a restore has saved may be the last; changes were saved after the one before.
+            // The last backup may be a safety backup, but the delta log continues from the last
+            // regular one.
             if let full = own.last(where: { $0.cause != .safety }) { spared.insert(full.name) }
             var left = max(1, own.count / 4)
             for backup in own {
@@ -143,7 +144,7 @@ package enum Retention {
 }
 
 extension [String] {
-    /// Each once, in the order in which they come first.
+    /// The elements without duplicates, in order of first occurrence.
     fileprivate var uniqued: [String] {
         var seen: Set<String> = []
         return filter { seen.insert($0).inserted }

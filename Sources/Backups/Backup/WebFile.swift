@@ -1,14 +1,14 @@
 package import DiskIO
 import HTTPClient
 
-/// A file that a web server has, such as a snapshot behind a signed link.
+/// A file on a web server, such as a snapshot behind a signed URL.
 package struct WebFile {
     private let request: HTTPRequest
     private let connection = HTTPConnection()
     private let pause: (Duration) -> Void
     private static let patience = 5
 
-    /// - Parameter pause: Blocks for so long, before it is tried again.
+    /// - Parameter pause: Blocks for the given time before a retry.
     package init(_ url: String, pause: @escaping (Duration) -> Void) {
         var request = HTTPRequest(.get, url)
         request.followsRedirects = true
@@ -16,13 +16,13 @@ package struct WebFile {
         self.pause = pause
     }
 
-    /// Where it is, for people: without what may be a secret in the URL.
+    /// The URL for messages, without the parts that may be secret.
     package var place: String { request.address }
 
-    /// Writes all of it to a file. Where the connection breaks that begins anew: the server may
-    /// have another file by then.
+    /// Downloads the file. A broken connection restarts the download from the beginning, because
+    /// the file may have changed.
     ///
-    /// - Parameter progress: Told how many bytes there are by now; what it throws ends the
+    /// - Parameter progress: Receives the number of bytes so far, and may throw to abort the
     ///   download.
     package func fetch(
         to target: any DiskFile,
@@ -74,7 +74,7 @@ package struct WebFile {
             )
         }
         do throws(DiskError) {
-            // A try before may have come further.
+            // An earlier attempt may have written more.
             try target.truncate(to: size)
             try target.sync()
         } catch {

@@ -8,16 +8,16 @@ import StateFiles
 import Storage
 import SystemClock
 
-/// What is kept of a cluster's backups on this machine, `backup/` in its directory:
+/// A cluster's local backup state, in `backup/` below the cluster's directory:
 ///
-///     lock          held by whoever takes or removes backups
+///     lock          held while backups are taken or removed
 ///     state.json    BackupMemory; may be lost without harm
-///     progress      what is being done, as one line
-///     *.log         what the operator's last jobs had to say
-///     spool/        a backup on its way to the store, with its manifest in backup.json
-///     log/          the delta log on its way (`LogDirectory`)
-///     safety/       what restores replaced, until the store has it
-///     drill/        restores that are made only to see whether there could be one (`DrillJob`)
+///     progress      the current step, as one line
+///     *.log         the output of the operator's last jobs
+///     spool/        a backup waiting for upload, with its manifest in backup.json
+///     log/          delta log segments waiting for upload (`LogDirectory`)
+///     safety/       the data that restores replaced, until it is uploaded
+///     drill/        test restores (`DrillJob`)
 ///     credentials/  the stores' temporary credentials, except in a work Pod
 ///     stop/         the lock and the result of `StopJob`
 ///     rewind/       working copies and results of `RewindJob`
@@ -37,22 +37,22 @@ package struct BackupDirectory: Sendable {
         "\(SavedCredentials.directoryVariable)=\(directory ?? path + "/credentials")"
     }
 
-    /// A memory that cannot be read is none: the store knows everything.
+    /// An unreadable state file counts as empty, because it can be rebuilt from the store.
     func memory() -> BackupMemory {
         (try? StateFile.load(BackupMemory.self, at: path + "/state.json", on: disk))
             ?? BackupMemory()
     }
 
-    /// The snapshot of what a restore replaced, until the store has it.
+    /// The path of the snapshot of the data that a restore replaced, kept until it is uploaded.
     func safetyPath(of restore: String) -> String { "\(path)/safety/\(restore).db" }
 
-    /// There is something of a restore's that is not in the store yet.
+    /// Whether a safety backup is still waiting for upload.
     var hasUnsaved: Bool {
         let names = try? disk.list(path + "/safety")
         return names?.contains { $0.hasSuffix(".json") } ?? false
     }
 
-    /// The newest, for people.
+    /// The newest backup, for messages.
     package var last: String? {
         memory().backups.last.map { "\($0.name), at revision \($0.revision)" }
     }
@@ -82,14 +82,16 @@ package struct BackupDirectory: Sendable {
         }
     }
 
-    /// Stops reporting a backup that the store has lost. False: it was not reported.
+    /// Stops reporting a backup that the store has lost. Returns false if it was not being
+    /// reported.
     ///
-    /// - Parameter isDiscarded: What was left of it was removed just now.
+    /// - Parameter isDiscarded: The remains of the backup were just removed.
     package func forget(
         _ backup: String,
         isDiscarded: Bool = false
     ) throws(OperatorError) -> Bool {
-        // Whoever takes a backup has the lock for hours, and most names have nothing to do with it.
+        // Check before locking: a backup job may hold the lock for hours, and most backups are not
+        // lost.
         let isMissed = self.memory().lost?.contains { $0.name == backup } ?? false
         guard isMissed || isDiscarded else { return false }
         let lock = try lock()
@@ -104,7 +106,7 @@ package struct BackupDirectory: Sendable {
 
     private var place: WorkPlace { WorkPlace(path: path, disk: disk) }
 
-    /// Keeps two from writing to the store at once.
+    /// Takes the lock that keeps two jobs from writing to the store at once.
     func lock() throws(OperatorError) -> any DiskLock {
         try checkOwner(of: path.parent, on: disk)
         return try place.hold(
@@ -112,13 +114,13 @@ package struct BackupDirectory: Sendable {
         )
     }
 
-    /// Has a status say how far the delta log is by now: who writes that does so more often than
-    /// the operator looks.
+    /// Updates a status with the delta log's current position, which advances more often than the
+    /// operator reconciles.
     func renewLog(in status: inout ClusterStatus?) {
         guard var log = status?.backup?.log, var seen = LogDirectory(of: self).observation(),
             seen.incarnation == status?.incarnation
         else { return }
-        // After a gap it begins anew, and nobody may read the old beginning with the new end.
+        // The log restarts after a gap, so the old start must never be reported with the new end.
         log.first = max(log.first, seen.first)
         log.revision = seen.revision
         log.time = seen.time
@@ -129,7 +131,7 @@ package struct BackupDirectory: Sendable {
         }
     }
 
-    /// What is being done; nil when nobody does anything.
+    /// The running job's progress; nil if no job is running.
     func underWay() -> String? { place.underWay() }
 
     func tell(_ progress: String) { place.tell(progress) }
@@ -155,14 +157,14 @@ extension ClusterDirectory {
     /// when nothing is known.
     package func resource() throws(OperatorError) -> EtcdCluster? {
         guard var cluster = try resourceWithoutStatus() else { return nil }
-        // It may be lost without harm, so a damaged one is none.
+        // The status may be lost without harm, so a damaged one counts as missing.
         cluster.status = try? status()
         backups.renewLog(in: &cluster.status)
         return cluster
     }
 
-    /// Where to find what a restore replaced: a snapshot file, a backup made of it since, or a
-    /// member's directory in the trash if there is no snapshot yet. Nil when it is gone.
+    /// Where to find the data that a restore replaced: a snapshot file, a backup made of it since,
+    /// or a member's directory in the trash if there is no snapshot yet. Nil if it is gone.
     package func saved(before restore: RestoreRecord) throws(OperatorError) -> ClusterSpec.Restore?
     {
         var place = ClusterSpec.Restore()
@@ -185,8 +187,8 @@ extension ClusterDirectory {
         return place.file == nil ? nil : place
     }
 
-    /// Of the directories in the trash that a restore has retired, the one with the newest log
-    /// (safety rule 8); one that no snapshot could be made of only if there is no other.
+    /// The directory with the newest Raft log among those that a restore moved to the trash (safety
+    /// rule 8). A directory whose snapshot failed is chosen only if there is no other.
     private func trashed(by restore: RestoreRecord) throws(OperatorError) -> String? {
         var newest: (path: String, survivor: Survivor, isUnread: Bool)?
         for name in try trashNames() {
@@ -195,7 +197,7 @@ extension ClusterDirectory {
                 try RetiredStamp.read(fromDataDirectory: place + "/data", on: disk)
             }
             guard stamp?.why.hasSuffix(retirement(by: restore.id)) == true,
-                // What is damaged is nothing to go back to.
+                // A damaged directory cannot be restored from.
                 let survivor = try? Survivor.read(dataDirectory: place + "/data", on: disk)
             else { continue }
             let mark = try onDisk { () throws(DiskError) in try disk.status(place + "/damaged") }
@@ -210,15 +212,15 @@ extension ClusterDirectory {
 
     private var requests: String { path + "/requests.json" }
 
-    /// The `EtcdBackup`s that files declare for the cluster, with what became of them, as the
-    /// operator last wrote them down.
+    /// The `EtcdBackup` resources that files declare for the cluster, with their status, as the
+    /// operator last persisted them.
     package func backupRequests() throws(OperatorError) -> [EtcdBackup] {
         try StateFile.load([EtcdBackup].self, at: requests, on: disk) ?? []
     }
 
-    /// Writes them down unless they are there already.
+    /// Persists the requests if they have changed.
     package func save(requests found: [EtcdBackup]) throws(OperatorError) {
-        // What cannot be read is written anew.
+        // An unreadable file is overwritten.
         let known = try? backupRequests()
         guard known != found else { return }
         try onDisk { () throws(DiskError) in
@@ -226,7 +228,7 @@ extension ClusterDirectory {
         }
     }
 
-    /// What is known of the backups, and when the next one is due; nil where the spec names no
+    /// The observed state of the backups, and when the next one is due; nil if the spec names no
     /// store.
     package func observedBackups(
         _ spec: ClusterSpec.Backup,
@@ -236,7 +238,7 @@ extension ClusterDirectory {
         let memory = backups.memory().forStores(of: spec)
         var seen = BackupObservation(store: place)
         seen.count = memory.backups.count
-        // Where the clock was set back since, what came last has not the latest time.
+        // If the clock was set back, the newest backup does not have the latest time.
         let limit = host.clocks.wallNow().advanced(by: .seconds(300))
         let incarnation = memory.backups.map(\.incarnation).max()
         let ofLife = memory.backups.filter { $0.incarnation == incarnation }
@@ -293,8 +295,8 @@ extension ClusterDirectory {
         (seen.log, seen.isFollowed) = (log.observation(), log.place.underWay() != nil)
         seen.logLoss = memory.loss
         seen.closedGap = memory.closedGap
-        // Backups that the log began with are let go in time, and what came after them with them.
-        // Of those before a loss something is missing on the way to the present.
+        // The log starts at the oldest backup that retention has kept. Backups from before a loss
+        // in the log cannot be replayed to the present.
         let start = memory.firstLost ?? 0
         let oldest = memory.backups.filter { $0.incarnation == seen.log?.incarnation }
             .map(\.revision).filter { $0 >= start }.min()
@@ -308,8 +310,9 @@ extension ClusterDirectory {
     }
 }
 
-/// The end of the stamp on a directory that a restore retired; it is found again by this.
+/// The end of the marker text in a directory that a restore retired, by which the directory is
+/// found again.
 package func retirement(by restore: String) -> String { "was built anew by restore \(restore)" }
 
-/// Also in that stamp if the restore went on without a snapshot of the directory.
+/// Added to that marker if the restore continued without a snapshot of the directory.
 package let unread = "no snapshot could be made of this"

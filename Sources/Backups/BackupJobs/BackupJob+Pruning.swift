@@ -56,7 +56,7 @@ extension BackupJob {
         memory.survey(contents, of: record)
     }
 
-    /// The backups that something is about to be restored from, and why, by their names.
+    /// The backups that a pending restore needs, with the reason, by name.
     private func neededBackups(in contents: BackupSeries.Contents, _ record: ClusterRecord)
         -> [String: String]
     {

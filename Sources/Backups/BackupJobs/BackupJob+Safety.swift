@@ -38,7 +38,7 @@ extension BackupJob {
                     &memory
                 )
             } catch {
-                // Where the store fails it fails for all.
+                // A store error would affect the other safety backups too.
                 if error.code == .store { throw error }
                 unsaved["safety/\(name.dropLast(5))"] = error.description
             }

@@ -4,11 +4,11 @@ import Controller
 import Machine
 package import Planning
 
-/// Telling the stores which timeline the cluster writes, and finding out what has replaced it.
+/// Announcing the cluster's timeline in the stores, and detecting whether another has replaced it.
 extension BackupJob {
-    /// Stores the record's origins and ledger where they are missing, and any decision of a person.
+    /// Stores the record's origins and ledger where they are missing, and any takeover by a user.
     ///
-    /// - Parameter contents: Of this cluster alone.
+    /// - Parameter contents: The listing of this cluster only.
     func announce(
         _ record: ClusterRecord,
         _ series: BackupSeries,
@@ -97,7 +97,7 @@ extension BackupJob {
         all.add(timelinesOf: record)
         var seen = memory.succession ?? SuccessionObservation()
         seen.lastIncarnation = listed.filter { $0.uid == record.uid }.max()?.incarnation ?? 0
-        // The store that is away may be the one with the successor.
+        // The unreachable store may be the one with the successor.
         if all.outage == nil || seen.replacement == nil { seen.judge(all) }
         return (all, seen)
     }
@@ -112,8 +112,8 @@ extension SuccessionObservation {
 }
 
 extension ClusterRecord {
-    /// A person has created the cluster with other data than that of its namesakes, which its
-    /// origin therefore cannot name.
+    /// Whether a user created the cluster without consulting the store, so that its origin cannot
+    /// name the earlier clusters with the same name.
     fileprivate var beganWithoutReadingStore: Bool {
         guard let origin else { return false }
         if origin.cause == .empty { return accepted.spec.healing.dataLoss.policy == .never }
@@ -126,14 +126,14 @@ extension BackupSeries.Contents {
         listings.isEmpty ? self : try listings[store].get()
     }
 
-    /// Adds what a cluster's record knows and the store may not have received yet.
+    /// Adds the origins in a cluster's record, which the store may not have received yet.
     package mutating func add(timelinesOf record: ClusterRecord?) {
         guard let record, record.phase == .bootstrapped || record.origins != nil else { return }
         add(origins: record.origins ?? [])
         current = record.timeline
     }
 
-    /// A reverted machine that is rebuilt while its store is away may use a timeline's ID again.
+    /// A reverted machine that is rebuilt while its store is unreachable may reuse a timeline's ID.
     func checkTimelineIsOwn(_ record: ClusterRecord, at place: String) throws(OperatorError) {
         guard let own = record.origin, let stored = origins[own.timeline], stored.firstRevision > 0,
             (stored.began.seconds, stored.firstRevision) != (own.began.seconds, own.firstRevision)

@@ -112,7 +112,7 @@ package struct BackupJob: Sendable {
                 memory.pruneFailure = error.naming(store.series.store.place).description
             }
         }
-        // Packing the snapshot needs the memory.
+        // Free memory for compressing the snapshot.
         (contents.deltas, contents.listings) = ([], [])
         let unsaved = try await storeSafety(record, fence, ring, contents, &targets, &memory)
 

@@ -3,20 +3,21 @@ import ClusterAPI
 import Controller
 import Planning
 
-/// What the last look at the store has found, and how the last try went.
+/// The local cache of the last listing of the store, and the result of the last backup attempt.
 struct BackupMemory: Hashable, Codable {
     var store = ""
     var fence: Fence?
     var succession: SuccessionObservation?
-    /// As `BackupObservation.ledgerVersion`.
+    /// See `BackupObservation.ledgerVersion`.
     var ledgerVersion: Int?
-    /// Without their declarations; oldest first.
+    /// The manifests without their cluster resources, oldest first.
     var backups: [Backup] = []
-    /// The highest `Backup.counter` of each lineage, in any store so far.
+    /// The highest `Backup.counter` of each timeline, in any store so far.
     var counters: [String: Int]?
-    /// Those that an `EtcdBackup` asked for, by its name. A backup that is let go stays taken.
+    /// The backups that an `EtcdBackup` requested, by its name. Entries outlive deleted backups, so
+    /// that a request is not repeated.
     var requested: [String: BackupObservation.Summary]?
-    /// Those that the store has lost, until a user deletes them by name.
+    /// The backups that the store has lost, until a user deletes them by name.
     var lost: [Backup]?
     var problems: [String: String] = [:]
     var tried: Timestamp?
@@ -25,11 +26,12 @@ struct BackupMemory: Hashable, Codable {
     var listedAll: Timestamp?
     var failures = 0
     var failure: String?
-    /// As `BackupObservation.lacksSpace`.
+    /// See `BackupObservation.lacksSpace`.
     var lacksSpace: Bool?
-    /// What the delta log needed when the last backup was begun (`LogObservation.need`).
+    /// The delta log's pending request for a full backup (`LogObservation.need`) when the last
+    /// backup started.
     var answered: UInt32?
-    /// Of what that log has before this revision some is lost, and nothing leads from there to now.
+    /// The delta log has a gap, so it cannot be replayed to the present from before this revision.
     var firstLost: Int64?
     /// The error of the last attempt to prune.
     var pruneFailure: String?
@@ -39,21 +41,23 @@ struct BackupMemory: Hashable, Codable {
     var closedGap: String?
     /// `Contents.unreadableDeltas`; nil if there are none.
     var unreadableSegments: [String: String]?
-    /// As `BackupObservation.unusable`.
+    /// See `BackupObservation.unusable`.
     var unusable: String?
     /// The ID of the latest backup's key, if the key file lacks it.
     var missingKey: String?
-    /// The two stores have been proven to be different ones.
+    /// Whether the two stores have been proven to be different ones.
     var areStoresDistinct: Bool?
     /// With a secondary store, both stores, the primary first. The other fields then describe the
     /// two together.
     var stores: [StoreMemory]?
 
     private static let most = 4000
-    /// The name that a problem of the log has.
+    /// The key in `problems` for a problem of the delta log.
     private static let log = "log"
 
-    /// - Parameter last: The store should have this; nil if that is unknown.
+    /// Updates the cache from a listing.
+    ///
+    /// - Parameter last: The last change that the store should have; nil if unknown.
     mutating func take(
         _ all: BackupSeries.Contents,
         _ last: StoredChange?,
@@ -64,13 +68,13 @@ struct BackupMemory: Hashable, Codable {
         looked = host.clocks.wallNow()
         if all.omitted.isEmpty { listedAll = looked }
         backups = contents.kept.suffix(BackupMemory.most).map(\.brief)
-        // No state file may be larger than so many make it.
+        // Limit the number of entries, so that the state file stays within its maximum size.
         let room = BackupMemory.most - backups.count
         if contents.outage == nil {
             lost = contents.lost.suffix(room).map(\.brief)
             problems = contents.problems
         } else {
-            // One of two stores can neither prove a loss nor end it.
+            // One store alone can neither prove nor clear the loss of a backup.
             let names = Set(backups.map(\.name))
             lost = lost?.filter { !names.contains($0.name) }.suffix(room)
             let missing = Set((lost ?? []).map(\.name))
@@ -119,13 +123,13 @@ extension BackupMemory {
         }
     }
 
-    /// Looks for what the store has lost of the log.
+    /// Records gaps in the stored delta log.
     private mutating func findGaps(in contents: BackupSeries.Contents, uploaded: StoredChange?) {
         let lineage = contents.kept.max { $0.incarnation < $1.incarnation }?.lineage
-        // Otherwise, what is known of the log's start stands.
+        // If the listing omits the start of the log, keep the earlier findings about it.
         let isWhole = lineage.flatMap { contents.omitted[$0] } == nil
         if isWhole { closedGap = nil }
-        // A store that returns may fill a gap in the other.
+        // A store that is reachable again may fill a gap in the other.
         if isWhole, stores != nil { firstLost = nil }
         guard let lineage else { return }
         let gaps = contents.gaps(in: lineage, uploaded: uploaded?.lastRevision(in: lineage))
@@ -148,7 +152,7 @@ extension BackupMemory {
         }
     }
 
-    /// What the store has lost of the log, until there is a backup that was taken since.
+    /// Describes a gap in the stored delta log, until a later backup closes it.
     var loss: String? { problems[BackupMemory.log] }
 
     /// Records a backup that was just stored, in case the store cannot be listed afterwards.
@@ -168,7 +172,7 @@ extension BackupMemory {
         counters = (counters ?? [:]).merging([backup.lineage: counter]) { max($0, $1) }
     }
 
-    /// Places a new backup after all that are known of its timeline.
+    /// Gives a new backup a counter above all known backups of its timeline.
     func number(_ backup: inout Backup, after contents: BackupSeries.Contents) {
         let lineage = backup.lineage
         backup.counter = min((counters?[lineage] ?? 0) + 1, Backup.maxCounter)
@@ -197,7 +201,7 @@ extension BackupMemory {
         known.contains { $0.lineage == lineage && $0.cause != .safety }
     }
 
-    /// What the store should have.
+    /// The backups that the store should have.
     var known: [Backup] { backups + (lost ?? []) }
 
     /// Starts over from the store's contents.

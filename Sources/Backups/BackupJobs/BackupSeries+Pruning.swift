@@ -81,7 +81,8 @@ extension BackupSeries {
         _ = try purge(former, at: now)
     }
 
-    /// Undeletes the backup that the cluster was restored from, if marked before the restore.
+    /// Undeletes the backup that the cluster was restored from, if it was marked before the
+    /// restore.
     private func keepRestored(
         by record: ClusterRecord,
         in contents: inout Contents
@@ -93,7 +94,7 @@ extension BackupSeries {
         do throws(StoreError) {
             try restoreDeleted(backup)
         } catch {
-            // A bucket's retention policy protects the mark. The backup is spared all the same.
+            // A bucket's retention policy may protect the marker. The backup is kept anyway.
             if error.kind == .unavailable { throw error }
         }
         contents.deleted[name] = nil

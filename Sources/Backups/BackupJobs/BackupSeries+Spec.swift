@@ -11,7 +11,7 @@ extension ClusterSpec.Backup {
     /// The primary store, and the secondary if there is one.
     var stores: [Store] { secondary.store.isThere ? [store, secondary.store] : [store] }
 
-    /// What backups are sealed with.
+    /// The encryption keys for backups.
     package func keyRing() throws(OperatorError) -> KeyRing {
         guard let keyFile else { return .none }
         try checkSecret(keyFile)
@@ -47,9 +47,11 @@ extension BackupSeries {
         hasKey = spec.keyFile != nil
     }
 
-    /// The same together with the changes that the store has not taken yet: to be read from.
+    /// The backups of a cluster for reading, including the segments that are still queued for
+    /// upload.
     ///
-    /// - Parameter known: Where they wait; nil where nothing is known of the cluster here.
+    /// - Parameter known: The cluster's directory, which holds the queue; nil if the cluster is
+    ///   unknown on this machine.
     package init(
         of cluster: ClusterName,
         _ spec: ClusterSpec.Backup,
@@ -66,11 +68,11 @@ extension BackupSeries {
 }
 
 extension BackupSeries {
-    /// One of the backups, by its name or as `latest`. Whoever names one that was found damaged
-    /// wants to see for himself.
+    /// Finds a backup by name, or `latest`. A backup that was found damaged is returned if it is
+    /// named, so that the user can inspect it.
     ///
-    /// - Parameter uid: Tells the cluster from others of its name; nil where nothing is known of it
-    ///   here.
+    /// - Parameter uid: Distinguishes the cluster from others with its name; nil if the cluster is
+    ///   unknown on this machine.
     package func backup(
         _ name: String,
         in contents: Contents,
@@ -95,11 +97,11 @@ extension BackupSeries {
 }
 
 extension BackupSeries.Contents {
-    /// Ends a message that something was not found, if one of two stores could not be listed.
+    /// A suffix for a not-found message, if one of two stores could not be listed.
     package var outageNote: String { outage.map { " (\($0))" } ?? "" }
 }
 
-/// Does something with a store; its errors are the operator's.
+/// Runs a store operation, and converts its errors to `OperatorError`.
 package func storing<Result>(
     _ body: () throws(StoreError) -> Result
 ) throws(OperatorError) -> Result {

@@ -9,7 +9,7 @@ extension BackupSeries {
     /// - Parameters:
     ///   - uid: This cluster's timelines come first; nil if the cluster is unknown here.
     ///   - uploaded: `ClusterDirectory.lastUpload`.
-    /// - Returns: Also what another timeline has that this one lacks.
+    /// - Returns: The timeline, and a warning if another timeline has writes that it lacks.
     package func timeline(
         for wanted: ClusterSpec.Restore,
         in contents: Contents,
@@ -45,7 +45,7 @@ extension BackupSeries {
         )
     }
 
-    /// The error for a timeline that has no backup, and whose first data is out of reach.
+    /// The error for a timeline that has no backup, and whose initial data is not in the store.
     func noBackup(after origin: TimelineOrigin) -> OperatorError {
         OperatorError(
             .notFound,
@@ -61,7 +61,7 @@ extension BackupSeries {
 extension Inheritance {
     /// For a cluster that gets the data of one timeline.
     ///
-    /// - Parameter isNew: It is being created, and so takes the place of all in the store.
+    /// - Parameter isNew: The cluster is being created, and so replaces all clusters in the store.
     init(from timeline: TimelineID, in contents: BackupSeries.Contents, isNew: Bool = true) {
         // The manifests of damaged backups are intact.
         let all = contents.backups + contents.damaged

@@ -14,7 +14,7 @@ package struct CPUBudget: Sendable {
     /// The CPU time that is never limited, so that small backups are not delayed.
     private static let allowance = Duration.seconds(2)
 
-    /// What the cluster and the machine have done so far.
+    /// Cumulative counters of the cluster's writes and the machine's spare CPU time.
     package struct Sample: Sendable {
         let revision: Int64
         let unclaimed: Duration
@@ -30,7 +30,7 @@ package struct CPUBudget: Sendable {
     package private(set) var share: Double?
     private var last: (sample: Sample, time: Duration)?
     private var spent = CPUBudget.allowance
-    /// When the CPU time spent so far is paid for.
+    /// The time until which the backup must pause to make up for the CPU time spent so far.
     private var paidUntil = Duration.zero
 
     package init() {}
@@ -52,7 +52,7 @@ package struct CPUBudget: Sendable {
             paidUntil = now
             return .zero
         }
-        // Time spent waiting, as for a store, earns no burst.
+        // Time spent waiting, for example for a store, does not permit a burst later.
         paidUntil = max(paidUntil + used / share, now)
         return paidUntil - now < Self.shortestPause ? .zero : paidUntil - now
     }

@@ -2,9 +2,9 @@ package import Controller
 package import DiskIO
 import Machine
 
-/// What a cluster holds, or held at some moment, for whoever wants to look into it.
+/// A cluster's current or past data, for commands that inspect it.
 package enum ClusterSnapshot {
-    /// `now`, or a moment that is past.
+    /// `now`, or a past point in time.
     package enum Moment: Hashable, Sendable {
         case now
         case past(PointInTime)
@@ -17,7 +17,7 @@ package enum ClusterSnapshot {
     case past(PastSnapshot)
     case present(PresentSnapshot)
 
-    /// For people.
+    /// The name for messages.
     package var name: String {
         switch self {
         case .past(let past): past.name
@@ -25,9 +25,9 @@ package enum ClusterSnapshot {
         }
     }
 
-    /// Writes it as the snapshot file that etcd's own programs read.
+    /// Writes the data as a snapshot file that etcd's own tools can read.
     ///
-    /// - Parameter path: A file that does not exist. After a failure there is none.
+    /// - Parameter path: A file that does not exist yet. A failure leaves no file behind.
     package func write(to path: String, tell: (String) -> Void) async throws(OperatorError) {
         switch self {
         case .past(let past): try await past.write(to: path, tell: tell)
@@ -35,10 +35,10 @@ package enum ClusterSnapshot {
         }
     }
 
-    /// A file with the value that a key has there, and the end of a line. It can be read when the
-    /// folder is gone.
+    /// Returns a file with a key's value and a newline. It stays readable after `folder` is
+    /// removed.
     ///
-    /// - Parameter folder: For what is needed meanwhile.
+    /// - Parameter folder: A directory for temporary files.
     package func value(
         of key: String,
         in folder: String,
@@ -49,7 +49,7 @@ package enum ClusterSnapshot {
         return try await SnapshotReader(memberBinary: nil).value(of: key, in: path)
     }
 
-    /// The same with a `PrefixUsage` as JSON on each line, the largest first.
+    /// Returns a file with one `PrefixUsage` as JSON per line, the largest first.
     ///
     /// - Parameter options: Flags of `etcd-member snapshot usage`.
     package func usage(
@@ -63,7 +63,7 @@ package enum ClusterSnapshot {
         return try await SnapshotReader(memberBinary: nil).usage(of: path, options)
     }
 
-    /// The same with the keys that have another value in another one, a line for each.
+    /// Returns a file with one line for each key whose value differs in `other`.
     package func difference(
         to other: ClusterSnapshot,
         prefix: String,

@@ -3,11 +3,12 @@ package import DiskIO
 import Planning
 
 extension Disk {
-    /// Refuses what there is no room for: members may be on the same disk, and end when it is full.
+    /// Throws if there is too little free space: members may share the disk, and exit when it is
+    /// full.
     ///
     /// - Parameters:
-    ///   - size: Bytes that are still to be written.
-    ///   - action: As an error tells it: `stage a backup in`.
+    ///   - size: The number of bytes still to be written.
+    ///   - action: The wording for the error, such as `stage a backup in`.
     package func checkRoom(for size: Int64, to action: String, _ folder: String) throws(DiskError) {
         let needed = size + DiskSpace.reserve.bytes
         let free = try freeSpace(folder)

@@ -8,9 +8,9 @@ package import Planning
 import StateFiles
 import SystemClock
 
-/// Finds out whether a cluster could go back, and has its status say so.
+/// Tests whether a cluster can be restored, and records the result for its status.
 ///
-/// It is a program of its own, as `BackupJob` is: `etcd-operator backup verify --restore`.
+/// Like `BackupJob`, it runs as a separate process: `etcd-operator backup verify --restore`.
 package struct DrillJob: Sendable {
     private let state: StateDirectory
     private let cluster: ClusterDirectory
@@ -18,7 +18,7 @@ package struct DrillJob: Sendable {
     private let drill: RestoreDrill
     private let report: @Sendable (String) -> Void
 
-    /// - Parameter report: Told what is being done, a few times a second at most.
+    /// - Parameter report: Receives progress messages, at most a few per second.
     package init(
         of cluster: ClusterName,
         in state: StateDirectory,
@@ -40,30 +40,30 @@ package struct DrillJob: Sendable {
         self.report = report
     }
 
-    /// Ends what it has started, for a process that ends itself.
+    /// Stops the processes that the drill has started, before this process exits.
     package func abandon() { drill.abandon() }
 
     private var place: WorkPlace { cluster.backups.drillPlace }
-    /// Where all is that it makes.
+    /// The directory for the drill's temporary files.
     package var folder: String { place.path + "/work" }
 
-    /// Returns what was restored last; what went wrong is remembered for the status as well.
+    /// Returns the outcome of the last restore. A failure is also recorded for the status.
     ///
-    /// - Parameter moment: Nil: the newest, and any other that can be gone back to.
+    /// - Parameter moment: Nil to restore the latest point and a random other one.
     package func run(
         at moment: PointInTime?
     ) async throws(OperatorError) -> RestoreDrill.Outcome {
         try checkOwner(of: cluster.path, on: cluster.disk)
         let lock = try place.hold("a restore drill of \(cluster.name) is already in progress")
         defer { lock.release() }
-        // Members come first, whoever has asked for this.
+        // Run at the lowest priority, even for a manual drill, so that members come first.
         ToolRunner.lower(to: 19)
-        // Nobody needs after a crash what is written here, and members' logs would wait for a disk
-        // that is busy with it. Where this is not allowed it only costs them more.
+        // Skip fsync: the drill's files need not survive a crash, and syncing them would delay the
+        // members' WAL writes. If this is not permitted, the drill only disturbs them more.
         _ = clinux_skip_syncs()
         var seen = DrillObservation(time: wallNow())
         do throws(OperatorError) {
-            // A member that another drill has left still uses its files.
+            // A member left over from an earlier drill may still be using its files.
             try await LocalRuntime.stopOrphans(below: place.path, of: state)
             var last: RestoreDrill.Outcome?
             var outage: BackupSeries.Contents.Outage?
@@ -75,12 +75,12 @@ package struct DrillJob: Sendable {
                 last = outcome
             }
             if let outage { seen.source += " (\(outage.caveat))" }
-            // That another moment can be had back says nothing about the newest.
+            // Restoring an older point in time says nothing about the latest.
             if moment?.isLatest ?? true || cluster.backups.drill == nil { try save(seen) }
             guard let last else { fatalError("the restore drill restored nothing") }
             return last
         } catch {
-            // A moment that somebody has mistyped says nothing about those that there are.
+            // A mistyped point in time is not a failure of the backups.
             if moment != nil, error.code == .notFound { throw error }
             seen.failure = error.description
             seen.hasFoundDamage = error.code == .damaged
@@ -100,7 +100,7 @@ package struct DrillJob: Sendable {
             let log = place.path + "/member.log"
             return try await drill.run(past, in: folder, log: log) { tell($0) }
         } catch {
-            // The store remembers what is damaged, so that nobody counts on it.
+            // Mark the damaged objects in the store, so that no restore relies on them.
             if error.code == .damaged { try past.verify { tell($0) } }
             throw error
         }
@@ -139,13 +139,13 @@ package struct DrillJob: Sendable {
                 uploaded: uploaded
             )
         }
-        // There may be nothing but the newest.
+        // The random point may be the latest one.
         return pasts.count == 2 && pasts[0].name == pasts[1].name ? [pasts[0]] : pasts
     }
 }
 
 extension BackupSeries.Contents {
-    /// Any revision between a backup and the end of what was saved after it; nil where there is no
+    /// A random revision between a backup and the end of the log after it; nil if there is no
     /// backup.
     fileprivate func randomMoment(of uid: String) -> PointInTime? {
         guard let base = kept.filter({ $0.uid == uid }).randomElement() else { return nil }
@@ -157,15 +157,15 @@ extension BackupSeries.Contents {
 }
 
 extension BackupDirectory {
-    /// Where backups are restored only to see whether they can be:
+    /// The directory for restore drills:
     ///
-    ///     lock, progress    of whoever does it (`WorkPlace`)
+    ///     lock, progress    of the running drill (`WorkPlace`)
     ///     state.json        DrillObservation; may be lost without harm
-    ///     member.log        what the member had to say
-    ///     work/             all that it takes
+    ///     member.log        the test member's output
+    ///     work/             temporary files
     var drillPlace: WorkPlace { WorkPlace(path: path + "/drill", disk: disk) }
 
-    /// The last one. What cannot be read is done again.
+    /// The result of the last drill. Nil if it is unreadable, so that the drill is repeated.
     package var drill: DrillObservation? {
         (try? StateFile.load(DrillObservation.self, at: drillPlace.path + "/state.json", on: disk))
             ?? nil

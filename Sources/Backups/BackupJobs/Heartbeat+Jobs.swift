@@ -6,7 +6,8 @@ import Planning
 import StateFiles
 
 extension Heartbeat {
-    /// For a job other than the delta log's. A cluster without that log promises no next one.
+    /// A heartbeat from a job other than the delta log's. A cluster without a delta log promises no
+    /// next heartbeat.
     init(_ state: State, of record: ClusterRecord, saved: Int64) {
         let isUnlogged =
             [.saved, .starting].contains(state) && !record.accepted.spec.backup.continuous.isEnabled
@@ -16,8 +17,8 @@ extension Heartbeat {
 }
 
 extension ClusterDirectory {
-    /// Tells the stores of a delta log that an edit of the spec has ended it. A store that cannot
-    /// be told must not delay the next log, and its standbys notice the silence.
+    /// Announces in the stores that a spec change has ended the delta log. An unreachable store
+    /// must not delay the next log; its standbys notice the missing heartbeats.
     ///
     /// - Parameter old: The record that the log began with.
     func announceEndOfLog(of old: ClusterRecord, _ fence: Fence) throws(OperatorError) {
@@ -33,9 +34,10 @@ extension ClusterDirectory {
         }
     }
 
-    /// Tells the stores that the spec has dropped, and returns why that failed.
+    /// Announces the move in the stores that the spec no longer names. Returns the error message if
+    /// that fails.
     ///
-    /// - Parameter path: A copy of the record from when they were last written.
+    /// - Parameter path: A copy of the record from when those stores were last written.
     func announceMove(since path: String, to record: ClusterRecord) -> String? {
         let old: ClusterRecord?
         do throws(OperatorError) {
@@ -59,8 +61,8 @@ extension ClusterDirectory {
         return problem
     }
 
-    /// Does for a cluster without a delta log what `announceEndOfLog` does. The standbys of a store
-    /// that cannot be told notice its overdue backups.
+    /// Like `announceEndOfLog`, for a cluster without a delta log. The standbys of an unreachable
+    /// store notice its overdue backups.
     func announceMoveOfBackups(_ record: ClusterRecord) throws(OperatorError) {
         if record.accepted.spec.backup.continuous.isEnabled { return }
         let path = backups.path + "/record.json"

@@ -15,13 +15,13 @@ package struct PastSnapshot {
     package private(set) var target: LogTarget?
     /// For a timeline without a backup: the logs that continue the data that it began with.
     package private(set) var legs: [Route.Leg] = []
-    /// Nil if the backup was named, and so keeps its own.
+    /// Nil if the backup was requested by name, and so keeps its own users.
     private var users: PastUsers?
-    /// The timeline and revision that the data is of.
+    /// The timeline and revision of the data.
     package private(set) var point: TimelineOrigin.Parent
     /// The request, with `NAME+N` resolved.
     package private(set) var wanted = ClusterSpec.Restore()
-    /// What another timeline has that this one lacks.
+    /// A warning if another timeline has writes that this one lacks.
     package private(set) var caveat: String?
     package let contents: BackupSeries.Contents
     package let series: BackupSeries
@@ -192,10 +192,10 @@ package struct PastSnapshot {
     /// with this data and its leases, and nothing has changed since.
     var revision: Int64 { legs.last?.revision ?? target?.revision ?? backup.revision }
 
-    /// The backup's own snapshot is all that it takes.
+    /// Whether the backup's own snapshot needs no further changes.
     var isBackup: Bool { target == nil && legs.isEmpty && users?.replacement == nil }
 
-    /// That of the users and roles in the snapshot.
+    /// The auth revision of the users and roles in the snapshot.
     package var authRevision: UInt64? { users?.replacement?.authRevision ?? backup.authRevision }
 
     mutating func takeUsers(at point: UsersChoice.Point) throws(OperatorError) {
@@ -237,7 +237,7 @@ package struct PastSnapshot {
         isBackup ? "backup \(backup.name)" : "revision \(revision)"
     }
 
-    /// For the status of a restore.
+    /// Describes the data for the status of a restore.
     package var source: String {
         let data = target.map { "\($0.name), based on \(backup.name)" } ?? "backup \(backup.name)"
         let notes = [outage?.caveat, caveat, users?.problem].compactMap(\.self).map { " (\($0))" }

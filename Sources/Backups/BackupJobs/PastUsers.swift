@@ -6,9 +6,9 @@ import EtcdProto
 /// The users and roles of a `PastSnapshot`.
 struct PastUsers {
     private let choice: UsersChoice
-    /// They replace the backup's.
+    /// The users and roles that replace the backup's.
     private(set) var replacement: Delta?
-    /// Why the backup's have to do, although the delta log has others.
+    /// Why the backup's users and roles are used, although the delta log has others.
     private(set) var problem: String?
 
     init(
@@ -33,7 +33,7 @@ struct PastUsers {
 
     /// Refuses a point whose users and roles are not saved (safety rule 25).
     ///
-    /// - Parameter segment: The one that has the point; nil if the backup has it.
+    /// - Parameter segment: The segment that contains the point; nil if the backup does.
     func check(
         against segment: DeltaObject?,
         _ series: BackupSeries,

@@ -47,7 +47,7 @@ extension ClusterDirectory {
 
     /// Moves the snapshot of a member's data to where the next backup finds it.
     ///
-    /// - Parameter snapshot: With an absolute path.
+    /// - Parameter snapshot: Its path must be absolute.
     package func complete(
         _ pending: PendingSafetyBackup,
         with snapshot: Recovery.Salvaged,

@@ -19,7 +19,7 @@ package struct PipedSnapshot {
         path = absolutePath("\(cluster.path)/\(Self.prefix)\(wallNanoseconds())")
     }
 
-    /// Copies all that a descriptor delivers to a new file.
+    /// Copies everything from a file descriptor to a new file.
     package static func receive(from descriptor: Int32, to path: String) throws(OperatorError) {
         let disk = FileDisk()
         try onDisk { () throws(DiskError) in

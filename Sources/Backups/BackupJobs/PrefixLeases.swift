@@ -15,10 +15,11 @@ package struct PrefixLeases: Hashable, Sendable {
 
     private let action: Action
     private var revoked = 0
-    /// For each lease that stays, its first key in the ranges.
+    /// For each lease that is kept, its first key in the ranges.
     private var kept: [String] = []
 
-    /// A lease that also has a key outside the ranges stays, because its end would delete that key.
+    /// A lease that also has a key outside the ranges is kept, because revoking it would delete
+    /// that key.
     init(_ action: Action, in spans: [KeySpan], _ client: any JobClient)
         async throws(MemberError)
     {

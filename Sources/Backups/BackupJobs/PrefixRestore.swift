@@ -169,8 +169,8 @@ package struct PrefixRestore {
         return outcome
     }
 
-    /// Comes after `apply`, so that the next holder of a lock reads the restored keys. Returns what
-    /// to report.
+    /// Revokes or reports the leases, and returns a message. Call this after `apply`, so that the
+    /// next holder of a lock reads the restored keys.
     package func handleLeases(_ action: PrefixLeases.Action) async throws(OperatorError) -> String?
     {
         let client = client()
@@ -180,7 +180,8 @@ package struct PrefixRestore {
             return leases.summary
         } catch {
             await client.close()
-            // Advice is not worth another attempt, which would undo the writes since this one.
+            // Listing leases only produces advice, which is not worth a retry that would undo later
+            // writes.
             guard action == .revoke else {
                 return "cannot list the leases (\(error)); restart the clients that hold one"
             }

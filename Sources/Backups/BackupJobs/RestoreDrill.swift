@@ -14,15 +14,15 @@ import StateFiles
 import Synchronization
 import SystemClock
 
-/// Restores what a cluster held at some moment into a member that serves nobody, and finds out
-/// whether it has all of it and takes writes.
+/// Restores a cluster's past data into an isolated temporary member, and checks that the member has
+/// all of the data and accepts writes.
 package final class RestoreDrill: Sendable {
-    /// What was found to be there.
+    /// The data that the restored member had.
     package struct Outcome: Hashable, Sendable {
         package let revision: Int64
         package let keys: Int64
         package let hash: UInt32
-        /// From the first byte that was fetched until the member had served all of it.
+        /// The time from the start of the download until the member had served all of the data.
         package let took: Duration
     }
 
@@ -30,18 +30,19 @@ package final class RestoreDrill: Sendable {
     private let tools: MemberTools
     private let snapshots: SnapshotReader
     private let memberBinary: String?
-    /// What the member runs.
+    /// The binary that the member runs.
     private let program: String
     private let isEtcd: Bool
     /// False for a pinned `etcd-member` that runs without TLS, because it may predate it.
     private let usesTLS: Bool
-    /// The member, while it serves.
+    /// The member's process, while it runs.
     private let process = Mutex<ToolProcess?>(nil)
 
     /// - Parameters:
-    ///   - record: The cluster's, whose members' own program is taken; nil: as the engine says.
-    ///   - root: The state directory that has their programs; nil where nothing is known of it.
-    ///   - memberBinary: Nil: `etcd-member` beside this program.
+    ///   - record: The cluster's record, to use its members' binary; nil to use the one that
+    ///     `engine` names.
+    ///   - root: The state directory that holds the members' binaries; nil if unknown.
+    ///   - memberBinary: Nil selects the `etcd-member` next to this binary.
     package init(
         of engine: ClusterSpec.Engine,
         _ record: ClusterRecord? = nil,
@@ -75,19 +76,19 @@ package final class RestoreDrill: Sendable {
         }
     }
 
-    /// Ends the member at once, for a process that ends itself.
+    /// Kills the member at once, before this process exits.
     package func abandon() {
         process.withLock { process in
-            // Whoever waits for it to serve holds it too.
+            // Kill it explicitly, because a task that waits for the member also holds a reference.
             process?.kill()
             process = nil
         }
     }
 
     /// - Parameters:
-    ///   - folder: An empty one, which is left to the caller with all that is in it.
-    ///   - log: A file for what the member has to say.
-    /// - Throws: `damaged` where the store does not have what was saved.
+    ///   - folder: An empty directory, which the caller cleans up.
+    ///   - log: A file for the member's output.
+    /// - Throws: `damaged` if the store does not have the data that was saved.
     package func run(
         _ past: PastSnapshot,
         in folder: String,
@@ -108,7 +109,7 @@ package final class RestoreDrill: Sendable {
             )
         }
         tell("restoring \(past.name) into a temporary member")
-        // With all that has changed since the backup it may be far larger than that.
+        // Check again: after replaying the log, the snapshot may be far larger than the backup.
         try onDisk { () throws(DiskError) in
             let size = try FileDisk().status(path)?.size ?? 0
             try FileDisk().checkRoom(for: 2 * size, to: "restore \(past.name) in", folder)
@@ -132,7 +133,7 @@ package final class RestoreDrill: Sendable {
                 peerURL: member.peerURL,
                 token: member.name,
                 isEtcd: isEtcd,
-                // Nobody knows the passwords of then.
+                // The passwords from that time are unknown.
                 disablesAuth: true,
                 log: folder + "/restore.log"
             )
@@ -149,7 +150,7 @@ package final class RestoreDrill: Sendable {
         )
     }
 
-    /// What is fetched, what is made of it, and the member's own log.
+    /// Checks for space for the download, the restored database, and the member's WAL.
     private func checkRoom(for past: PastSnapshot, in folder: String) throws(OperatorError) {
         let size = 3 * past.backup.snapshot.size
         try onDisk { () throws(DiskError) in
@@ -164,7 +165,7 @@ package final class RestoreDrill: Sendable {
     }
 
     private func start(_ member: TemporaryMember, log: String) throws(OperatorError) {
-        // A backup may be larger than what etcd allows where nobody has said anything.
+        // A backup may exceed etcd's default quota.
         let options = ["--quota-backend-bytes=-1"]
         let started = try member.start(program, options, by: runner, log: log)
         process.withLock { $0 = started }
@@ -205,15 +206,15 @@ package final class RestoreDrill: Sendable {
         }
     }
 
-    /// Nil: it has what the file holds, and takes writes.
+    /// Describes how the member differs from the snapshot; nil if it matches and accepts writes.
     private static func difference(
         _ client: EtcdClient,
         _ facts: SnapshotFacts
     ) async throws(EtcdClientError) -> String? {
         let revision = facts.hashRevision
-        // To etcd before 3.6 the revision that was compacted last is gone; 0 is the newest.
+        // etcd before 3.6 rejects the compaction revision itself as compacted; 0 means the latest.
         let asked = revision > facts.compactRevision ? revision : 0
-        // It reads all that there is.
+        // Hashing reads the whole database, so it needs a long timeout.
         let hash = try await client.hashKV(revision: asked, timeout: .minutes(10))
         guard hash.hash == facts.hash, hash.compactRevision == facts.compactRevision else {
             return "has HashKV \(hash.hash) at revision \(revision), expected \(facts.hash)"
@@ -229,7 +230,7 @@ package final class RestoreDrill: Sendable {
         var write = PutRequest()
         (write.key, write.value) = (Data("drill".utf8), Data("passed".utf8))
         let written = try await client.put(write).header.revision
-        // Leases that have ended since have made revisions too.
+        // Leases that have expired since may have added revisions too.
         return written > revision
             ? nil : "wrote revision \(written), expected more than \(revision)"
     }

@@ -136,9 +136,9 @@ package struct RestoreJob: Sendable {
         prepared.snapshot = "restore/\(name)"
     }
 
-    /// Notes what is known of the users in the data, as far as the record does not know them.
+    /// Records the users in the restored data that the cluster's record does not know.
     ///
-    /// - Parameter marked: Those that have the operator's role there.
+    /// - Parameter marked: The users that have the operator's role in that data.
     private func inherit(
         _ marked: [String],
         from source: RestoreSource,

@@ -6,26 +6,26 @@ import Machine
 import Planning
 import StateFiles
 
-/// What a restore goes on from.
+/// The data that a restore starts from.
 enum RestoreSource {
-    /// A new cluster has no past.
+    /// A new cluster with no earlier data.
     case nothing
     case file(String)
-    /// What a member has stored.
+    /// A member's data directory.
     case data(String)
     case web(WebFile)
     indirect case backup(PastSnapshot)
-    /// The data that a timeline began with, from outside the store, and what has been logged since.
+    /// A timeline's initial data, from outside the store, and the changes logged since.
     indirect case repeated(RestoreSource, Repetition)
 
     struct Repetition {
-        /// That of the timeline which began with the source.
+        /// The origin of the timeline that started from this source.
         let origin: TimelineOrigin
         let legs: [Route.Leg]
         /// Nil if the cluster has no store.
         let series: BackupSeries?
         let point: TimelineOrigin.Parent
-        /// The saved writes that it lacks.
+        /// Describes the saved writes that the result lacks.
         let caveat: String?
     }
 
@@ -45,7 +45,7 @@ enum RestoreSource {
     }
 }
 
-/// Finds out what a restore goes on from, in the cluster's own store or somewhere else.
+/// Finds the source of a restore, in the cluster's own store or elsewhere.
 struct RestoreSearch {
     private let state: StateDirectory
     private let cluster: ClusterDirectory
@@ -55,11 +55,11 @@ struct RestoreSearch {
         self.cluster = cluster
     }
 
-    /// What is wanted, or what the store tells of an earlier life of the cluster.
+    /// The requested source, or the backups of an earlier cluster with this name.
     ///
-    /// - Parameter record: Nil where the cluster has none.
-    /// - Returns: With what the store tells of the cluster's own lives; nil where nobody asked it,
-    ///   or there was none.
+    /// - Parameter record: Nil if the cluster has none.
+    /// - Returns: The source, and what the cluster inherits from its timelines in the store. The
+    ///   latter is nil if the store was not consulted or has none.
     func source(
         of wanted: ClusterSpec.Restore,
         _ record: ClusterRecord?
@@ -101,9 +101,9 @@ struct RestoreSearch {
         return (try RestoreSource(path: file, on: cluster.disk), past)
     }
 
-    /// The newest backup of a cluster of this name whose files are all lost here, if the restore
-    /// that is wanted was carried out in its life or nobody has asked for any: what came after that
-    /// must not be lost as well (safety rules 1 and 11).
+    /// The newest backup of an earlier cluster with this name whose local files are all lost. It is
+    /// used if that cluster already ran the requested restore, or if no restore was requested, so
+    /// that its later writes are not lost too (safety rules 1 and 11).
     private func heritage(
         of record: ClusterRecord,
         _ wanted: ClusterSpec.Restore,
@@ -138,7 +138,7 @@ struct RestoreSearch {
                     remedy: "if that store is gone for good, remove it from spec.backup"
                 )
             }
-            // Rule 1: its manifest tells that the restore was carried out, whatever its data is.
+            // Safety rule 1: even a damaged backup's manifest proves that the restore has run.
             if isAsked, let damaged = contents.damaged.last(where: { $0.hasSeen(wanted.id) }) {
                 throw unclear("backup \(damaged.name) is damaged", series, wanted)
             }
@@ -170,7 +170,7 @@ struct RestoreSearch {
         return (.backup(found), Inheritance(from: last.id, in: contents))
     }
 
-    /// Whether to begin with a backup or with nothing is not for the operator to say.
+    /// The error for when a user must choose between restoring a backup and starting empty.
     private func unclear(
         _ why: String,
         _ series: BackupSeries,
@@ -229,7 +229,7 @@ struct RestoreSearch {
             do throws(OperatorError) {
                 isStored = try storeLog(in: series)
             } catch {
-                // It may be full, or take nothing any more, and have all the rest.
+                // The store may be full or read-only, and still have all the other data.
                 guard error.code == .store else { throw error }
             }
             if !isStored { series = try BackupSeries(of: owner, spec, with: cluster) }
@@ -255,7 +255,7 @@ struct RestoreSearch {
             )
         }
         let isAutomatic = RestoreOrigin(id: wanted.id) == .dataLoss
-        // Nobody has asked for this restore, so nobody has said that a namesake's will do.
+        // An automatic restore must not use the backups of another cluster with the same name.
         if isAutomatic, id.uid != uid {
             let what = "\(series.place) has no backup of this cluster, only of others with "
             throw OperatorError(
@@ -292,13 +292,13 @@ struct RestoreSearch {
         )
         if isEnd, let log = known.flatMap({ LogDirectory(of: $0.backups).observation() }),
             log.isAstray == true, log.incarnation == found.backup.incarnation,
-            // Only an earlier release's backup may fail to say so itself.
+            // Only a backup from an earlier release may lack its own `isAstray` flag.
             found.backup.counter == nil, found.backup.time > log.time ?? found.backup.time
         {
-            // The log is of another history than this backup.
+            // This backup has diverged from the log.
             return (.backup(PastSnapshot(found.backup, nil, in: contents, series, spec)), past)
         }
-        // Where all data is lost there is nobody to ask, and old users are better than none.
+        // An automatic restore has no user to ask, and outdated users are better than no data.
         if wanted.allowsOldUsers != true, !isAutomatic { try found.checkUsers() }
         return (.backup(found), past)
     }
@@ -313,15 +313,15 @@ struct RestoreSearch {
         let parts = other.split(separator: "/").map(String.init)
         let namespace = parts.count == 2 ? parts[0] : cluster.name.namespace
         let owner = ClusterName(namespace: namespace, name: parts.last ?? other)
-        // Where it is not known here its backups may be where this one's are.
+        // For a cluster that is unknown here, try this cluster's store.
         guard let its = try state.cluster(owner).resource()?.spec.backup, its.store.isThere else {
             return (owner, try spec())
         }
         return (owner, its)
     }
 
-    /// How to rebuild a timeline without a backup whose first data came from outside its store, as
-    /// long as the spec says from where. Nil if the store has that data, or the spec does not say.
+    /// How to rebuild a timeline that has no backup and whose initial data came from outside its
+    /// store. Nil if the store has that data, or the spec no longer names its source.
     private func repetition(
         of last: TimelineOrigin,
         in contents: BackupSeries.Contents,
@@ -333,7 +333,7 @@ struct RestoreSearch {
         let source: RestoreSource
         if let parent = origin.parent {
             var (owner, spec) = try storeOf(parent.cluster)
-            // A restore may have gone back to before the promotion.
+            // A restore may have rolled back to before the promotion.
             let isOfSource = contents.origins.values.contains { other in
                 other.cause == .promotion && other.parent?.timeline.uid == parent.timeline.uid
             }
@@ -365,7 +365,7 @@ struct RestoreSearch {
     }
 
     /// An automatic restore waits for an unreachable store that is known to hold newer data than
-    /// the other. Only a user may give that data up.
+    /// the other. Only a user may abandon that data.
     private func checkNothingNewer(
         than timeline: Timeline,
         in contents: BackupSeries.Contents,
@@ -382,7 +382,7 @@ struct RestoreSearch {
             ($0.incarnation, $0.revision) > (timeline.id.incarnation, reached)
         }
         let hasNewerLog = (uploaded?.lastRevision(in: lineage) ?? 0) > reached
-        // The record of uploads may be a recovery's by now, whose origin tells what was saved.
+        // The record of uploads may belong to a recovery by now, whose origin shows what was saved.
         let hasSurvivor = contents.originsInUse.contains { origin in
             guard origin.matchesParent == true, let parent = origin.parent else { return false }
             return parent.timeline == timeline.id && parent.revision > reached
@@ -396,12 +396,11 @@ struct RestoreSearch {
         )
     }
 
-    /// Brings into the store what changed last and waits for it on this machine. Whoever saves
-    /// changes ends with the members, and would store that only once the cluster has gone on
-    /// without it.
+    /// Uploads the segments that are still queued on this machine. The delta log writer exits with
+    /// the members, and would upload them only after the cluster has been restored without them.
     ///
-    /// - Returns: False: somebody saves changes still, and does it himself, unless the store is in
-    ///   his way.
+    /// - Returns: False if a delta log writer is still running. It uploads them itself, unless the
+    ///   store fails.
     private func storeLog(in series: BackupSeries) throws(OperatorError) -> Bool {
         let log = LogDirectory(of: cluster.backups)
         if try onDisk({ () throws(DiskError) in try log.waiting().isEmpty }) { return true }

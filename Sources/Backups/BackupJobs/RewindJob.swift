@@ -6,7 +6,8 @@ package import Machine
 package import Planning
 import StateFiles
 
-/// Puts the keys of one declared user back, and records the result for the operator.
+/// Restores the keys of one declared user to an earlier point in time, and records the result for
+/// the operator.
 package struct RewindJob {
     /// The delta log may lag by this much beyond its flush interval.
     private static let recent = Duration.seconds(120)
@@ -21,7 +22,7 @@ package struct RewindJob {
         self.memberBinary = memberBinary
     }
 
-    /// Does nothing if this rewind has ended before. One that was interrupted starts over.
+    /// Does nothing if this rewind has already finished. An interrupted rewind starts over.
     package func run() async throws(OperatorError) {
         let lock = try cluster.backups.rewindPlace.hold("another rewind is running")
         defer { lock.release() }
@@ -37,7 +38,7 @@ package struct RewindJob {
         let spec = record.accepted.spec.backup
         // Before the store is listed, because uploads continue meanwhile.
         let uploaded = cluster.lastUpload(to: spec)
-        // A point is missing for good only if every store says so.
+        // A point is permanently missing only if every store says so.
         var mayBeInStore = true
         do throws(OperatorError) {
             let series = try BackupSeries(of: cluster.name, spec, with: cluster)
@@ -52,7 +53,7 @@ package struct RewindJob {
                 cluster,
                 uploaded: uploaded
             )
-            // The store may go away during the download.
+            // The store may become unreachable during the download.
             mayBeInStore = true
             try await rewind(to: past, &status)
         } catch {
@@ -74,7 +75,7 @@ package struct RewindJob {
     private var point: PointInTime {
         var point = PointInTime(backup: order.restore.backup ?? "latest")
         (point.wanted.time, point.wanted.revision) = (order.restore.time, order.restore.revision)
-        // Only keys are put back.
+        // A rewind restores only keys, not users.
         point.wanted.allowsOldUsers = true
         return point
     }
@@ -124,7 +125,7 @@ package struct RewindJob {
             try disk.removeAll(folder)
             try disk.createDirectory(folder)
         }
-        // What this leaves, the next rewind removes.
+        // If this fails, the next rewind removes the directory.
         defer { try? disk.removeAll(folder) }
         let scope = order.isUndo == true ? nil : "of user \(order.user) existed"
         return try await PrefixRestore(
@@ -147,7 +148,8 @@ package struct RewindJob {
 }
 
 extension BackupSeries.Contents {
-    /// A store is unrstoresable, or has no trace of the cluster, as when its disk is not mounted.
+    /// Whether a store is unreachable or has no trace of the cluster, as when its disk is not
+    /// mounted.
     fileprivate func lacksStore(of uid: String) -> Bool {
         let stores: [BackupSeries.Contents] = listings.compactMap { try? $0.get() } + [self]
         return outage != nil
@@ -174,8 +176,8 @@ extension BackupDirectory {
         try StateFile.save(all, at: rewindSourcesPath, on: disk)
     }
 
-    /// What retention must keep for the rewinds that have begun and not ended: their sources, and
-    /// their safety backups.
+    /// The backups that retention must keep for unfinished rewinds: their sources and their safety
+    /// backups.
     func pendingRewinds() -> [ClusterSpec.Restore] {
         let results = (try? rewinds()) ?? [:]
         var kept: [ClusterSpec.Restore] = []

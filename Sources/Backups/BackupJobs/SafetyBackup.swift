@@ -5,17 +5,17 @@ package import Machine
 package import Planning
 import StateFiles
 
-/// What a cluster held when a restore put something else in its place: a snapshot file in
-/// `backup/safety`, and this beside it. The next backup takes it into the store.
+/// Metadata for the snapshot of the data that a restore replaced. Both are kept in `backup/safety`
+/// until the next backup job uploads the snapshot.
 struct SafetyBackup: Hashable, Codable {
-    /// The restore that it was made for.
+    /// The ID of the restore.
     var restore: String
     var incarnation: Int
     var clusterID: String
     var time: Timestamp
-    /// Whose data it was.
+    /// The member that the data came from.
     var member: String
-    /// False of a copied database, which has no checksum at its end. Nil in older files.
+    /// False for a copied database, which has no trailing checksum. Nil in older files.
     var hasHash: Bool?
 }
 

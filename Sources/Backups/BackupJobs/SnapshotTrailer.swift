@@ -2,13 +2,13 @@ import Controller
 import DiskIO
 import StateFiles
 
-/// The SHA-256 at the end of etcd's snapshot files, over all that is before it.
+/// The SHA-256 at the end of an etcd snapshot file, which covers everything before it.
 enum SnapshotTrailer {
     private static let bytes: Int64 = 32
-    /// A database is made of pages, and every size of a page is a multiple of this.
+    /// Every database page size is a multiple of this.
     private static let pageUnit: Int64 = 512
 
-    /// True when the file ends with it, false for a copied database, which has none.
+    /// Whether the file ends with the checksum; false for a copied database, which has none.
     ///
     /// - Parameters:
     ///   - name: The file's origin, for errors. Default: its path.
@@ -40,7 +40,7 @@ enum SnapshotTrailer {
         }
     }
 
-    /// Adds one to a copied database, on which an earlier try may have ended half-way.
+    /// Appends the checksum to a copied database, replacing any that an earlier attempt left.
     static func renew(in file: any DiskFile) throws(OperatorError) {
         try onDisk { () throws(DiskError) in
             let size = try file.size()

@@ -55,7 +55,7 @@ extension ClusterSpec.Backup.Store {
 
     /// Opens the store as one of two.
     ///
-    /// - Parameter slot: Where the spec has it, for the advice in errors.
+    /// - Parameter slot: The store's position in the spec, for the advice in errors.
     func timed(for cluster: ClusterName, in slot: ClusterSpec.StoreSlot, timeout: Duration?)
         -> any ObjectStore
     {
@@ -96,6 +96,7 @@ extension ClusterSpec.Backup.Store {
 }
 
 extension ClusterSpec.StoreSlot {
-    /// A store's advice names the fields of the first store. This makes it name those of the slot.
+    /// Error messages name the spec fields of the primary store. This replaces them with this
+    /// slot's fields.
     func adapt(_ message: String) -> String { message.replacing(Self.primary.path, with: path) }
 }

@@ -31,7 +31,7 @@ final class Throttle: Sendable {
         if pause > .zero { try? await Task.sleep(for: pause) }
     }
 
-    /// The same for a thread. What remains of a long pause is added to the next.
+    /// Like `pause`, but blocks the thread. The rest of a long pause is added to the next.
     func block() {
         let pause = min(nextPause(), .milliseconds(500))
         if pause > .zero { sleep(for: pause) }
@@ -39,7 +39,8 @@ final class Throttle: Sendable {
 
     private var usedTime: Duration { .microseconds(Glibc.clock()) }
 
-    /// Of all cores since the boot. Zero if it cannot be read, so that none count as spare.
+    /// The idle time of all cores since boot. Zero if it cannot be read, so that no core counts as
+    /// spare.
     private var idleTime: Duration {
         let bytes = try? FileDisk().open("/proc/uptime", .read).read(at: 0, count: 64)
         let fields = String(decoding: bytes ?? [], as: UTF8.self).split(

@@ -49,7 +49,7 @@ package struct WorkPlace: Sendable {
     }
 
     func tell(_ progress: String) {
-        // It is only shown, and a sync would stall the work behind its own large writes.
+        // Progress is only for display, and a sync would stall behind the job's own large writes.
         try? disk.replace(path + "/progress", with: Array(progress.utf8), isDurable: false)
     }
 }

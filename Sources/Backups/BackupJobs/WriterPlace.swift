@@ -5,10 +5,10 @@ package import Machine
 import StateFiles
 import SystemClock
 
-/// Where a writer of backups works, as it stands in the store: to know a copy of the machine or of
-/// the folder (safety rule 29), and what was written here before everything here was lost.
+/// A backup writer's machine and directory, as recorded in the store. It detects a copy of either
+/// (safety rule 29), and identifies this machine's own backups after all local state was lost.
 struct WriterPlace: Hashable, CustomStringConvertible {
-    /// Of the machine; empty where it has none.
+    /// The machine ID; empty if there is none.
     private let machine: String
     private let folder: String
     private let path: String
@@ -23,8 +23,8 @@ struct WriterPlace: Hashable, CustomStringConvertible {
 
     fileprivate init(_ cluster: ClusterDirectory) {
         let disk = cluster.disk
-        // In a Pod, the Kubernetes cluster stands for the machine and the claim for the folder:
-        // device numbers change when a volume is attached again.
+        // In a Pod, the Kubernetes cluster stands for the machine and the volume claim for the
+        // directory, because device numbers change when a volume is attached again.
         let claim = environment("WRITER_PLACE")
         let idFile = claim == nil ? "/etc/machine-id" : cluster.siteFile
         let id = (try? disk.read(idFile, maxSize: 256)) ?? []
@@ -40,7 +40,7 @@ struct WriterPlace: Hashable, CustomStringConvertible {
 
     var description: String { "\(machine) \(folder) \(path)" }
 
-    /// The same path on the same machine, whatever has become of the folder.
+    /// Whether both have the same path on the same machine, even if the directory was recreated.
     func isLike(_ other: WriterPlace) -> Bool {
         !machine.isEmpty && machine == other.machine && path == other.path
     }
@@ -51,8 +51,8 @@ extension ClusterDirectory {
 
     fileprivate var siteFile: String { path + "/site" }
 
-    /// Records which Kubernetes cluster this directory is in, so that a namesake in another one
-    /// does not take this cluster's backups for its own.
+    /// Records which Kubernetes cluster this directory is in, so that a cluster with the same name
+    /// elsewhere does not mistake these backups for its own.
     package func save(site: String) throws(OperatorError) {
         let bytes = Array(site.utf8)
         guard (try? disk.read(siteFile, maxSize: 256)) != bytes else { return }

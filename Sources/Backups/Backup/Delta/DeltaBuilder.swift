@@ -1,19 +1,18 @@
 package import EtcdProto
 
-/// Puts deltas together from what a watch on every key tells (safety rule 26).
+/// Builds delta log segments from a watch on all keys (safety rule 26).
 ///
-/// One ends where a linearizable read has been: at its end all that the cluster held at a certain
-/// time is in the store.
+/// A segment ends at the revision of a linearizable read, so the log up to its end holds everything
+/// that the cluster had at a known time.
 package struct DeltaBuilder: Sendable {
-    /// Why the log cannot go on: a full backup has to come first.
+    /// Why the log cannot continue until a full backup is taken.
     package enum Flaw: Error, Hashable, Sendable, CustomStringConvertible {
-        /// Revisions are missing between the two.
         case gap(expected: Int64, found: Int64)
-        /// Somebody else answers.
+        /// The response came from the cluster with this different ID.
         case foreign(UInt64)
-        /// The revision that is wanted next is gone from the cluster.
+        /// The next revision needed has been compacted.
         case compacted(Int64)
-        /// It has more changes than a part of the log can hold.
+        /// This revision has more changes than a segment can hold.
         case tooLarge(Int64)
 
         package var description: String {
@@ -33,13 +32,13 @@ package struct DeltaBuilder: Sendable {
     private let clusterID: UInt64
     /// The first revision of the next delta.
     package private(set) var first: Int64
-    /// Whole revisions, from `first` on.
+    /// The events of complete revisions, from `first` on.
     private var events: [Event] = []
-    /// An answer of which the rest is still to come.
+    /// The events of a fragmented response that is still incomplete.
     private var fragments: [Event] = []
     private var moments: [Moment] = []
     private var terms: [Int64: Int64] = [:]
-    /// Of keys and values.
+    /// The size of the buffered keys and values.
     package private(set) var byteCount = 0
 
     /// - Parameter first: The first revision that is not saved yet.
@@ -48,10 +47,10 @@ package struct DeltaBuilder: Sendable {
         self.first = first
     }
 
-    /// The last revision that is known whole.
+    /// The last revision that has been received completely.
     package var last: Int64 { events.last?.kv.modRevision ?? first - 1 }
 
-    /// Leases whose terms nobody has told yet, in order.
+    /// The leases whose TTL is not known yet, sorted.
     package var unknownLeases: [Int64] {
         Set(events.map(\.kv.lease)).filter { $0 != 0 && terms[$0] == nil }.sorted()
     }
@@ -60,14 +59,14 @@ package struct DeltaBuilder: Sendable {
         guard answer.header.clusterID == clusterID else { throw .foreign(answer.header.clusterID) }
         if answer.compactRevision != 0 { throw .compacted(first) }
         fragments += answer.events
-        // One answer may be of a thousand revisions. Only of the last one more can come.
+        // One response may cover a thousand revisions, of which only the last can be incomplete.
         let newest = fragments.last?.kv.modRevision
         let before = fragments.lastIndex { $0.kv.modRevision != newest }.map { $0 + 1 } ?? 0
         let count = answer.fragment ? before : fragments.count
         var previous = last
         for (position, event) in fragments[..<count].enumerated() {
             let revision = event.kv.modRevision
-            // Several changes may be of one revision, but all of those come together.
+            // Several events may share a revision, but they all arrive together.
             guard revision == previous + 1 || position > 0 && revision == previous else {
                 throw .gap(expected: previous + 1, found: revision)
             }
@@ -80,9 +79,9 @@ package struct DeltaBuilder: Sendable {
         guard size <= DeltaBuilder.largestRevision else { throw .tooLarge(last + 1) }
     }
 
-    /// Takes note of a linearizable read.
+    /// Records a linearizable read.
     package mutating func add(_ moment: Moment) {
-        // While nothing changes the first and the last say all.
+        // Of a run of reads with the same revision, only the first and the last matter.
         let isBetween =
             moments.count >= 2
             && moments.suffix(2).allSatisfy { $0.revision == moment.revision }
@@ -94,22 +93,22 @@ package struct DeltaBuilder: Sendable {
 
     /// Bytes of keys and values in one delta, unless a single revision has more.
     private static let mostBytes = 32 << 20
-    /// Bytes of a single revision.
+    /// The maximum size of a single revision, in bytes.
     private static let largestRevision = 128 << 20
 
-    /// In memory and on the wire, about.
+    /// The approximate size of an event, in memory and on the wire.
     private static func size(of event: Event) -> Int {
         event.kv.key.count + event.kv.value.count + 64
     }
 
-    /// All up to the newest read whose revision has come, or the first part of that where it is too
-    /// much; nil while there is nothing new.
+    /// Removes and returns the events up to the newest read whose revision has arrived, or a prefix
+    /// of them if they are too large. Nil if there is nothing new.
     package mutating func cut() -> Delta? {
         var end = moments.lastIndex { $0.revision <= last }
         var target = end.map { moments[$0].revision } ?? 0
-        // It still catches up with the cluster: no read is of a revision that has come.
+        // The watch is still catching up, and has not reached the revision of any read.
         if target < first, byteCount > DeltaBuilder.mostBytes { target = last }
-        // What has a lease is saved with its term.
+        // A key with a lease is saved only together with the lease's TTL.
         let unknown = events.first { $0.kv.lease != 0 && terms[$0.kv.lease] == nil }
         if let revision = unknown?.kv.modRevision { target = min(target, revision - 1) }
         guard target >= first else { return nil }
@@ -142,7 +141,7 @@ package struct DeltaBuilder: Sendable {
             return term
         }
         events.removeFirst(count)
-        // The next one begins with the last time at which none of it was there.
+        // The next segment starts with the last read that preceded all of its changes.
         moments.removeFirst(end)
         first = delta.last + 1
         byteCount = events.reduce(0) { $0 + $1.kv.key.count + $1.kv.value.count }

@@ -33,7 +33,7 @@ extension BackupSeries.Contents {
         return DeltaGap(revisions: (reached + 1)...(resumes - 1), lastSaved: lastSaved)
     }
 
-    /// The first gap after each full backup of a lineage, oldest first. Only the last can be open.
+    /// The first gap after each full backup of a timeline, oldest first. Only the last can be open.
     ///
     /// - Parameter uploaded: See `gap(after:in:uploaded:)`.
     package func gaps(in lineage: String, uploaded: Int64? = nil) -> [DeltaGap] {

@@ -1,12 +1,12 @@
-// Three weeks of segments take 12 MB, so none of these copies a log that is in order.
+// Three weeks of segments take 12 MB, so these methods avoid copying a log that is already sorted.
 
 extension BackupSeries.Contents {
-    /// The usable segments of one lineage, in the order of their first revisions.
+    /// The usable segments of one timeline, in the order of their first revisions.
     package func segments(of lineage: String) -> ArraySlice<DeltaObject> {
         deltas.inOrder.drop { $0.lineage != lineage }.prefix { $0.lineage == lineage }
     }
 
-    /// The last revision that the log brings a backup to.
+    /// The last revision that replaying the log onto a backup reaches.
     package func replayEnd(from backup: Backup) -> Int64 {
         var reached = backup.revision
         if backup.isAstray == true { return reached }
@@ -18,14 +18,14 @@ extension BackupSeries.Contents {
 extension [DeltaObject] {
     private var isInOrder: Bool { zip(self, dropFirst()).allSatisfy { $0.precedes($1) } }
 
-    /// Sorted, and each segment once.
+    /// The segments, sorted and without duplicates.
     var inOrder: [DeltaObject] {
         var all = self
         all.putInOrder()
         return all
     }
 
-    /// Of two copies of a segment, the first stays.
+    /// Sorts and removes duplicates, keeping the first copy.
     mutating func putInOrder() {
         if isInOrder { return }
         sort { $0.precedes($1) }
@@ -37,7 +37,8 @@ extension [DeltaObject] {
         removeLast(count - kept)
     }
 
-    /// Growing by doubling would hold a long log twice, while unused capacity takes no memory.
+    /// Reserves ample capacity once. Doubling would briefly hold a long log twice, while unused
+    /// capacity takes no memory.
     mutating func appendToLog(_ segment: DeltaObject) {
         if count == 1 << 12 { reserveCapacity(1 << 19) }
         append(segment)
@@ -51,7 +52,7 @@ extension [DeltaObject] {
         return found
     }
 
-    /// Finds a segment, whatever its size, among these, which are in order.
+    /// Finds a segment in this sorted array, ignoring its size.
     func counterpart(of segment: DeltaObject) -> DeltaObject? {
         var (low, high) = (0, count)
         while low < high {
@@ -61,7 +62,7 @@ extension [DeltaObject] {
         return low < count && !segment.precedes(self[low]) ? self[low] : nil
     }
 
-    /// The segments of two logs that are in order.
+    /// Merges two sorted logs.
     func union(_ other: [DeltaObject]) -> [DeltaObject] {
         if other.allSatisfy({ counterpart(of: $0) != nil }) { return self }
         if allSatisfy({ other.counterpart(of: $0) != nil }) { return other }
@@ -71,9 +72,9 @@ extension [DeltaObject] {
     }
 }
 
-/// For the segments of one lineage, in the order of revisions.
+/// For the segments of one timeline, in the order of revisions.
 extension Collection<DeltaObject> {
-    /// The first revision after the last hole between them, or of all where there is none.
+    /// The first revision after the last gap, or the very first revision if there is no gap.
     package var firstAfterHole: Int64? {
         guard var begin = first?.first else { return nil }
         var digests: Set<UInt64>?
@@ -85,7 +86,7 @@ extension Collection<DeltaObject> {
         return begin
     }
 
-    /// Visits those that continue from a revision without a gap.
+    /// Visits the segments that continue from a revision without a gap.
     func replay(after start: Int64, upTo target: Int64 = .max, _ visit: (DeltaObject) -> Void) {
         let later = self.lazy.filter { $0.last > start }
         var remaining = later.makeIterator()
@@ -98,7 +99,7 @@ extension Collection<DeltaObject> {
             var best: DeltaObject?
             while let part = next, part.first <= reached + 1 {
                 next = remaining.next()
-                // What was before the backup may be gone.
+                // Segments before the backup may have been pruned.
                 let follows =
                     part.first <= start + 1
                     || later.hasPredecessor(of: part, likely: last, &digests)
@@ -110,9 +111,9 @@ extension Collection<DeltaObject> {
         }
     }
 
-    /// Whether the segment before `part` is among these, or there was none.
+    /// Whether the segment before `part` is in this collection, or `part` starts the log.
     ///
-    /// - Parameter digests: Those of all, once they were needed.
+    /// - Parameter digests: A lazily filled cache of all segments' digests.
     private func hasPredecessor(
         of part: DeltaObject,
         likely: DeltaObject?,

@@ -4,18 +4,18 @@ package import EtcdProto
 import PlainText
 import SwiftProtobuf
 
-/// One part of the delta log as its name in the store tells of it:
+/// A delta log segment, as described by its object name:
 ///
-///     delta-<first>-<last>-<time>-<hash>-<previous>.zst      with a key `.zst.sealed`
+///     delta-<first>-<last>-<time>-<hash>-<previous>.zst      (`.zst.sealed` if encrypted)
 ///
-/// First and last are its revisions in 19 digits, so that names come in the order of revisions. The
-/// time is that of its last `Moment`, in milliseconds since 1970. The hash is the first 8 bytes of
-/// its content's SHA-256, the previous one that of the part before; 0: the log begins there. So a
-/// look at the names finds every hole, and no part passes for another.
+/// `first` and `last` are revisions, padded to 19 digits so that names sort by revision. `time` is
+/// that of the last `Moment`, in milliseconds since 1970. `hash` is the first 8 bytes of the
+/// content's SHA-256, and `previous` is the preceding segment's hash, or 0 at the start of the log.
+/// The names alone therefore reveal every gap, and no segment can pass for another.
 ///
-/// It takes 64 bytes, because a listing may hold hundreds of thousands.
+/// A value takes only 64 bytes, because a listing may hold hundreds of thousands.
 package struct DeltaObject: Hashable, Sendable {
-    /// One life of the cluster (`Backup.lineage`).
+    /// The timeline (`Backup.lineage`).
     package let lineage: String
     package let first: Int64
     package let last: Int64
@@ -25,24 +25,22 @@ package struct DeltaObject: Hashable, Sendable {
     private let byteCount: UInt32
     package private(set) var isSealed: Bool
 
-    /// When the last one was surely there.
+    /// A time by which revision `last` certainly existed.
     package var time: Timestamp { Timestamp(milliseconds: milliseconds) }
-    /// 16 hexadecimal digits, as the next.
+    /// `digest` as 16 hexadecimal digits.
     package var hash: String { paddedHexadecimal(digest) }
     package var previous: String { paddedHexadecimal(previousDigest) }
     /// Bytes in the store.
     package var size: Int64 { Int64(byteCount) }
 
-    /// More than any cluster ever has. What names a later one was not written by one of ours, and
-    /// the revisions after it would come to an end.
+    /// An upper bound on real revisions. A name with a higher one is forged, and could make
+    /// revisions overflow.
     static let mostRevisions: Int64 = 1 << 60
 
-    /// What the first part has for the one before.
+    /// The `previous` hash of the first segment.
     package static let none = String(repeating: "0", count: 16)
 
-    /// A new part.
-    ///
-    /// - Parameter content: The `Delta` as it was encoded.
+    /// - Parameter content: The encoded `Delta`.
     package init(
         _ delta: Delta,
         content: [UInt8],
@@ -63,11 +61,11 @@ package struct DeltaObject: Hashable, Sendable {
         byteCount = 0
     }
 
-    /// Nil for an object that is no part of a log.
+    /// Parses an object name; nil if the object is not a segment.
     ///
     /// - Parameters:
-    ///   - name: All of it, from the namespace on.
-    ///   - neighbor: Shares its lineage's memory, if that is the same.
+    ///   - name: The full name, starting with the namespace.
+    ///   - neighbor: A segment whose `lineage` string is reused if equal, to save memory.
     package init?(name: String, size: Int64, beside neighbor: DeltaObject? = nil) {
         let parts = name.utf8.split(separator: UInt8(ascii: "/"))
         guard parts.count == 4, parts[3].starts(with: "delta-".utf8) else { return nil }
@@ -91,7 +89,7 @@ package struct DeltaObject: Hashable, Sendable {
         }
     }
 
-    /// Orders by lineage and revisions. Neither of two copies of a segment precedes the other.
+    /// Orders by timeline and revisions. Neither of two copies of a segment precedes the other.
     func precedes(_ other: DeltaObject) -> Bool {
         if lineage != other.lineage { return lineage < other.lineage }
         return rank < other.rank
@@ -101,14 +99,14 @@ package struct DeltaObject: Hashable, Sendable {
         (first, last, milliseconds, digest, previousDigest, isSealed ? 1 : 0)
     }
 
-    /// Its name below the folder of its lineage.
+    /// The name within the timeline's directory.
     package var fileName: String {
         Self.prefix(startingAt: first)
             + "\(Self.digits(last))-\(milliseconds)-\(hash)-\(previous)"
             + ".zst\(isSealed ? ".sealed" : "")"
     }
 
-    /// How the names of the segments with this first revision begin.
+    /// The name prefix of the segments that start at this revision.
     package static func prefix(startingAt revision: Int64) -> String {
         "delta-\(digits(revision))-"
     }
@@ -122,7 +120,7 @@ package struct DeltaObject: Hashable, Sendable {
         SHA256.hash(data: content).prefix(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
     }
 
-    /// Compresses its content, and seals it if there is a key.
+    /// Compresses the segment's content, and encrypts it if there is a key.
     package func pack(_ content: [UInt8], _ ring: KeyRing, of cluster: ClusterName) -> [UInt8] {
         var packed: [UInt8] = []
         Compressor().add(content, isLast: true) { piece in packed.append(contentsOf: piece) }
@@ -135,8 +133,7 @@ package struct DeltaObject: Hashable, Sendable {
         return sealer.header + sealer.add(packed) + sealer.finish()
     }
 
-    /// What a store may have of it now: a part that was packed before there was a key gets its
-    /// seal.
+    /// Prepares the segment for upload, encrypting it if it was packed before a key was configured.
     package func sealed(
         _ packed: [UInt8],
         _ ring: KeyRing,
@@ -154,10 +151,10 @@ package struct DeltaObject: Hashable, Sendable {
 }
 
 extension BackupSeries.Contents {
-    /// The parts of the log that bring a backup forward, in order and without a hole. One that was
-    /// written after another than the store has tells of another history, and ends it as well.
+    /// The segments to replay onto a backup, in order. The chain ends at a gap, or at a segment
+    /// whose predecessor is not the stored one, since that belongs to a different history.
     ///
-    /// - Parameter target: The revision at which they may end.
+    /// - Parameter target: The revision at which the chain may end.
     package func deltas(after backup: Backup, upTo target: Int64 = .max) -> [DeltaObject] {
         backup.isAstray == true
             ? [] : deltas(of: backup.lineage, after: backup.revision, upTo: target)
@@ -172,48 +169,48 @@ extension BackupSeries.Contents {
         return chain
     }
 
-    /// The last revision that one of the cluster's lives can be brought to; nil where there is no
-    /// backup of it. What its log has lost before the newest backup is of no account, and a backup
-    /// that somebody has deleted is not lost.
+    /// The last revision that a timeline can be restored to; nil if it has no backup. Gaps before
+    /// the newest backup do not matter, and backups that are marked for deletion still count.
     package func end(of lineage: String) -> Int64? {
         let own = backups.filter { $0.lineage == lineage }
         guard let newest = own.max(by: { $0.revision < $1.revision }) else { return nil }
         return replayEnd(from: newest)
     }
 
-    /// The newest backup that a revision can be reached from, and what brings it there; nil where
-    /// there is none.
+    /// The newest backup from which a revision can be reached, and the segments to replay onto it;
+    /// nil if there is none.
     package func base(
         for revision: Int64,
         in lineage: String
     ) -> (backup: Backup, deltas: [DeltaObject])? {
         let own = trusted.filter { $0.lineage == lineage }
-        // What a survivor had may end with writes that were never committed, and the log goes on
-        // from others.
+        // Try safety backups last: a surviving member's data may end with uncommitted writes that
+        // differ from those in the log.
         let inOrder = own.filter { $0.cause == .safety } + own.filter { $0.cause != .safety }
         for backup in inOrder.reversed() where backup.revision <= revision {
             let deltas = deltas(after: backup, upTo: revision)
             if (deltas.last?.last ?? backup.revision) >= revision { return (backup, deltas) }
         }
-        // A later one has it as well, unless it is compacted.
+        // A later backup also contains the revision, unless it was compacted.
         let later = own.first { $0.revision > revision && $0.compactRevision <= revision }
         return later.map { ($0, []) }
     }
 }
 
 extension BackupSeries {
-    /// Stores one part of the log. Once more does no harm.
+    /// Stores one segment. Idempotent.
     ///
-    /// - Parameter packed: What its `pack` made of its content.
+    /// - Parameter packed: The encoded segment, from `pack`.
     package func add(_ part: DeltaObject, _ packed: [UInt8]) throws(StoreError) {
         let name = name(of: part)
         do throws(StoreError) {
             if try put(packed, as: name, atMost: BackupSeries.mostDelta) == nil { return }
         } catch {
-            // Where nobody answers it may well be there: the next try looks.
+            // If the store did not respond, the segment may have been stored. The next attempt
+            // checks.
             guard error.kind == .damaged || error.kind == .notFound else { throw error }
         }
-        // Or a crash has left half of it under the name.
+        // A crash may have left a partial object under this name.
         try store.remove(name)
         guard try put(packed, as: name, atMost: BackupSeries.mostDelta) == nil else {
             throw StoreError(.unavailable, "another process is writing \(store.place)/\(name)")
@@ -225,8 +222,8 @@ extension BackupSeries {
 
     func damageName(of part: DeltaObject) -> String { name(of: part) + ".damaged" }
 
-    /// The same as `content`, for whoever goes by it: the store remembers a part that is damaged,
-    /// so that the next one who needs it knows beforehand.
+    /// Like `content`, but marks a damaged segment in the store, so that later restores know in
+    /// advance.
     package func fetch(_ part: DeltaObject, _ ring: KeyRing) throws(StoreError) -> [UInt8] {
         if secondary != nil {
             return try fromEitherStore { copy throws(StoreError) in try copy.fetch(part, ring) }
@@ -237,7 +234,7 @@ extension BackupSeries {
             guard error.kind == .damaged else { throw error }
         }
         do throws(StoreError) {
-            // It may have been damaged on its way here only.
+            // Retry, because the data may only have been corrupted in transit.
             return try content(of: part, ring)
         } catch {
             if error.kind == .damaged { _ = try? store.create(damageName(of: part), []) }
@@ -245,7 +242,7 @@ extension BackupSeries {
         }
     }
 
-    /// The same as `fetch`, as it was before it was encoded.
+    /// Fetches and decodes a segment.
     package func delta(_ part: DeltaObject, _ ring: KeyRing) throws(StoreError) -> Delta {
         let content = try fetch(part, ring)
         do {
@@ -255,7 +252,7 @@ extension BackupSeries {
         }
     }
 
-    /// Reads a part and checks that it is what its name says.
+    /// Reads a segment and checks it against the hash in its name.
     package func content(
         of part: DeltaObject,
         _ ring: KeyRing
@@ -308,6 +305,6 @@ extension BackupSeries {
         return content
     }
 
-    /// Bytes; they are cut long before.
+    /// The maximum size of a segment in bytes. Segments are normally cut far below it.
     static let mostDelta = 1 << 28
 }

@@ -48,7 +48,7 @@ package struct LogTail: Hashable, Sendable, Codable {
         last = delta.last
     }
 
-    /// The first revision that both have, with different changes.
+    /// The first revision for which this tail and `delta` have different changes.
     package func firstDifference(from delta: Delta) -> Int64? {
         let (start, end) = (max(first, delta.first), min(last, delta.last))
         guard start <= end else { return nil }

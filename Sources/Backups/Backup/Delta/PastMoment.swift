@@ -1,15 +1,15 @@
 package import ClusterAPI
 package import EtcdProto
 
-/// What is known of the revision that a cluster was at, at a certain time (safety rule 24).
+/// Bounds on the revision that a cluster was at, at a past time (safety rule 24).
 package struct PastMoment: Hashable, Sendable {
     /// A read, and when it had ended by the clock of the machine that the operator ran on.
     package typealias Read = SampledSpan.Sample
 
-    /// The last of which it is known that its revision was there at that time.
+    /// The last read whose revision certainly existed at that time.
     package let before: Read
-    /// The next that has another: the revisions between the two may have been there as well. Nil
-    /// where nothing has changed since.
+    /// The next read with a different revision. The revisions between the two may have existed too.
+    /// Nil if nothing has changed since.
     package let after: Read?
 }
 
@@ -44,14 +44,15 @@ extension BackupSeries {
                     } else {
                         try moment(at: time, after: parts.last, reads, known: known, fulls)
                     }
-                // The last read may be a moment older than the oldest backup.
+                // The last read may be slightly older than the oldest backup.
                 let revision = found.before.revision
                 guard let full = fulls.first(where: { $0.time <= time && $0.revision > revision }),
                     contents.base(for: revision, in: lineage) == nil
                 else { return found }
                 return PastMoment(full)
             } catch {
-                // If the time has come twice, only one of its segments may need a removed key.
+                // If the clock was set back, the time occurs in two segments, and perhaps only one
+                // needs a removed key.
                 guard error.kind == .notFound || error.kind == .misconfigured else { throw error }
                 refusal = refusal ?? error
             }
@@ -107,8 +108,8 @@ extension BackupSeries {
         guard moments.allSatisfy({ $0.ended >= 0 }) else {
             throw StoreError(.damaged, "segment \(part.fileName) has invalid timestamps")
         }
-        // If the clock was set back a time has come twice, and the last counts. The status names
-        // the end of the log by the time at which its read began.
+        // If the clock was set back, a time occurs twice and the last occurrence counts. The status
+        // reports the end of the log as the time at which its read began.
         let limit = time.milliseconds
         let last = moments.lastIndex { $0.ended <= limit || $0.begun == limit }
         let rest = moments.dropFirst(last.map { $0 + 1 } ?? 0).map { PastMoment.Read($0) }
@@ -171,7 +172,8 @@ extension BackupSeries {
 }
 
 extension BackupSeries.Contents {
-    /// What backups and origins say of a timeline's revisions. A backup counts from its start.
+    /// The times and revisions that a timeline's backups and origins provide. A backup counts from
+    /// its start time.
     fileprivate func reads(of lineage: String) -> [PastMoment.Read] {
         var reads = trusted.filter { $0.lineage == lineage && $0.isAstray != true }
             .map { PastMoment.Read(revision: $0.revision, time: $0.time) }
@@ -179,7 +181,7 @@ extension BackupSeries.Contents {
             if origin.timeline.description == lineage, origin.firstRevision > 0 {
                 reads.append(.init(revision: origin.firstRevision, time: origin.began))
             }
-            // These begin with all that was left of their parent.
+            // Such timelines start from the last saved revision of their parent.
             if origin.cause == .promotion || origin.cause == .recovery, let parent = origin.parent,
                 parent.timeline.description == lineage, parent.revision == end(of: lineage)
             {
@@ -195,7 +197,7 @@ extension PastMoment {
         self.init(before: Read(revision: backup.revision, time: backup.time), after: nil)
     }
 
-    /// Throws if the reads leave too much open.
+    /// Throws if the reads are too far apart to determine the revision.
     fileprivate init(at time: Timestamp, between before: Read, and after: Read?) throws(StoreError)
     {
         if let after, before.time < time, !SampledSpan.mapsTimes(from: before, to: after) {
@@ -221,10 +223,10 @@ extension DeltaObject {
 }
 
 extension BackupSeries {
-    /// Between which two times a revision was written, by the clock of the operator's machine: it
-    /// was not there yet at the first, and was at the second. Nil where nobody had looked.
+    /// Bounds the time at which a revision was written, by the operator's clock: it did not exist
+    /// at `notBefore` and did at `notAfter`. Nil if there were no such reads.
     ///
-    /// - Parameter part: The one that has it.
+    /// - Parameter part: The segment that contains the revision.
     package func times(
         of revision: Int64,
         in part: DeltaObject,

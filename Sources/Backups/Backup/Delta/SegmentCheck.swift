@@ -5,7 +5,8 @@ package struct SegmentCheck: Sendable {
     private let known: [String: String]
     private let reads: Bool
 
-    /// The newest so many segments are read, and as many random older ones. A day has thousands.
+    /// How many of the newest segments are read, and how many random older ones. A day has
+    /// thousands.
     private static let sampleSize = 50
     /// Limits the state file and the output.
     private static let maxReported = 20

@@ -5,7 +5,9 @@ import SwiftProtobuf
 
 /// A copy of all users and roles in a timeline's delta log, which is made whenever they change:
 ///
-///     users-<auth>-<earlier auth>-<revision>-<time>-<hash>-<size>.zst    with a key `.zst.sealed`
+///     users-<auth>-<earlier auth>-<revision>-<time>-<hash>-<size>.zst[.sealed]
+///
+/// `.sealed` marks an encrypted copy.
 ///
 /// The second to fourth numbers are those of the last check before the change, so a restore can
 /// choose from the names alone.
@@ -32,7 +34,8 @@ package struct UsersObject: Hashable, Sendable {
         digest = DeltaObject.digest(of: content)
     }
 
-    /// Nil for any other object, and for one that a directory store has only a part of.
+    /// Parses an object name; nil for any other object, and for a partial file in a directory
+    /// store.
     init?(_ object: StoredObject) {
         let path = object.name.split(separator: "/")
         guard path.count == 4, path[3].hasPrefix("users-") else { return nil }
@@ -57,16 +60,17 @@ package struct UsersObject: Hashable, Sendable {
         "\(sealContext(in: series))-\(size).zst\(isSealed ? ".sealed" : "")"
     }
 
-    /// Of two with the same users, the one that knows more exactly when they changed comes first.
+    /// Of two copies with the same users, the one with the more exact time of change comes first.
     fileprivate func precedes(_ other: UsersObject) -> Bool {
         (authRevision, other.exactness, other.revision, other.time, digest)
             < (other.authRevision, exactness, revision, time, other.digest)
     }
 
-    /// A copy for a store that has missed the change does not know when that was.
+    /// Zero for a copy written to a store that missed the change, since the time of change is
+    /// unknown.
     private var exactness: UInt64 { earlierAuthRevision < authRevision ? earlierAuthRevision : 0 }
 
-    /// Whether the change may have happened by then.
+    /// Whether the change may have happened by `point`.
     fileprivate func mayPrecede(_ point: UsersChoice.Point) -> Bool {
         switch point {
         case .revision(let target): revision < target
@@ -90,22 +94,22 @@ package struct UsersObject: Hashable, Sendable {
     }
 }
 
-/// The users and roles that a point in the delta log gets. If they changed at about that time,
-/// it gets the later ones, which bring back no revoked access.
+/// Chooses the users and roles to restore for a point in the delta log. If they changed at about
+/// that time, the later ones are chosen, so that revoked access does not return.
 package struct UsersChoice: Hashable, Sendable {
     package enum Point: Hashable, Sendable {
         /// When this revision was written.
         case revision(Int64)
         case time(Timestamp, revision: Int64)
-        /// As late as the cluster was at this revision.
+        /// The last time at which the cluster was at this revision.
         case end(of: Int64)
     }
 
-    /// Nil for those of the backup.
+    /// Nil if the backup's own users and roles are chosen.
     package private(set) var object: UsersObject?
-    /// Theirs; nil if the backup does not say.
+    /// The auth revision of the chosen users; nil if the backup does not record it.
     package private(set) var authRevision: UInt64?
-    /// A later copy shows that they did not change again before the point.
+    /// Whether a later copy shows that the users did not change again before the point.
     package private(set) var isConfirmed = false
 
     package init(at point: Point, from base: Backup, in contents: BackupSeries.Contents) {
@@ -149,7 +153,7 @@ extension BackupSeries.Contents {
         users.filter { $0.lineage == lineage }.sorted { $0.precedes($1) }
     }
 
-    /// That of the newest users and roles that a backup or the delta log has; nil if none says.
+    /// The newest auth revision in a backup or the delta log; nil if none records one.
     package func savedAuthRevision(of lineage: String) -> UInt64? {
         let fulls = kept.filter { $0.lineage == lineage && $0.cause != .safety }
         return (fulls.compactMap(\.authRevision) + users(of: lineage).map(\.authRevision)).max()
@@ -157,11 +161,11 @@ extension BackupSeries.Contents {
 }
 
 extension BackupSeries {
-    /// Writes a copy of the users and roles to `store`. It can be repeated.
+    /// Writes a copy of the users and roles to `store`. Idempotent.
     ///
     /// - Parameters:
     ///   - content: The encoded `Delta`, which has this auth revision.
-    ///   - check: The last one that did not find them yet.
+    ///   - check: The last check before the change.
     package func add(
         users content: [UInt8],
         authRevision: UInt64,

@@ -2,7 +2,7 @@ import DiskIO
 
 /// Decodes data piece by piece, in bounded memory.
 protocol PieceDecoder: AnyObject {
-    /// The input so far ends where a compressed stream does.
+    /// Whether the input so far ends at the end of a compressed stream.
     var isComplete: Bool { get }
 
     func add(_ bytes: [UInt8], _ emit: ([UInt8]) throws(StoreError) -> Void) throws(StoreError)

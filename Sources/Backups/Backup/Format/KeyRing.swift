@@ -3,13 +3,13 @@ package import DiskIO
 import FoundationEssentials
 import PlainText
 
-/// Keys for backups, from a file with one on each line: 32 random bytes in Base64, as
-/// `openssl rand -base64 32` prints them. The first one seals, all of them open, so that a key is
-/// changed by putting a new one before it.
+/// The encryption keys for backups, read from a file with one key per line: 32 random bytes in
+/// Base64, as `openssl rand -base64 32` prints them. The first key encrypts and all keys decrypt,
+/// so a key is rotated by adding a new one at the top.
 package struct KeyRing: Sendable {
     struct Key: Sendable {
         let secret: EncryptionKey
-        /// Tells which it is, and nothing of it.
+        /// Identifies the key without revealing it.
         let id: [UInt8]
 
         var name: String { hexadecimal(id) }
@@ -18,14 +18,14 @@ package struct KeyRing: Sendable {
     static let idBytes = 8
     let keys: [Key]
 
-    /// No keys: backups are not sealed, and those that are cannot be read.
+    /// No keys: new backups are not encrypted, and encrypted ones cannot be read.
     package static let none = KeyRing(keys: [])
 
     package func has(_ keyID: String) -> Bool { keys.contains { $0.name == keyID } }
 
     package var isEmpty: Bool { keys.isEmpty }
 
-    /// The id of the first; nil without any.
+    /// The ID of the key that encrypts; nil if there are no keys.
     package var sealingKey: String? { keys.first?.name }
 
     private init(keys: [Key]) { self.keys = keys }

@@ -2,12 +2,13 @@ import Cryptography
 package import DiskIO
 import PlainText
 
-/// A snapshot file on its way into a store and back: compressed, then sealed if there is a key.
+/// Encodes a snapshot file for a store, and decodes it. The file is compressed, then encrypted if
+/// there is a key.
 ///
-/// Without a key the object is an ordinary zstd file, so that `zstd -d` and `etcdutl snapshot
-/// restore` do without this program.
+/// Without a key the object is an ordinary zstd file, so `zstd -d` and `etcdutl snapshot restore`
+/// can restore it without the operator.
 package enum ObjectFile {
-    /// Of one file.
+    /// The size and checksum of a file.
     package struct Sum: Hashable, Sendable, Codable {
         package let size: Int64
         /// SHA-256 in lower-case hexadecimal.
@@ -20,17 +21,18 @@ package enum ObjectFile {
     }
 
     private static let piece = 1 << 20
-    /// Not one per core, because the memory of a backup must not depend on the machine.
+    /// The number of compression threads. Not one per core, because the memory of a backup must not
+    /// depend on the machine.
     private static let workers: Int32 = 2
 
-    /// Writes a snapshot as it will be stored. The object is not synced.
+    /// Writes a snapshot in its stored form. The object is not synced.
     ///
     /// - Parameters:
-    ///   - ring: Its first key seals; none: it is only compressed.
-    ///   - context: What the object is; needed again to open it.
-    ///   - known: The snapshot's sum, from whoever has written it: to find it out takes longer than
-    ///     all the rest.
-    ///   - progress: Told how many bytes of the snapshot have been read.
+    ///   - ring: Its first key encrypts. Without keys, the snapshot is only compressed.
+    ///   - context: The associated data, which is needed again to decrypt.
+    ///   - known: The snapshot's sum, if the caller has it. Computing it takes longer than all the
+    ///     rest.
+    ///   - progress: Receives the number of snapshot bytes read so far.
     package static func encode(
         _ snapshot: any DiskFile,
         to object: any DiskFile,
@@ -70,19 +72,19 @@ package enum ObjectFile {
         )
     }
 
-    /// Takes an object piece by piece and finds out whether it holds what it should, which the
-    /// snapshot alone tells: the object's own sum is for whoever has no key.
+    /// Decodes an object piece by piece, and verifies it by the snapshot's checksum. The object's
+    /// own checksum is only for readers without the key.
     package struct Decoder {
         private let expected: (snapshot: Sum, object: Sum)
         private let target: (any DiskFile)?
         private let decompressor = Decompressor()
         private var unsealer: Unsealer?
         private var snapshotHash = SHA256()
-        /// Bytes taken so far.
+        /// The number of input bytes so far.
         package private(set) var taken: Int64 = 0
         private var written: Int64 = 0
 
-        /// - Parameter target: Gets the snapshot, and is not synced. Nil: only verify.
+        /// - Parameter target: Receives the snapshot, and is not synced. Nil to only verify.
         package init(
             _ expected: (snapshot: Sum, object: Sum),
             isSealed: Bool,
@@ -103,7 +105,7 @@ package enum ObjectFile {
             try unpack(try unsealer?.add(bytes) ?? bytes)
         }
 
-        /// The end of the object; throws when it does not hold what was stored.
+        /// Ends the input; throws if the content does not match its checksum.
         package mutating func finish() throws(StoreError) {
             guard taken == expected.object.size else {
                 throw StoreError(

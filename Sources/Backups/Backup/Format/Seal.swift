@@ -1,17 +1,17 @@
 import Cryptography
 import PlainText
 
-/// How sealed objects look (AES-256-GCM):
+/// The format of encrypted objects (AES-256-GCM):
 ///
 ///     8 bytes    ETCDSEAL
 ///     1 byte     version, 1
-///     8 bytes    id of the key that the next is sealed with
+///     8 bytes    ID of the key that encrypts the next field
 ///     60 bytes   the object's own random key: nonce (12), key (32), tag (16)
-///     frames     1 MiB each and the last one less or equal, each followed by its tag (16)
+///     frames     1 MiB each, the last possibly shorter, each followed by its tag (16)
 ///
-/// A frame's nonce is a byte that is 1 for the last frame, three zeros, and the frame's number from
-/// 0 on in eight bytes, big-endian. With every seal goes what the object is (`context`), so that
-/// one that was put in another's place, cut off or put together anew is not opened.
+/// A frame's nonce is a byte that is 1 for the last frame, three zeros, and the zero-based frame
+/// number in eight bytes, big-endian. The object's identity (`context`) is the associated data
+/// throughout, so an object that was substituted, truncated or reassembled fails to decrypt.
 enum Seal {
     static let magic = Array("ETCDSEAL".utf8)
     static let version: UInt8 = 1
@@ -27,14 +27,14 @@ enum Seal {
     }
 }
 
-/// Seals bytes as they come.
+/// Encrypts a stream of bytes.
 struct Sealer {
     private let secret: EncryptionKey
     private let context: [UInt8]
     private var number: UInt64 = 0
     private var buffer: [UInt8] = []
 
-    /// What the object begins with.
+    /// The first bytes of the encrypted object.
     let header: [UInt8]
 
     init(_ key: KeyRing.Key, context: String) {
@@ -69,7 +69,7 @@ struct Sealer {
     }
 }
 
-/// Opens what was sealed, as it comes.
+/// Decrypts a stream of bytes.
 struct Unsealer {
     private let ring: KeyRing
     private let context: [UInt8]

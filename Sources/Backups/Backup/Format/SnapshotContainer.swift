@@ -6,7 +6,7 @@ package struct SnapshotContainer {
     private let content: EncodedRange
     package let isCompressed: Bool
 
-    /// Reaches the second meta page of a database with the largest page size.
+    /// Enough bytes to reach the second meta page of a database with the largest page size.
     private static let headBytes = 65_556
 
     /// Throws if the file is empty, in an unsupported format, or does not hold a snapshot.

@@ -1,7 +1,7 @@
 // The only file that touches libzstd.
 private import CZstd
 
-/// Compresses bytes as they come, into one frame of RFC 8878 with a checksum.
+/// Compresses a stream of bytes into one RFC 8878 frame with a checksum.
 @safe
 final class Compressor {
     private let context: OpaquePointer
@@ -60,11 +60,11 @@ final class Compressor {
     }
 }
 
-/// The reverse, for bytes of anybody's.
+/// Decompresses a zstd stream, which may be untrusted.
 @safe
 final class Decompressor: PieceDecoder {
     private let context: OpaquePointer
-    /// A frame has come to its end, and no other has begun.
+    /// Whether the input so far ends at the end of a frame.
     private(set) var isComplete = false
 
     /// - Parameter windowLog: Limits memory to this power of two. Our frames need at most 2 MiB.
@@ -76,12 +76,12 @@ final class Decompressor: PieceDecoder {
 
     deinit { unsafe ZSTD_freeDCtx(context) }
 
-    /// Hands over what the bytes hold, in pieces of at most 128 KiB.
+    /// Emits the decompressed data in pieces of at most 128 KiB.
     func add(_ bytes: [UInt8], _ emit: ([UInt8]) throws(StoreError) -> Void) throws(StoreError) {
         var position = 0
         var room = [UInt8](repeating: 0, count: ZSTD_DStreamOutSize())
         var isFull = false
-        // A full room means that there may be more without any further bytes.
+        // After a full buffer there may be more output without any further input.
         while position < bytes.count || isFull {
             var count = 0
             let left = unsafe bytes.withUnsafeBytes { source in

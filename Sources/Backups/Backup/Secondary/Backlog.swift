@@ -1,7 +1,7 @@
 package import ClusterAPI
 
-/// What one store has to copy from the other. It holds nothing that was deleted in either store,
-/// and nothing that the receiving store's retention would remove again.
+/// The objects that one store has to copy from the other. It excludes objects that were deleted in
+/// either store, and those that the receiving store's retention would remove again.
 package struct Backlog: Hashable, Sendable {
     package enum Item: Hashable, Sendable {
         indirect case backup(Backup)

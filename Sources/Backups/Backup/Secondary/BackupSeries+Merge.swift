@@ -38,7 +38,8 @@ extension BackupSeries {
                 return own
             }
         }
-        // What one store has of a part that the other has omitted would show false gaps.
+        // If one store's listing omits part of a log, the other's segments of that part would show
+        // false gaps.
         for (lineage, omitted) in merged.omitted {
             merged.deltas.extract { $0.first < omitted.before && $0.lineage == lineage }
         }
@@ -52,7 +53,7 @@ extension BackupSeries.Contents {
         package let place: String
         package let failure: StoreError
 
-        /// For the source of a restore.
+        /// A warning to attach to the source of a restore.
         package var caveat: String {
             "backup store \(place) is unreachable and may hold newer data"
         }

@@ -1,7 +1,7 @@
 import DiskIO
 import Synchronization
 
-/// What one of two stores holds, or why it could not be listed.
+/// The contents of one of two stores, or why it could not be listed.
 package typealias StoreListing = Result<BackupSeries.Contents, StoreError>
 
 /// The store that reads try first, so that a dead store is not retried for every segment.
@@ -95,7 +95,7 @@ extension BackupSeries {
                 throw error
             }
         }
-        // The reader has its data, and may have read-only credentials.
+        // Ignore errors: the reader has its data, and may have read-only credentials.
         _ = try? damaged?.store.create(backup.damageName, [])
     }
 

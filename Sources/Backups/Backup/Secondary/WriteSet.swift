@@ -1,12 +1,12 @@
 /// The stores that a job writes to. A store that fails is left out from then on, and the job fails
 /// only when no store is left.
 package struct WriteSet {
-    /// By their index in `BackupSeries.copies`.
+    /// The remaining stores, by their index in `BackupSeries.copies`.
     package private(set) var indices: [Int]
     package private(set) var failures: [Int: StoreError] = [:]
     private let copies: [BackupSeries]
 
-    /// - Parameter contents: Leaves out a store that could not be listed.
+    /// - Parameter contents: A store that could not be listed for these contents is left out.
     package init(_ series: BackupSeries, listed contents: BackupSeries.Contents = .init()) {
         copies = series.copies
         indices = series.reachable(in: contents).map(\.index)

@@ -3,7 +3,7 @@ import PlainText
 /// The settings of one profile, merged from files such as `~/.aws/config` and `~/.aws/credentials`.
 struct AWSProfile {
     let name: String
-    /// By key in lower case. Empty values are left out.
+    /// Keyed by the lower-case name. Empty values are left out.
     private(set) var settings: [String: String] = [:]
 
     /// Settings that select a source of credentials which is not implemented.

@@ -22,7 +22,7 @@ struct AzureFailure: ServiceFailure {
 
     var isMissingBlob: Bool { status == 404 && code == "BlobNotFound" }
 
-    /// A write was refused because of the blob that has the name already.
+    /// Whether a write was refused because a blob with that name already exists.
     var isExistingBlob: Bool {
         let codes = ["BlobAlreadyExists", "UnauthorizedBlobOverwrite", "BlobArchived"]
         return status == 412 || codes.contains(code) || isImmutable

@@ -91,7 +91,8 @@ package final class AzureStore: ObjectStore {
             }
             if response.isSuccess { return response }
             if AzureFailure(response).isTransient { throw connection.failure(response, nil) }
-            // An older service refuses the version. Any other error comes again below.
+            // An older service refuses this API version. Any other error recurs in the request
+            // below.
             acceptsStartFrom = response.status != 400
         }
         return try send(.get, nil, query)
@@ -166,7 +167,8 @@ package final class AzureStore: ObjectStore {
         return ids
     }
 
-    /// Empty if the request is refused: then all blocks are sent.
+    /// The IDs of the blocks already uploaded. Empty if the request is refused, so that all blocks
+    /// are sent.
     private func uncommittedBlocks(of name: String) throws(StoreError) -> Set<String> {
         let query: Fields = [("blocklisttype", "uncommitted"), ("comp", "blocklist")]
         let response = try connection.response { () throws(StoreError) in

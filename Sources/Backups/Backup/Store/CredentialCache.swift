@@ -6,12 +6,12 @@ import PlainText
 final class CredentialCache<Value> {
     private static var renewalRetryInterval: Duration { .seconds(30) }
 
-    /// Sources of temporary credentials fetch them through this.
+    /// The on-disk cache through which temporary credentials are fetched.
     let saved: SavedCredentials
     private let now: () -> Timestamp
     private(set) var value: Value?
     private var expiry: Timestamp?
-    /// When to replace `value`; nil: only after `expire`.
+    /// When to renew `value`; if nil, only after `expire`.
     private var renewalTime: Timestamp?
 
     init(on disk: any Disk, variable: (String) -> String?, now: @escaping () -> Timestamp) {

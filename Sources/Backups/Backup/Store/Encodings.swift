@@ -3,7 +3,8 @@ import Glibc
 import HTTPClient
 import PlainText
 
-/// As AWS signs it: all but letters, digits and `-._~` (RFC 3986, 2.3).
+/// Percent-encodes everything but letters, digits and `-._~` (RFC 3986, 2.3), as AWS signatures
+/// require.
 func percentEncoded(_ text: String, keeping others: String = "") -> String {
     let kept = Set(
         "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~\(others)".utf8
@@ -37,7 +38,7 @@ extension HTTPRequest {
     }
 }
 
-/// Blocks this thread for so long, or until a signal comes.
+/// Blocks this thread for the duration, or until a signal arrives.
 package func sleep(for duration: Duration) {
     let (seconds, attoseconds) = duration.components
     var time = timespec(tv_sec: Int(seconds), tv_nsec: Int(attoseconds / 1_000_000_000))
@@ -52,7 +53,7 @@ func encodedAsJSON(_ value: some Encodable) -> [UInt8] {
     return Array(data)
 }
 
-/// As the text of an element.
+/// Escapes text for use as the content of an XML element.
 func escapedForXML(_ text: String) -> String {
     var escaped = ""
     for character in text {
@@ -66,7 +67,6 @@ func escapedForXML(_ text: String) -> String {
     return escaped
 }
 
-/// A base URL in the form that a path can be appended to.
 package func withoutTrailingSlashes(_ url: String) -> String {
     var result = url
     while result.hasSuffix("/") { result.removeLast() }

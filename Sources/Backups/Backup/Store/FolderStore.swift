@@ -1,18 +1,19 @@
 package import ClusterAPI
 package import DiskIO
 
-/// Backups in a folder, most often on another disk or a mounted share.
+/// Stores backups in a directory, usually on another disk or a mounted share.
 package struct FolderStore: ObjectStore {
     package let place: String
     private let disk: any Disk
     /// Each page reads the directory again.
     private let pageSize: Int
 
-    /// What is being written; a crash may leave it, and the next who writes removes it.
+    /// The suffix of a file that is being written. If a crash leaves one, the next upload removes
+    /// it.
     private static let partial = ".part"
 
-    /// - Parameter path: Absolute. The folder is made where it is missing, but not the one above
-    ///   it: that would be the place of a disk that is not mounted.
+    /// - Parameter path: An absolute path. The directory is created if it is missing, but its
+    ///   parent is not, since a missing parent suggests an unmounted volume.
     package init(_ path: String, on disk: any Disk = FileDisk(), pageSize: Int = 10_000)
         throws(StoreError)
     {
@@ -56,7 +57,7 @@ package struct FolderStore: ObjectStore {
         return ObjectPage(found, next: found.count < pageSize ? nil : found.last?.name)
     }
 
-    /// Adds objects in order until the page is full. `after` is a path below the folder.
+    /// Adds objects in order until the page is full. `after` is a path below `folder`.
     private func collect(
         in folder: String,
         startingWith start: String = "",
@@ -104,7 +105,8 @@ package struct FolderStore: ObjectStore {
         return Array(entries.sorted().prefix(pageSize))
     }
 
-    /// The names in a directory without those of segments, which are neither partial nor folders.
+    /// The names in a directory, except those of segments, which are never partial files or
+    /// directories.
     private func entriesBesideLog(in directory: String) throws(DiskError) -> [String] {
         var entries: [String] = []
         try disk.forEachName(in: directory) { if !$0.hasPrefix("delta-0") { entries.append($0) } }
@@ -120,7 +122,8 @@ package struct FolderStore: ObjectStore {
             let partial = path(name) + FolderStore.partial
             let folder = Path.parent(of: partial)
             try createDirectory(folder)
-            // One writes here at a time: what others have left may be what fills the disk.
+            // There is only one writer at a time, so partial files are leftovers that may be
+            // filling the disk.
             for entry in try entriesBesideLog(in: folder) where entry.hasSuffix(FolderStore.partial)
             {
                 try disk.remove("\(folder)/\(entry)")
@@ -130,7 +133,7 @@ package struct FolderStore: ObjectStore {
                 try disk.rename(partial, to: path(name))
                 try disk.syncDirectory(folder)
             } catch {
-                // It would take room that others need; what cannot be removed now is removed above.
+                // Free the space. If this fails, the next upload removes the file.
                 try? disk.remove(partial)
                 throw error
             }
@@ -191,8 +194,8 @@ package struct FolderStore: ObjectStore {
                 try file.sync()
                 try disk.syncDirectory(Path.parent(of: path(name)))
             } catch {
-                // Half of it would be taken for all, and the name for used. What cannot be removed
-                // either is found by whoever reads it.
+                // A partial file would look complete and occupy the name. If removing it fails too,
+                // readers detect the damage.
                 try? disk.remove(path(name))
                 throw error
             }
@@ -211,7 +214,7 @@ package struct FolderStore: ObjectStore {
                 offset += Int64(piece.count)
             }
         } catch {
-            // The disk is there, and does not give back what it was given.
+            // An I/O error while reading an open file means that its data is lost.
             let isLost = error.kind == .ioFailure
             throw isLost ? StoreError(.damaged, error.description) : StoreError(error)
         }
@@ -225,8 +228,8 @@ package struct FolderStore: ObjectStore {
         }
     }
 
-    /// Fails if the store's volume has gone since it was opened: the objects would land on the
-    /// disk below it.
+    /// Fails if the store's volume was unmounted since it was opened, because the objects would
+    /// land on the underlying disk.
     private func createDirectory(_ path: String) throws(DiskError) {
         let parent = Path.parent(of: place)
         guard try disk.status(parent) != nil else {

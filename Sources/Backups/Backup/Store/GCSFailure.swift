@@ -33,7 +33,7 @@ struct GCSFailure: ServiceFailure {
     /// A missing bucket has the same status and reason; only the message differs.
     var isMissingObject: Bool { status == 404 && !message.contains("bucket does not exist") }
 
-    /// A write was refused because of the object that has the name already. An organization
+    /// Whether a write was refused because an object with that name already exists. An organization
     /// policy also gives 412, and only replacing an object needs the permission to delete.
     var isExistingObject: Bool {
         if status == 412 { return reason == "conditionNotMet" || reason.isEmpty }

@@ -1,6 +1,6 @@
 /// Converts between object names and the keys of a bucket or container.
 struct KeyPrefix {
-    /// Without slashes at its ends; may be empty.
+    /// The prefix without leading or trailing slashes; may be empty.
     private let path: String
 
     init(_ prefix: String?) {

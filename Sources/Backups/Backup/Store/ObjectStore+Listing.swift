@@ -1,14 +1,14 @@
-/// Selects objects below a folder.
+/// Selects objects below a directory.
 package struct ListRequest: Hashable, Sendable {
     package let folder: String
-    /// How their whole names begin.
+    /// The prefix of the objects' full names.
     package let prefix: String
-    /// Names up to this whole name are not wanted. Some services return them all the same.
+    /// Names up to this full name are not wanted. Some services return them anyway.
     package let after: String?
-    /// `ObjectPage.next` of the page before.
+    /// `ObjectPage.next` of the previous page.
     package var token: String?
 
-    /// `start` and `after` are relative to the folder.
+    /// `start` and `after` are relative to `folder`.
     package init(_ folder: String, startingWith start: String = "", after: String? = nil) {
         self.folder = folder
         prefix = "\(folder)/\(start)"
@@ -39,7 +39,7 @@ extension ObjectStore {
         ObjectPage(try list(request.folder).filter { request.includes($0.name) }, next: nil)
     }
 
-    /// The objects below a folder whose names begin with a prefix there, in order of names.
+    /// The objects below a directory whose relative names begin with `prefix`, sorted by name.
     ///
     /// - Parameter after: Leaves out the names up to this one. Most stores skip those cheaply.
     package func list(
@@ -55,7 +55,7 @@ extension ObjectStore {
         return found.sorted { $0.name < $1.name }
     }
 
-    /// Hands over the objects page by page, until `receive` returns false.
+    /// Passes the objects to `receive` page by page, until it returns false.
     func scan(
         _ request: ListRequest,
         _ receive: ([StoredObject]) throws(StoreError) -> Bool

@@ -1,61 +1,61 @@
 package import ClusterAPI
 package import DiskIO
 
-/// Where backups are kept: objects with names such as `default/orders/1f2e-1/full-1.json`, which
-/// are written once and never changed.
+/// A backup store. It holds immutable objects with names such as
+/// `default/orders/1f2e-1/full-1.json`.
 ///
-/// Calls block. What comes from a store is not to be trusted: anybody may have written it.
+/// Calls block. Data from a store is untrusted, because anyone may have written it.
 package protocol ObjectStore {
-    /// For people: `/var/backups/etcd`, `s3://backups/etcd`.
+    /// The store's location for messages, such as `/var/backups/etcd` or `s3://backups/etcd`.
     var place: String { get }
 
-    /// Every object below a folder, in order of names.
+    /// Every object below a directory, sorted by name.
     func list(_ folder: String) throws(StoreError) -> [StoredObject]
 
     /// The next part of a listing, for one request. The default returns all of `list` at once.
     func page(_ request: ListRequest) throws(StoreError) -> ObjectPage
 
-    /// Stores all of a file; nobody sees a part of it under this name.
+    /// Uploads a file atomically: readers never see a partial object under this name.
     ///
-    /// - Parameter progress: Told how many bytes the store has by now.
+    /// - Parameter progress: Receives the number of bytes uploaded so far.
     func store(
         _ file: any DiskFile,
         as name: String,
         progress: (Int64) -> Void
     ) throws(StoreError)
 
-    /// Stores a few bytes unless somebody has stored something under the name.
+    /// Writes a small object unless the name already exists.
     func create(_ name: String, _ bytes: [UInt8]) throws(StoreError) -> Creation
 
-    /// Hands over an object piece by piece, until `receive` returns false.
+    /// Passes an object to `receive` piece by piece, until it returns false.
     func read(_ name: String, _ receive: ([UInt8]) -> Bool) throws(StoreError)
 
-    /// Removes an object; absent is fine.
+    /// Removes an object. A missing object is not an error.
     func remove(_ name: String) throws(StoreError)
 
-    /// Removes many, in any order.
+    /// Removes several objects, in any order.
     func remove(_ names: [String]) throws(StoreError)
 
-    /// Removes what is left below a folder of uploads that began before a moment: whoever sent them
-    /// has ended.
+    /// Removes the incomplete uploads below a directory that began before `limit`, whose senders
+    /// are assumed to have exited.
     func abandonUploads(_ folder: String, before limit: Timestamp) throws(StoreError)
 }
 
-/// What came of storing something under a name that is given once.
+/// The result of a conditional create.
 package enum Creation: Hashable, Sendable {
     case made
-    /// Made after nobody's was found there: the store cannot refuse the second of two who look at
-    /// the same time.
+    /// Created after checking that the name was free. The store has no conditional writes, so two
+    /// concurrent writers may both succeed.
     case madeUnguarded
-    /// Somebody's was there, and still is.
+    /// The object already existed, and is unchanged.
     case refused
 }
 
-/// What a store says of an object.
+/// An entry in a store's listing.
 package struct StoredObject: Hashable, Sendable {
     package let name: String
     package let size: Int64
-    /// By the store's clock.
+    /// When the object was written, by the store's clock.
     package let stored: Timestamp
     /// The object is in an archive storage class and cannot be read until it is restored.
     package var isArchived = false
@@ -68,18 +68,18 @@ package struct StoredObject: Hashable, Sendable {
     }
 }
 
-/// Why a store did not do what it was asked: what, where, and what to do about it.
+/// A failed store operation. The description says what failed, where, and how to fix it.
 package struct StoreError: Error, Hashable, Sendable, CustomStringConvertible {
     package enum Kind: Hashable, Sendable {
         case notFound
-        /// Another time it may work.
+        /// A transient failure; a retry may succeed.
         case unavailable
-        /// The credentials are wrong, or may not do this.
+        /// The credentials are wrong or lack the permission.
         case denied
         case full
-        /// What is stored is not what was stored.
+        /// The stored data is corrupt.
         case damaged
-        /// The spec names something that is not there or makes no sense.
+        /// The spec is invalid, or names something that does not exist.
         case misconfigured
         case other
     }
@@ -92,7 +92,7 @@ package struct StoreError: Error, Hashable, Sendable, CustomStringConvertible {
         description = remedy.isEmpty ? what : "\(what); \(remedy)"
     }
 
-    /// With the location of the store that it is about, unless it has that already.
+    /// This error prefixed with the store's location, unless it already mentions it.
     package func naming(_ place: String) -> StoreError {
         description.contains(place) ? self : StoreError(kind, "\(place): \(description)")
     }
@@ -115,7 +115,7 @@ extension ObjectStore {
         for name in names { try remove(name) }
     }
 
-    /// Does something with files on this machine; its errors are the store's.
+    /// Runs a local file operation, and converts its errors to `StoreError`.
     package func onDisk<Result>(
         _ body: () throws(DiskError) -> Result
     ) throws(StoreError) -> Result {
@@ -137,7 +137,7 @@ extension ObjectStore {
         )
     }
 
-    /// All of a small object.
+    /// Reads a small object completely.
     package func read(_ name: String, atMost limit: Int) throws(StoreError) -> [UInt8] {
         var bytes: [UInt8] = []
         var isTooLarge = false

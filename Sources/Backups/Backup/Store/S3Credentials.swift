@@ -65,7 +65,7 @@ package final class S3Credentials {
     }
 
     /// Makes the next call of `current` look the credentials up again, after a store rejected them.
-    /// Returns false if that cannot give other ones.
+    /// Returns false if that cannot yield different credentials.
     func expire() -> Bool {
         guard let cached = cache.value else { return false }
         let isFromEnvironment = cached.accessKey == variable("AWS_ACCESS_KEY_ID")

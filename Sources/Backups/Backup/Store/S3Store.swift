@@ -8,16 +8,16 @@ import HTTPClient
 package final class S3Store: ObjectStore {
     package struct Configuration: Hashable, Sendable {
         package var bucket: String
-        /// Goes before every name; without slashes at its ends, and may be empty.
+        /// The prefix of every name, without leading or trailing slashes; may be empty.
         package var prefix: String
         package var region: String
-        /// `https://s3.example.com`; nil: AWS.
+        /// A URL such as `https://s3.example.com`; nil for AWS.
         package var endpoint: String?
-        /// The bucket is part of the host's name instead of the path.
+        /// Whether the bucket is part of the host name instead of the path.
         package var isVirtualHost = false
         /// A file with the trusted certificates; nil: `AWS_CA_BUNDLE`, or else the system's.
         package var trustedCertificates: String?
-        /// Nil: the bucket's default.
+        /// Nil for the bucket's default.
         package var serverSideEncryption: ClusterSpec.Backup.S3.ServerSideEncryption?
         package var kmsKeyID: String?
 

@@ -7,7 +7,7 @@ import PlainText
 /// Passes temporary credentials from one job to the next, in files that only the owner can read.
 /// A file that cannot be read or written only costs a request, so that is no error.
 package final class SavedCredentials {
-    /// Names the directory, in a job's environment. Without it, nothing is saved.
+    /// The environment variable that names the cache directory. If it is unset, nothing is saved.
     package static let directoryVariable = "ETCD_OPERATOR_CREDENTIAL_CACHE"
     static let renewalMargin = Duration.seconds(300)
 
@@ -53,7 +53,7 @@ package final class SavedCredentials {
             }
             return value
         } catch {
-            // From then on, `CredentialCache` bridges the outage and spaces the attempts.
+            // After the first use, `CredentialCache` bridges the outage and spaces the attempts.
             guard isFirstUse, let saved, remaining > .zero else { throw error }
             return saved
         }

@@ -23,9 +23,9 @@ extension BackupSeries {
     /// Takes the origins from the manifests, and reads those of the other timelines.
     ///
     /// - Parameters:
-    ///   - objects: All of the series.
-    ///   - isListed: Whether `contents` covers the cluster with this UID. Of another cluster, only
-    ///     a timeline without backups matters, because it may rest on those of this one.
+    ///   - objects: All objects of the series.
+    ///   - isListed: Whether `contents` covers the cluster with this UID. For another cluster, only
+    ///     a timeline without backups matters, because it may depend on this cluster's backups.
     func readOrigins(
         among objects: [StoredObject],
         into contents: inout Contents,

@@ -6,10 +6,10 @@ struct Branch {
     /// Why one branch counts as newer than another, the weakest reason first.
     private enum Claim: Comparable {
         case none
-        /// From the origin of a later timeline. Earlier releases also wrote such a claim when a
-        /// replaced cluster restored itself.
+        /// Claimed by the origin of a later timeline. Earlier releases also wrote such a claim when
+        /// a replaced cluster restored itself.
         case repeated
-        /// The cluster was created in the other's place.
+        /// The cluster was created to replace the other.
         case creation
         case takeover(number: Int)
     }
@@ -18,7 +18,7 @@ struct Branch {
     let timelines: [Timeline]
 
     var tip: Timeline { timelines[timelines.count - 1] }
-    /// The newest that can be restored, if there is one.
+    /// The newest restorable timeline, or else the newest.
     var last: Timeline { timelines.last(where: \.isRestorable) ?? tip }
     var uid: String { tip.id.uid }
 
@@ -34,7 +34,7 @@ struct Branch {
         return tips.map { tip in Branch(timelines: ordered.filter(tip.continues) + [tip]) }
     }
 
-    /// Those with data to restore, and each of that once.
+    /// The branches that have data to restore, without duplicates of the same data.
     static func restorable(in timelines: [Timeline]) -> [Branch] {
         let found = all(in: timelines).filter(\.last.isRestorable)
         var seen = Set(found.filter(\.tip.isCurrent).map(\.last.id))
@@ -59,7 +59,7 @@ struct Branch {
         return own > theirs
     }
 
-    /// Whether the other has saved anything since a person chose this branch over it.
+    /// Whether the other branch has saved anything since a user chose this branch over it.
     func isContested(by other: Branch) -> Bool {
         let origins = timelines.compactMap(\.origin)
         var ends = tip.takeovers.flatMap(\.replaces) + origins.flatMap { $0.replacedAt ?? [] }
@@ -69,7 +69,7 @@ struct Branch {
             && known.allSatisfy { ($0.timeline, $0.revision) < (other.tip.id, other.tip.revision) }
     }
 
-    /// It was promoted from the other, which has saved more.
+    /// Whether this branch was promoted from the other, which has since saved more.
     func lacksWrites(of other: Branch) -> Bool {
         guard let start = promotionPoint, other.contains(start.timeline) else { return false }
         return (start.timeline, start.revision) < (other.tip.id, other.tip.revision)
@@ -84,7 +84,8 @@ struct Branch {
         let takeover = tip.takeovers.last { takeover in
             takeover.replaces.contains { end in
                 guard uid == other.uid else { return end.timeline.uid == other.uid }
-                // Two branches share their first timelines, and the takeovers by those.
+                // Two branches share their first timelines, and the takeovers made by those
+                // timelines.
                 let isOthers = end.timeline == other.tip.id || !contains(end.timeline)
                 return tip.id != other.tip.id && other.contains(end.timeline) && isOthers
             }
@@ -97,7 +98,7 @@ struct Branch {
         return isNew ? .creation : .repeated
     }
 
-    /// Releases that stored no origins left only times to go by.
+    /// For releases that stored no origins, only backup times can order clusters.
     private var lastBackupWithoutOrigin: Timestamp? {
         timelines.filter { $0.origin == nil }.compactMap { timeline in
             timeline.backups.last.map { min($0.time, timeline.lastWrite) }
@@ -116,8 +117,8 @@ extension Timeline {
 }
 
 extension [Branch] {
-    /// The clusters whose data has come from this one or gone into it, however indirectly. One
-    /// that started empty is not among them.
+    /// The branches of clusters that got their data from this cluster or gave it theirs, directly
+    /// or not. A cluster that started empty is not related.
     func related(to uid: String, at revision: Int64) -> [Branch] {
         var uids: Set<String> = [uid]
         // Without an origin, a cluster continues the data if it has run a restore or a promotion,

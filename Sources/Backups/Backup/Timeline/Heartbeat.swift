@@ -1,7 +1,8 @@
 package import ClusterAPI
 import FoundationEssentials
 
-/// A cluster's own word on how far one store is. Standbys poll these instead of listing the store.
+/// A cluster's report of how up to date one store is. Standbys poll these instead of listing the
+/// store.
 package struct Heartbeat: Hashable, Sendable, Codable {
     package enum State: String, Hashable, Sendable, Codable {
         /// The delta log is being written.
@@ -19,7 +20,7 @@ package struct Heartbeat: Hashable, Sendable, Codable {
         case moved = "Moved"
     }
 
-    /// How often an idle delta log writes one.
+    /// How often an idle delta log writer stores a heartbeat.
     package static let interval = Duration.seconds(60)
 
     package var timeline: TimelineID
@@ -40,7 +41,7 @@ package struct Heartbeat: Hashable, Sendable, Codable {
     package var users: UInt64?
     /// Changes with the stored `UserLedger`.
     package var ledger: Int?
-    /// When the next is due; nil if none is promised.
+    /// The time until the next heartbeat is due; nil if none is promised.
     package var nextSeconds: Int32?
     /// With `deleted`: true if this store has every write that the cluster acknowledged.
     package var isComplete: Bool?
@@ -52,14 +53,15 @@ package struct Heartbeat: Hashable, Sendable, Codable {
         }
     }
 
-    /// The cluster has acknowledged nothing after `saved`, and takes no more writes.
+    /// Whether the cluster has acknowledged nothing after `saved`, and takes no more writes.
     package var isFinal: Bool { state == .stopped || state == .deleted && isComplete == true }
 }
 
-/// Heartbeats are stored as `heartbeats/<uid>/<number>`, and each store counts its own. These
-/// methods use only `store`.
+/// Heartbeats are stored as `heartbeats/<uid>/<number>`, and are numbered separately in each store.
+/// These methods use only `store`.
 extension BackupSeries {
-    /// How many stay in the store, so that a standby finds the one after its last.
+    /// How many heartbeats stay in the store, so that a standby finds the successor of the last one
+    /// it read.
     package static let keptHeartbeats = 100
 
     var heartbeatsFolder: String { "\(folder)/heartbeats" }
@@ -71,9 +73,9 @@ extension BackupSeries {
             .compactMap { heartbeatID(of: $0.name)?.number }.sorted()
     }
 
-    /// Nil if there is none with this number.
+    /// Reads a heartbeat; nil if there is none with this number.
     ///
-    /// - Throws: `.damaged` also while a directory store has only a part of it.
+    /// - Throws: `.damaged`, also while the file is only partly written in a directory store.
     package func heartbeat(_ number: Int, of uid: String) throws(StoreError) -> Heartbeat? {
         let name = heartbeatName(number, of: uid)
         let bytes: [UInt8]
@@ -90,9 +92,9 @@ extension BackupSeries {
         return found
     }
 
-    /// Stores a heartbeat after the others, and returns its number. The caller checks its fence.
+    /// Appends a heartbeat and returns its number. The caller checks its fence.
     ///
-    /// - Parameter last: The number of this writer's previous one, which saves a listing.
+    /// - Parameter last: The number of this writer's previous heartbeat, which saves a listing.
     @discardableResult
     package func add(_ heartbeat: Heartbeat, after last: Int? = nil) throws(StoreError) -> Int {
         let (uid, bytes) = (heartbeat.timeline.uid, Self.encode(heartbeat))
@@ -122,7 +124,7 @@ extension BackupSeries {
         }
     }
 
-    /// Nil for any other object.
+    /// Parses a heartbeat's object name; nil for any other object.
     func heartbeatID(of name: String) -> (uid: String, number: Int)? {
         let parts = name.split(separator: "/")
         guard parts.count == 5, parts[2] == "heartbeats", parts[4].count == Self.width,

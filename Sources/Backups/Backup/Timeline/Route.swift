@@ -1,7 +1,7 @@
 package import ClusterAPI
 
-/// How to rebuild the data of a timeline that has no backup yet: its origin again, and then
-/// whatever it has logged.
+/// How to rebuild the data of a timeline that has no backup yet: repeat its origin, and then replay
+/// its delta log.
 package struct Route: Hashable, Sendable {
     package enum Start: Hashable, Sendable {
         /// A backup, and the segments that bring it to the revision.
@@ -10,18 +10,18 @@ package struct Route: Hashable, Sendable {
         case elsewhere(TimelineOrigin)
     }
 
-    /// The delta log of a timeline that began with the data so far.
+    /// The delta log of one timeline, which started from the data that the route has built so far.
     package struct Leg: Hashable, Sendable {
         /// The revision that the timeline began at.
         package let start: Int64
         package let segments: [DeltaObject]
         package let revision: Int64
-        /// The timeline began without the leases of that data.
+        /// Whether the timeline started without the leases in that data.
         package let revokesLeases: Bool
     }
 
     package var start: Start
-    /// Each has at least one change, or revokes leases.
+    /// Each leg has at least one change, or revokes leases.
     package var legs: [Leg] = []
 }
 
@@ -42,8 +42,9 @@ extension BackupSeries.Contents {
         leg(after: origin, upTo: limit)?.revision ?? origin.firstRevision
     }
 
-    /// Whether the origin's timeline can be restored without a backup of its own. A recovery's can
-    /// only while the store has the survivor's data. Otherwise the timeline before it stands in.
+    /// Whether the origin's timeline can be restored without a backup of its own. After a recovery,
+    /// that holds only while the store has the surviving member's data. Otherwise the previous
+    /// timeline is used instead.
     package func canRepeat(_ origin: TimelineOrigin) -> Bool {
         if origin.isRepeatable { return true }
         return origin.matchesParent == true && route(from: origin).start != .elsewhere(origin)
@@ -98,7 +99,7 @@ extension BackupSeries.Contents {
 
     private func route(to point: TimelineOrigin.Parent, depth: Int) -> Route? {
         let (revision, origin) = (point.revision, origins[point.timeline])
-        // It may be marked as deleted by now.
+        // The named backup may have been marked as deleted since.
         let named = backups.first { $0.name == point.backup && $0.timeline == point.timeline }
         if let named, named.revision == revision {
             return Route(start: .backup(named, [], revision: revision))
@@ -120,7 +121,7 @@ extension BackupSeries.Contents {
         return origin.isRepeatable || found.start != .elsewhere(origin) ? found : nil
     }
 
-    /// The origins of the timelines that have no backup yet, nor has a later one of their cluster.
+    /// The origins of rebuilt timelines that are newer than their cluster's last backup.
     package var originsInUse: [TimelineOrigin] {
         let newest = Dictionary(present.map { ($0.uid, $0.incarnation) }, uniquingKeysWith: max)
         let found = origins.filter { id, origin in

@@ -13,7 +13,8 @@ package struct StoredLedger: Hashable, Sendable {
 
     fileprivate static let maxBytes = 4 << 20
 
-    /// Nil for any other object, and for one that a directory store has only a part of.
+    /// Parses an object name; nil for any other object, and for a partial file in a directory
+    /// store.
     init?(_ object: StoredObject) {
         let path = object.name.split(separator: "/")
         guard path.count == 5, path[2] == "users" else { return nil }
@@ -26,7 +27,7 @@ package struct StoredLedger: Hashable, Sendable {
         size = object.size
     }
 
-    /// It has the number of `last` if neither the content nor the key has changed.
+    /// Keeps the number of `last` if neither the content nor the key has changed.
     fileprivate init(_ content: [UInt8], _ ring: KeyRing, of uid: String, after last: StoredLedger?)
     {
         self.uid = uid
@@ -35,7 +36,8 @@ package struct StoredLedger: Hashable, Sendable {
         number = (last?.number ?? 0) + (last?.digest == digest ? 0 : 1)
     }
 
-    /// Of two with one number, which two stores can have, every reader takes the same.
+    /// Two stores can have different ledgers with one number. The digest breaks the tie, so that
+    /// all readers agree.
     static func later(_ left: StoredLedger, _ right: StoredLedger) -> StoredLedger {
         (left.number, left.digest) < (right.number, right.digest) ? right : left
     }
@@ -48,7 +50,7 @@ package struct StoredLedger: Hashable, Sendable {
         "\(sealContext(in: series))-\(size)\(isSealed ? ".sealed" : "")"
     }
 
-    /// Anyone who may write to the store could have made an unencrypted one.
+    /// Anyone with write access to the store could have forged an unencrypted ledger.
     fileprivate func isTrusted(in contents: BackupSeries.Contents, hasKey: Bool) -> Bool {
         isSealed || !hasKey || !contents.backups.contains { $0.uid == uid && $0.keyID != nil }
     }
@@ -69,11 +71,11 @@ package struct StoredLedger: Hashable, Sendable {
 }
 
 extension BackupSeries {
-    /// Writes the ledger to `store` unless that has it, and then removes the earlier ones.
+    /// Writes the ledger to `store` unless it is already there, and then removes the earlier ones.
     ///
     /// - Parameters:
     ///   - all: The listing of both stores.
-    ///   - own: The listing of this one.
+    ///   - own: The listing of this store.
     package func save(
         _ ledger: UserLedger,
         of uid: String,
@@ -110,10 +112,10 @@ extension BackupSeries {
         }
     }
 
-    /// What the cluster with this UID has recorded of its users, and its successor after it.
+    /// The user ledger of the cluster with this UID, merged with that of its successor.
     ///
-    /// - Parameter reader: The UID of the cluster that asks, whose record has its own ledger.
-    /// - Returns: A ledger, if there is any, and why one could not be used.
+    /// - Parameter reader: The UID of the calling cluster, which has its own ledger in its record.
+    /// - Returns: The ledger, if any, and the reason if one could not be used.
     package func ledger(
         of uid: String,
         for reader: String?,

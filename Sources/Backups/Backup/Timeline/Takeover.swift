@@ -1,9 +1,9 @@
 package import ClusterAPI
 
-/// A person's decision that a running cluster has the right data.
+/// A user's decision that a running cluster has the right data.
 package struct Takeover: Hashable, Sendable, Codable {
     package var timeline: TimelineID
-    /// One more than that of every takeover in the store before it.
+    /// One more than the number of every earlier takeover in the store.
     package var number: Int
     package var replaces: [TimelineEnd]
 
@@ -12,14 +12,14 @@ package struct Takeover: Hashable, Sendable, Codable {
     }
 }
 
-/// What a store says about its timelines, besides their origins and data. It always covers all
+/// A store's metadata about its timelines, besides their origins and data. It always covers all
 /// clusters with the name.
 package struct TimelineNotes: Hashable, Sendable {
     /// The timelines that have any object.
     package var listed: Set<TimelineID> = []
     package var takeovers: Set<Takeover> = []
-    /// The timelines that a reverted machine writes again, and the last incarnation that it has
-    /// forgotten.
+    /// The timelines that a reverted machine writes again, each with the number of the last
+    /// timeline that the machine has forgotten.
     package var resumed: [TimelineID: Int] = [:]
     /// The number of each cluster's last heartbeat, by UID. Two stores have none in common.
     package var heartbeats: [String: Int] = [:]
@@ -37,8 +37,8 @@ package struct TimelineNotes: Hashable, Sendable {
     }
 }
 
-/// They are stored beside the origins, as `<timeline>.<number>.takeover` and
-/// `<timeline>.<incarnation>.resumed`.
+/// Takeovers and resume markers are stored beside the origins, as `<timeline>.<number>.takeover`
+/// and `<timeline>.<incarnation>.resumed`.
 extension BackupSeries {
     package func add(_ takeover: Takeover) throws(StoreError) {
         let name = "\(originsFolder)/\(takeover.timeline).\(takeover.number).takeover"

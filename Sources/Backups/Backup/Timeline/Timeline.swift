@@ -1,23 +1,23 @@
 package import ClusterAPI
 
-/// What a store holds of one timeline.
+/// The backups and metadata that a store holds for one timeline.
 package struct Timeline: Hashable, Sendable {
     package let id: TimelineID
-    /// Nil if an earlier release began it, or its cluster was adopted.
+    /// Nil if an earlier release started the timeline, or its cluster was adopted.
     package let origin: TimelineOrigin?
-    /// Those that a restore may choose, the newest last.
+    /// The backups that a restore may choose, the newest last.
     package let backups: [Backup]
     package let began: Timestamp
     private let canRepeatOrigin: Bool
     /// The last revision that was saved, whether or not it can be reached.
     package private(set) var revision: Int64
-    /// When anything was last saved. An idle cluster goes on taking backups.
+    /// When anything was last saved. An idle cluster still takes backups.
     package private(set) var lastWrite: Timestamp
     fileprivate(set) var takeovers: [Takeover] = []
     /// See `TimelineNotes.resumed`.
     fileprivate(set) var resumedDespite: Int?
     fileprivate(set) var isDeleted = false
-    /// The reader's own record is at this timeline.
+    /// Whether this is the timeline in the reading cluster's own record.
     fileprivate(set) var isCurrent = false
 
     /// - Parameter limit: Later times come from a wrong clock, and are ignored.
@@ -48,7 +48,7 @@ package struct Timeline: Hashable, Sendable {
 
     package var end: TimelineEnd { TimelineEnd(id, revision: revision) }
 
-    /// It has a backup, or began with data that can be fetched again.
+    /// Whether the timeline has a backup, or started from data that can be fetched again.
     package var isRestorable: Bool { !backups.isEmpty || canRepeatOrigin }
 
     /// The IDs of the restores that its cluster has run.
@@ -70,8 +70,8 @@ extension Backup {
 }
 
 extension BackupSeries.Contents {
-    /// Each cluster's timelines in order, and the cluster that began last at the end. That is for
-    /// people: only `TimelineChoice` tells which has the newest data.
+    /// Each cluster's timelines in order, with the most recently started cluster last. The order is
+    /// for display: only `TimelineChoice` decides which has the newest data.
     package var timelines: [Timeline] {
         let backups = Dictionary(grouping: present, by: \.timeline)
         // A user may have removed a timeline's directory, and left its origin.

@@ -1,31 +1,30 @@
 package import ClusterAPI
 
-/// Which timeline has the newest data. Restores, standbys, retention and `backup list` all ask
-/// this.
+/// Decides which timeline has the newest data, for restores, standbys, retention and `backup list`.
 ///
-/// A cluster's timelines are ordered by their incarnations. Between clusters, the last decision of
-/// a person counts, as origins and takeovers record it. No clock does.
+/// A cluster's timelines are ordered by number. Between clusters, the last decision of a user
+/// counts, as recorded by origins and takeovers. Clocks are not used.
 package enum TimelineChoice: Hashable, Sendable {
-    /// Whose data is wanted.
+    /// The timelines to choose from.
     package enum Scope: Hashable, Sendable {
-        /// That of any cluster with the name.
+        /// Any cluster with the name.
         case name
-        /// That of the cluster with this UID; if it has none, as for `name`.
+        /// The cluster with this UID, or as for `name` if it has no data.
         case cluster(String)
-        /// That of this timeline, or of the later ones of its cluster that continue it.
+        /// This timeline, and the later timelines of its cluster that continue it.
         case branch(TimelineID)
-        /// That of the clusters which share their data with this timeline, at this revision.
+        /// The clusters that share their data with this timeline at this revision.
         case line(of: TimelineID, revision: Int64)
-        /// That of the clusters which have run this restore.
+        /// The clusters that have run this restore.
         case restored(String)
     }
 
     case nothing
-    /// `rivals` have writes that a person has given up.
+    /// `rivals` have writes that a user has chosen to abandon.
     case one(Timeline, rivals: [Timeline])
     /// The timeline has replaced `rivals`, but they have been written since.
     case contested(Timeline, rivals: [Timeline])
-    /// No decision orders these.
+    /// No recorded decision orders these timelines.
     case ambiguous([Timeline])
 
     package init(_ scope: Scope, among timelines: [Timeline]) {
@@ -45,7 +44,7 @@ package enum TimelineChoice: Hashable, Sendable {
         case .restored(let id):
             let own = all.filter { $0.timelines.contains { $0.restores.contains(id) } }
             self.init(among: own)
-            // Continuing them is automatic, and so must not displace a cluster that came later.
+            // Continuing a restored cluster is automatic, and so must not displace a later cluster.
             let others = TimelineChoice(among: all).leaders.filter { $0.origin != nil }
             if let chosen = timeline, others.contains(where: { $0.id != chosen.id }) {
                 self = .ambiguous([chosen] + others.filter { $0.id != chosen.id })
@@ -68,7 +67,7 @@ package enum TimelineChoice: Hashable, Sendable {
             : .contested(winner.last, rivals: rivals)
     }
 
-    /// What `latest` means; nil if there is nothing, or a person has to choose.
+    /// The timeline that `latest` refers to; nil if there is none, or a user has to choose.
     package var timeline: Timeline? { if case .one(let chosen, _) = self { chosen } else { nil } }
 
     /// The timelines that nothing has replaced.
@@ -80,7 +79,7 @@ package enum TimelineChoice: Hashable, Sendable {
         }
     }
 
-    /// Why a person has to choose; nil if nobody has to.
+    /// Why a user has to choose; nil if there is no conflict.
     package var conflict: String? { timeline == nil ? problem : nil }
 
     /// Why there is no choice, or what the chosen timeline lacks.
@@ -110,16 +109,16 @@ extension BackupSeries.Contents {
     /// How far each branch of each cluster is saved.
     package var ends: [TimelineEnd] { Branch.all(in: timelines).map(\.tip.end) }
 
-    /// The last timeline of the branch whose newest restorable one this is.
+    /// The last timeline of the branch whose newest restorable timeline is `timeline`.
     package func tip(of timeline: Timeline) -> Timeline? {
         Branch.restorable(in: timelines).first { $0.last.id == timeline.id }?.tip
     }
 
-    /// Says what has taken the place of the `current` timeline; nil if nothing has.
+    /// Describes the timeline that has replaced the `current` one; nil if none has.
     package var replacement: (text: String, isForgotten: Bool)? {
         let all = Branch.all(in: timelines)
         guard let own = all.first(where: \.tip.isCurrent) else { return nil }
-        // The times of a release without origins are no decision.
+        // Backup times from a release without origins do not count as a decision.
         let successor = all.last { other in
             other.supersedes(own) && (other.tip.origin != nil || !other.tip.takeovers.isEmpty)
         }

@@ -8,12 +8,12 @@ import NIOCore
 
 /// A cluster's members, as backup jobs reach them.
 package protocol JobMembers: Members {
-    /// Like `look`, and waits for a member that is slow to accept a login.
+    /// Like `look`, but waits for a member that is slow to accept a login.
     func lookPatiently(at urls: [String]) async -> [MemberLook]
 
     /// The users that the operator has made a role for.
     func managedUsers(at url: String) async throws(MemberError) -> [String]
-    /// A connection of its own, so that a long stream delays no probe.
+    /// Opens a separate connection, so that a long stream delays no probe.
     func connect(to url: String) -> any JobClient
 }
 
@@ -42,13 +42,13 @@ package protocol JobClient: Sendable {
 
     func leases() async throws(MemberError) -> [Int64]
 
-    /// Empty if the lease has ended.
+    /// The keys attached to a lease; empty if it has expired.
     func keys(of lease: Int64) async throws(MemberError) -> [[UInt8]]
 
-    /// Succeeds if the lease has ended already.
+    /// Succeeds if the lease has already expired.
     func revoke(_ lease: Int64) async throws(MemberError)
 
-    /// How often users and roles have changed; 0 before etcd 3.5. Nil without a response.
+    /// The auth revision; 0 before etcd 3.5, and nil if the member does not respond.
     func authRevision() async -> UInt64?
 
     func close() async

@@ -8,8 +8,8 @@ package import Machine
 import NIOPosix
 import SystemClock
 
-/// Everything that a backup job takes from its process. A job is a process of its own, so this is
-/// not passed around; the simulator binds another for each job's task.
+/// A backup job's access to clocks, disks, stores and members. Each job is a separate process, so
+/// this is not passed around; the simulator binds a different one for each job's task.
 package struct JobHost: Sendable {
     @TaskLocal package static var current = JobHost()
 
@@ -17,7 +17,7 @@ package struct JobHost: Sendable {
     package var random: @Sendable () -> UInt32 = { .random(in: 0...UInt32.max) }
     /// For files outside the state directory.
     package var disk: any Disk = FileDisk()
-    /// Returns early if the task is canceled, or the bell rings.
+    /// Returns early if the task is canceled, or the signal fires.
     package var sleep: @Sendable (Duration, Bell?) async -> Void = { duration, bell in
         if let bell {
             await bell.wait(atMost: duration)
@@ -33,12 +33,12 @@ package struct JobHost: Sendable {
     }
     /// Whether a backup slows down for a busy cluster.
     package var throttles = true
-    /// Takes the place of the stores that specs name.
+    /// Replaces the stores that specs name.
     package var store: (@Sendable (ClusterSpec.Backup.Store) -> any ObjectStore)?
     package var members: @Sendable (ClusterDirectory) -> any JobMembers = { cluster in
         EtcdMembers(of: cluster, group: MultiThreadedEventLoopGroup.singleton)
     }
-    /// Takes the path of `etcd-member`; nil for the one beside this program.
+    /// Takes the path of `etcd-member`; nil for the one beside this binary.
     package var snapshots: @Sendable (String?) throws(OperatorError) -> any SnapshotTools = {
         binary throws(OperatorError) in try SnapshotReader(memberBinary: binary)
     }

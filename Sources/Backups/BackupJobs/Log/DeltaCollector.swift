@@ -1,7 +1,8 @@
 import Backup
 import EtcdProto
 
-/// What whoever watches a cluster has heard, for whoever saves it.
+/// Shares a `DeltaBuilder` between the task that watches the cluster and the task that saves
+/// segments.
 actor DeltaCollector {
     private var builder: DeltaBuilder
 
@@ -9,7 +10,7 @@ actor DeltaCollector {
         self.builder = builder
     }
 
-    /// Returns why the log cannot go on; nil when it can.
+    /// Returns why the log cannot continue; nil if it can.
     func add(_ answers: [WatchResponse]) -> DeltaBuilder.Flaw? {
         do throws(DeltaBuilder.Flaw) {
             for answer in answers { try builder.add(answer) }
@@ -25,8 +26,8 @@ actor DeltaCollector {
 
     var unknownLeases: [Int64] { builder.unknownLeases }
     var byteCount: Int64 { Int64(builder.byteCount) }
-    /// The last revision that has arrived whole.
+    /// The last revision that has been received completely.
     var received: Int64 { builder.last }
-    /// The last revision that is saved, or on its way.
+    /// The last revision that is saved or queued for upload.
     var saved: Int64 { builder.first - 1 }
 }

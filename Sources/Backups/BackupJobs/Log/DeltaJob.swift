@@ -49,7 +49,7 @@ package struct DeltaJob: Sendable {
         do throws(OperatorError) {
             try await follow(record)
         } catch {
-            // A restore, a recovery or a planned stop ends the members, and so the log.
+            // A restore, a recovery or a planned stop terminates the members, which ends the log.
             if let now = try? cluster.record(),
                 now.recovery != nil || now.incarnation != record.incarnation
                     || now.isMeantToStop && error.code == .member
@@ -159,7 +159,7 @@ package struct DeltaJob: Sendable {
 }
 
 extension ClusterRecord {
-    /// A planned stop no longer keeps the members serving for the delta log.
+    /// Whether a planned stop no longer keeps the members serving for the delta log.
     var isPastLastFlush: Bool {
         isMeantToStop && (plannedStop?.stage ?? .flushing) != .flushing
     }

@@ -15,7 +15,7 @@ struct DeltaSession: Sendable {
         case flaw(DeltaBuilder.Flaw)
         /// The upload queue is full.
         case crowded
-        /// The cluster's incarnation, spec or operator has changed, or it is stopping.
+        /// The cluster's timeline, spec or operator has changed, or it is stopping.
         case changed
         case failed(OperatorError)
     }
@@ -186,7 +186,8 @@ struct DeltaSession: Sendable {
         if writer.users.isCopyDue { usersChanged.ring() }
     }
 
-    /// Copies the users and roles after each change. If that keeps failing, a full backup does.
+    /// Copies the users and roles after each change. If that keeps failing, requests a full backup
+    /// instead.
     private func saveUsers() async -> End {
         var failures = 0
         while !Task.isCancelled {
@@ -213,7 +214,8 @@ struct DeltaSession: Sendable {
                 writer.users.leaveToBackup()
                 failures = 0
             }
-            // A member that sends its whole database does so for a fifth of the time at most.
+            // Spend at most a fifth of the time copying, because a member may send its whole
+            // database.
             let next = start + (host.clocks.monotonicNow() - start) * 5
             while !Task.isCancelled, !isEnding, host.clocks.monotonicNow() < next {
                 await host.sleep(min(next - host.clocks.monotonicNow(), .seconds(1)), nil)
@@ -226,7 +228,7 @@ struct DeltaSession: Sendable {
         cluster.backups.wantsLastFlush || (try? cluster.record())?.plannedStop?.stage == .flushing
     }
 
-    /// What the store does not take in time stays queued.
+    /// Segments that are not uploaded in time stay queued.
     private func waitForUploads() async {
         for _ in 0..<60 where writer.isUploading && !Task.isCancelled {
             await host.sleep(DeltaSession.batchPause, nil)
@@ -242,7 +244,8 @@ struct DeltaSession: Sendable {
         }
     }
 
-    /// What shows that the cluster's new changes would continue a history that it no longer has.
+    /// Evidence that the cluster was reverted, so that its new changes do not continue the saved
+    /// history; nil if there is none.
     private func revert(at revision: Int64) -> String? {
         if revision >= start - 1 { return writer.revert }
         return "it is at revision \(revision), but \(start - 1) is already backed up"
@@ -260,7 +263,7 @@ struct DeltaSession: Sendable {
             && now.accepted.spec.paused == record.accepted.spec.paused
     }
 
-    /// Nil if the member does not respond.
+    /// Makes a linearizable read; nil if the member does not respond.
     ///
     /// - Parameter term: The term in the previous response. This response's term may have started
     ///   after the read, so it is only valid for the next one.
@@ -277,7 +280,7 @@ struct DeltaSession: Sendable {
         return ClusterRead(moment: moment, term: term)
     }
 
-    /// False if the member does not respond.
+    /// Records a lease's TTL. Returns false if the member does not respond.
     private func ask(about lease: Int64) async -> Bool {
         guard let answer = try? await client.timeToLive(of: lease) else { return false }
         var term = LeaseTerm()

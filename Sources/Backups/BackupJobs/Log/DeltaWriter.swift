@@ -29,7 +29,7 @@ final class DeltaWriter: Sendable {
     private let state: Mutex<State>
     /// Used only by `sendAll`, which may block indefinitely.
     private let series = Mutex<BackupSeries?>(nil)
-    /// Does the uploads instead if there is a secondary store.
+    /// Replaces `sendAll` if there is a secondary store.
     private let pair: PairUploader?
     private let heartbeats: LogHeartbeats
     let users: LogUsers
@@ -52,7 +52,7 @@ final class DeltaWriter: Sendable {
     /// The revisions at which a watch may start: after the last saved one or, if that is too old,
     /// after the newest full backup.
     let starts: [Int64]
-    /// What was saved when the writer started.
+    /// The saved history at the time when the writer started.
     let history: SavedHistory
     /// Nil if every queued segment follows a comparison of the cluster with the store.
     private let queueCheck: QueueCheck?
@@ -252,13 +252,13 @@ final class DeltaWriter: Sendable {
         if isNews { try tell() }
     }
 
-    /// Set once a store has contradicted the queued segments.
+    /// The evidence of a revert, set once a store has contradicted the queued segments.
     var revert: String? { queueCheck == nil ? nil : directory.revert(of: lineage) }
 
-    /// One of two stores keeps failing.
+    /// Whether one of two stores keeps failing.
     var hasFailingStore: Bool { pair?.hasFailingStore ?? false }
 
-    /// An upload is in progress or still to come, and the last one has not failed.
+    /// Whether an upload is in progress or pending, and the last one has not failed.
     var isUploading: Bool {
         let (isSending, hasFailed) = state.withLock { ($0.isSending, $0.seen.failure != nil) }
         let isQueued = (try? directory.waiting(of: lineage))?.isEmpty == false
@@ -309,7 +309,7 @@ final class DeltaWriter: Sendable {
         }
     }
 
-    /// False: another operator has taken over (safety rule 29).
+    /// Returns false if another operator has taken over (safety rule 29).
     private func send(
         _ waiting: [DeltaObject],
         to series: BackupSeries
@@ -378,7 +378,7 @@ final class DeltaWriter: Sendable {
         state.withLock { $0.seen.authRevision == nil ? 0 : .max }
     }
 
-    /// Records the auth revision, which was asked for after this read.
+    /// Records the auth revision, which was requested after this read.
     func note(authRevision: UInt64, after read: Moment?) {
         state.withLock { $0.seen.authRevision = max($0.seen.authRevision ?? 0, authRevision) }
         guard let read else { return }
@@ -391,7 +391,8 @@ final class DeltaWriter: Sendable {
         try tell()
     }
 
-    /// The timeline has no full backup yet, or the log has asked for one that is still to come.
+    /// Whether the timeline has no full backup yet, or the log has requested one that is still
+    /// pending.
     func awaitsFullBackup(of cluster: ClusterDirectory) -> Bool {
         let memory = cluster.backups.memory().forStores(of: spec)
         let seen = state.withLock(\.seen)

@@ -7,9 +7,9 @@ import Planning
 /// Whether a cluster still has the changes that were saved from it.
 package enum HistoryVerdict: Hashable, Sendable {
     case same
-    /// The cluster has compacted them, or what was saved cannot be read.
+    /// The cluster has compacted the changes, or the saved ones cannot be read.
     case unknown
-    /// Its disks were reverted to an earlier state. Has the evidence.
+    /// The cluster's disks were reverted to an earlier state. The value describes the evidence.
     case reverted(String)
 }
 
@@ -23,7 +23,8 @@ extension LogTail {
 
     private static let watchTimeout = Duration.seconds(30)
 
-    /// Compares what a member has not compacted. It must have reached the last revision.
+    /// Compares the tail with the revisions that a member has not compacted. The member must have
+    /// reached the last revision.
     package func compare(with client: any JobClient) async throws(MemberError) -> HistoryVerdict {
         guard let newest = changes.last else { return .unknown }
         // A compaction drops the deletions of its own revision, and a watch from there does not
@@ -101,8 +102,8 @@ struct HistoryCheck: Sendable {
     /// The highest revision that was saved.
     let end: Int64
 
-    /// - Parameter others: The URLs of the other voters. One member that differs is corrupt, and
-    ///   not a reverted cluster.
+    /// - Parameter others: The URLs of the other voters. If only one member differs, it is corrupt,
+    ///   and the cluster was not reverted.
     func run(
         on source: BackupSource,
         others: [String],

@@ -3,12 +3,13 @@ import DiskIO
 import EtcdProto
 import StateFiles
 
-/// What tells a reverted cluster while its store is away. Both files may be lost:
+/// Files that detect a reverted cluster while its store is unreachable. Both may be lost without
+/// harm:
 ///
-///     <lineage>.tail        LogTail
-///     <lineage>.reverted    why queued segments were dropped
+///     <timeline>.tail        LogTail
+///     <timeline>.reverted    why queued segments were dropped
 extension LogDirectory {
-    /// Empty if it cannot be read.
+    /// The saved tail; empty if it cannot be read.
     func tail(of lineage: String) -> LogTail {
         (try? StateFile.load(LogTail.self, at: "\(path)/\(lineage).tail", on: disk)) ?? LogTail()
     }
@@ -19,7 +20,7 @@ extension LogDirectory {
         try disk.replace("\(path)/\(lineage).tail", with: StateFile.encode(next), isDurable: false)
     }
 
-    /// Nil unless a store has contradicted the queue.
+    /// The evidence of a revert; nil unless a store has contradicted the queue.
     func revert(of lineage: String) -> String? {
         let bytes = try? disk.read("\(path)/\(lineage).reverted", maxSize: 1 << 16)
         return bytes.map { String(decoding: $0, as: UTF8.self) }

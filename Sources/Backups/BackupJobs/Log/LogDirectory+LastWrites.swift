@@ -90,7 +90,8 @@ extension BackupDirectory {
 
     var wantsLastFlush: Bool { ((try? disk.status(lastFlushFile)) ?? nil) != nil }
 
-    /// Asks the delta log's writer to store what the cluster has now and exit, or cancels that.
+    /// Asks the delta log writer to store the cluster's current changes and exit, or cancels that
+    /// request.
     package func requestLastFlush(_ isWanted: Bool) throws(OperatorError) {
         try onDisk { () throws(DiskError) in
             guard try disk.status(path) != nil else { return }

@@ -5,11 +5,11 @@ package import Machine
 import Planning
 import StateFiles
 
-/// What is kept of a cluster's delta log on this machine, `backup/log/` in its directory:
+/// A cluster's local delta log state, in `backup/log/` below the cluster's directory:
 ///
-///     lock, progress    of whoever writes it (`WorkPlace`)
+///     lock, progress    of the running writer (`WorkPlace`)
 ///     state.json        LogObservation; may be lost without harm
-///     <lineage>/        parts that the store does not have yet, as it will have them
+///     <timeline>/       segments waiting for upload, in their stored form
 struct LogDirectory: Sendable {
     let path: String
     let disk: any Disk
@@ -21,21 +21,21 @@ struct LogDirectory: Sendable {
 
     var place: WorkPlace { WorkPlace(path: path, disk: disk) }
 
-    /// What cannot be read is seen anew.
+    /// Nil if the file is unreadable; the writer then rebuilds it.
     func observation() -> LogObservation? {
         (try? StateFile.load(LogObservation.self, at: path + "/state.json", on: disk)) ?? nil
     }
 
-    /// The same of a cluster's present life, of which nothing may be known yet.
+    /// The observation of the cluster's current timeline, or an empty one if there is none yet.
     func observation(of record: ClusterRecord) -> LogObservation {
         if let seen = observation(), seen.incarnation == record.incarnation { return seen }
         return LogObservation(incarnation: record.incarnation, first: 0, revision: 0)
     }
 
-    /// The last change of a cluster's present life that its store was given. To be asked before a
-    /// look at that: more comes meanwhile. Nil where nobody can tell, or the log begins anew.
+    /// The last uploaded change of the cluster's current timeline; nil if that is unknown, or the
+    /// log is restarting. Call this before listing the store, because uploads continue meanwhile.
     ///
-    /// - Parameter memory: Of the same store.
+    /// - Parameter memory: The cached state of the same store.
     func stored(of record: ClusterRecord, _ memory: BackupMemory) -> StoredChange? {
         guard let seen = observation(), seen.incarnation == record.incarnation,
             seen.store == memory.store, seen.isAstray != true,
@@ -48,7 +48,7 @@ struct LogDirectory: Sendable {
         try disk.replace(path + "/state.json", with: StateFile.encode(seen))
     }
 
-    /// Parts that wait for the store, in order.
+    /// The segments waiting for upload, in order.
     func waiting(of lineage: String) throws(DiskError) -> [DeltaObject] {
         let folder = folder(lineage)
         guard try disk.status(folder) != nil else { return [] }
@@ -62,7 +62,8 @@ struct LogDirectory: Sendable {
         return parts.sorted { $0.first < $1.first }
     }
 
-    /// The same of all lives: what a restore has ended is wanted as well.
+    /// The waiting segments of all timelines, since those that a restore has ended must be uploaded
+    /// too.
     func waiting() throws(DiskError) -> [DeltaObject] {
         guard try disk.status(path) != nil else { return [] }
         var parts: [DeltaObject] = []
@@ -77,10 +78,11 @@ struct LogDirectory: Sendable {
         try disk.read(file(part), maxSize: 1 << 28)
     }
 
-    /// Makes room for the parts of a life. `add` does not: what is deleted must not come back.
+    /// Creates a timeline's queue directory. `add` does not, so that it cannot recreate a deleted
+    /// one.
     func make(_ lineage: String) throws(DiskError) { try disk.createDirectory(folder(lineage)) }
 
-    /// Durable when it returns.
+    /// Queues a segment. It is durable when this returns.
     func add(_ part: DeltaObject, _ packed: [UInt8]) throws(DiskError) {
         try disk.replace(file(part), with: packed)
     }
@@ -91,7 +93,6 @@ struct LogDirectory: Sendable {
 
     func remove(_ part: DeltaObject) throws(DiskError) { try disk.remove(file(part)) }
 
-    /// Lives do not mix.
     private func folder(_ lineage: String) -> String { "\(path)/\(lineage)" }
 
     private func file(_ part: DeltaObject) -> String {
@@ -108,7 +109,7 @@ package struct StoredChange: Sendable {
 
     func reads(in lineage: String) -> [PastMoment.Read] { lineage == self.lineage ? reads : [] }
 
-    /// The revision, if the change belongs to this lineage.
+    /// The revision, if the change belongs to this timeline.
     package func lastRevision(in lineage: String) -> Int64? {
         lineage == self.lineage ? revision : nil
     }

@@ -5,7 +5,8 @@ import Machine
 import Planning
 import Synchronization
 
-/// The heartbeats of a delta log writer. Each store's follow its uploads, on the same thread.
+/// The heartbeats of a delta log writer. Each store's heartbeats are written after its uploads, on
+/// the same thread.
 final class LogHeartbeats: Sendable {
     private struct Lane {
         var number: Int?
@@ -13,7 +14,7 @@ final class LogHeartbeats: Sendable {
         /// The segments that no heartbeat has named yet.
         var segments: [String] = []
         var saved: Int64
-        /// `Heartbeat.users` of the last one.
+        /// `Heartbeat.users` of the last heartbeat.
         var users: UInt64?
         /// The names in `timelines/`, and when they were listed.
         var timelines: (names: [String], at: Duration)?
@@ -21,7 +22,7 @@ final class LogHeartbeats: Sendable {
 
     private struct State {
         var lanes: [Lane]
-        /// The last read of each revision, from the newest that is uploaded.
+        /// The last read of each revision, starting with the newest uploaded revision.
         var reads: [(revision: Int64, at: Duration)] = []
         var timelinesChange: UInt32?
     }
@@ -73,7 +74,8 @@ final class LogHeartbeats: Sendable {
         }
     }
 
-    /// Also if the store lacks the users, which are uploaded first.
+    /// Whether a heartbeat is due. It also is if the store lacks the users, which are uploaded
+    /// first.
     func isDue(in store: Int) -> Bool {
         let now = host.clocks.monotonicNow()
         let (saved, isBehind) = (users.saved(in: store), users.isUploadDue(to: store))
@@ -86,7 +88,7 @@ final class LogHeartbeats: Sendable {
         }
     }
 
-    /// Writes one if it is due. The caller has checked the fence.
+    /// Writes a heartbeat if one is due. The caller has checked the fence.
     func write(to series: BackupSeries, _ store: Int) throws(StoreError) {
         guard isDue(in: store) else { return }
         let now = host.clocks.monotonicNow()

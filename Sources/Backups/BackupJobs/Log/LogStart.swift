@@ -15,11 +15,11 @@ package struct LogStart: Hashable, Sendable {
     /// - Parameters:
     ///   - store: The location of the backup store.
     ///   - fulls: The stored full backups of the current timeline.
-    ///   - origin: That timeline's, which is the base of its log until it has a full backup.
+    ///   - origin: That timeline's origin, which is the base of its log until it has a full backup.
     ///   - stored: The stored segments; nil if the store is unreachable, in which case the previous
     ///     writer's record determines where the log ends.
     ///   - waiting: The segments queued for upload, in order.
-    ///   - last: The persisted observation of the same incarnation.
+    ///   - last: The persisted observation of the same timeline.
     package init(
         in store: String,
         after fulls: [Backup],
@@ -28,7 +28,7 @@ package struct LogStart: Hashable, Sendable {
         waiting: [DeltaObject],
         last: LogObservation?
     ) {
-        // Revisions only grow, and clocks may be set back.
+        // Compare revisions, which only grow, and not times, since clocks may be set back.
         let bases = fulls.isEmpty ? origin.map { [$0.firstRevision] } ?? [] : fulls.map(\.revision)
         guard let full = bases.max(), let timeline = fulls.first?.timeline ?? origin?.timeline
         else {
@@ -55,7 +55,8 @@ package struct LogStart: Hashable, Sendable {
         seen.authRevision = fulls.compactMap(\.authRevision).max() ?? last?.authRevision
         self.seen = seen
         previous = own.last.flatMap { $0.last == end ? $0.hash : nil } ?? DeltaObject.none
-        // Nothing is lost where a watch can begin before the newest full backup.
+        // Prefer to resume at the end of the log, even before the newest full backup, so that
+        // nothing is lost.
         let after = [end, full].compactMap(\.self).map { $0 + 1 }
         revisions = after.count == 2 && after[0] >= after[1] ? [after[0]] : after
     }

@@ -6,21 +6,21 @@ import EtcdProto
 import Machine
 import StateFiles
 
-/// A revision between full backups, and what brings the cluster there.
+/// A revision between full backups, with the backup and segments that restore it.
 package struct LogTarget: Sendable {
     package let base: Backup
     package let deltas: [DeltaObject]
     package let revision: Int64
-    /// What is known of the time that was asked for; nil where a revision was.
+    /// The reads around the requested time; nil if a revision was requested.
     package let moment: PastMoment?
     /// The gap that keeps `latest` from reaching the last saved revision; nil for other targets.
     package let gap: DeltaGap?
 
-    /// `latest` is the newest that can be reached. Nil where that is a backup, or one is named and
-    /// nothing else.
+    /// Resolves a requested time or revision; `latest` is the newest reachable revision. Nil if a
+    /// full backup alone is the target.
     ///
     /// - Parameters:
-    ///   - backup: The one that is named with it: it tells which of the cluster's lives is meant.
+    ///   - backup: The backup named in the request, which selects the timeline.
     ///   - uploaded: `ClusterDirectory.lastUpload`, from before `contents` was listed.
     package init?(
         _ wanted: ClusterSpec.Restore,
@@ -45,7 +45,7 @@ package struct LogTarget: Sendable {
             spec,
             uploaded
         )
-        // To whoever makes the snapshot 0 means all that there is.
+        // Reject revision 0, which the snapshot tool would take to mean all revisions.
         guard revision > 0, let (base, deltas) = contents.base(for: revision, in: lineage) else {
             let requested = revision
             let gaps = contents.gaps(in: lineage, uploaded: uploaded?.lastRevision(in: lineage))
@@ -72,7 +72,7 @@ package struct LogTarget: Sendable {
         (moment, gap) = (nil, nil)
     }
 
-    /// All that is saved of a life of the cluster; nil where nothing came after the backup.
+    /// The end of a timeline's saved changes; nil if nothing was saved after the backup.
     init?(
         endOf backup: Backup,
         in contents: BackupSeries.Contents,
@@ -90,7 +90,7 @@ package struct LogTarget: Sendable {
         (deltas, gap) = (segments, found)
     }
 
-    /// For people: when the revision was written, as well as the log knows; nil where it does not.
+    /// Describes when the revision was written, as exactly as the log knows; nil if it does not.
     package func written(
         _ series: BackupSeries,
         _ spec: ClusterSpec.Backup
@@ -103,7 +103,8 @@ package struct LogTarget: Sendable {
         return times.map { "between \($0.notBefore) and \($0.notAfter)" }
     }
 
-    /// For people: `revision 12`, and for a moment what is known of it and of the next revision.
+    /// The name for messages, such as `revision 12`. For a requested time, it includes when this
+    /// revision and the next were observed.
     var name: String {
         if let gap { return "revision \(revision) (\(gap))" }
         guard let moment else { return "revision \(revision)" }
@@ -114,13 +115,13 @@ package struct LogTarget: Sendable {
 }
 
 extension BackupSeries.Contents {
-    /// What one of the cluster's lives can go back to, for people. Between two ranges something is
-    /// missing.
+    /// Describes the restorable ranges of a timeline, for messages. There is a gap between any two
+    /// ranges.
     package func reach(of lineage: String) -> String {
         var ranges: [BackupStatus.Recoverable] = []
         let own = kept.filter { $0.lineage == lineage }.sorted { $0.revision < $1.revision }
         for backup in own {
-            // What lies within a range adds nothing to it.
+            // A backup within a range does not extend it.
             if let known = ranges.last?.to.revision, backup.revision < known { continue }
             let begin = BackupStatus.Recoverable.Point(revision: backup.revision, time: backup.time)
             var range = BackupStatus.Recoverable(from: begin, to: begin)
@@ -140,7 +141,7 @@ extension BackupSeries.Contents {
 }
 
 extension BackupSeries {
-    /// The revision that is asked for, by itself or by a time.
+    /// The requested revision, or the revision at the requested time.
     ///
     /// - Parameter uploaded: See `LogTarget.init`.
     func revision(

@@ -25,7 +25,7 @@ final class LogUsers: Sendable {
         var changedAt: Duration?
     }
 
-    /// After a change, more are likely, so they are looked for every second.
+    /// For this long after a change, more are likely, so the writer checks every second.
     private static let busyPeriod = Duration.seconds(60)
 
     private let lineage: String
@@ -36,7 +36,7 @@ final class LogUsers: Sendable {
     private let inherited: UsersProgress.Check?
     private let state = Mutex(State())
 
-    /// - Parameter last: The previous writer's.
+    /// - Parameter last: The previous writer's last check.
     init(
         _ record: ClusterRecord,
         _ backups: BackupDirectory,

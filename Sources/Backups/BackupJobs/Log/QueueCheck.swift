@@ -6,10 +6,12 @@ import StateFiles
 import Synchronization
 
 /// Keeps queued segments out of a store that has other changes for their revisions. A machine that
-/// is reverted while its store is away cannot know that, and queues the changes of its new history.
+/// is reverted while its store is unreachable cannot detect the revert, and queues the changes of
+/// its new history.
 final class QueueCheck: Sendable {
     private let directory: LogDirectory
-    /// The stored segments that queued ones may overlap, by store and lineage. Each is listed once.
+    /// The stored segments that queued ones may overlap, by store and timeline. Each is listed
+    /// once.
     private let listings = Mutex<[String: [DeltaObject]]>([:])
 
     init(_ directory: LogDirectory) {
@@ -29,7 +31,8 @@ final class QueueCheck: Sendable {
                 + "\(segment.last)"
             try onDisk { () throws(DiskError) in
                 try directory.noteRevert(of: segment.lineage, evidence)
-                // The last goes first, so that a crash leaves the one that is contradicted.
+                // Remove from the end, so that after a crash the contradicted segment is still
+                // there to be found.
                 for later in try directory.waiting(of: segment.lineage).reversed()
                 where later.first >= segment.first {
                     try directory.remove(later)

@@ -17,7 +17,7 @@ struct Replay {
 
     /// Continues a snapshot with the logs of the timelines that began with its data.
     ///
-    /// - Parameter revision: The snapshot's.
+    /// - Parameter revision: The snapshot's revision.
     func apply(
         _ legs: [Route.Leg],
         after revision: Int64,
@@ -55,7 +55,7 @@ struct Replay {
         tell: (String) -> Void
     ) async throws(OperatorError) {
         let ring = try spec.keyRing()
-        // There may be more of them than a command line has room for.
+        // Pass the segments in a directory, because they may not fit on a command line.
         let folder = work + "/deltas"
         var size = try onDisk { () throws(DiskError) in
             try disk.removeAll(work)
@@ -65,7 +65,7 @@ struct Replay {
         }
         func add(_ content: [UInt8], as name: String) throws(OperatorError) {
             size += Int64(content.count)
-            // This segment, and then another database with all of them.
+            // Space for this segment, and then for a second database with all segments applied.
             let needed = Int64(content.count) + size
             try onDisk { () throws(DiskError) in
                 try disk.checkRoom(for: needed, to: "replay the delta log in", folder)

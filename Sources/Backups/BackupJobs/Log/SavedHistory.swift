@@ -14,10 +14,10 @@ struct SavedHistory: Sendable {
     private let backup: Backup?
     /// A backup that was taken after a revert.
     private let astray: Backup?
-    /// False if the store was out of reach, and this is what the machine remembers.
+    /// False if the store was unreachable, and this history comes from local state.
     let isListed: Bool
 
-    /// - Parameter remembered: The backups to go by if there is no listing.
+    /// - Parameter remembered: The backups to use if there is no listing.
     init(
         of lineage: String,
         in contents: BackupSeries.Contents?,
@@ -47,7 +47,7 @@ struct SavedHistory: Sendable {
         return directory.revert(of: record.lineage)
     }
 
-    /// With the highest revision that was saved; nil if there is nothing to compare.
+    /// The tail of the log and the highest saved revision; nil if there is nothing to compare.
     private func newestChanges(of record: ClusterRecord) throws(OperatorError) -> (LogTail, Int64)?
     {
         var tail = directory.tail(of: record.lineage)
@@ -65,7 +65,8 @@ struct SavedHistory: Sendable {
         return (tail, end)
     }
 
-    /// What shows that the last changes of a stopped member are of another history.
+    /// Evidence that a stopped member's last changes belong to a different history; nil if there is
+    /// none.
     func revert(shownBy changes: Delta, of record: ClusterRecord) throws(OperatorError) -> String? {
         if let evidence = knownRevert(of: record) { return evidence }
         let revision = try newestChanges(of: record)?.0.firstDifference(from: changes)
@@ -89,7 +90,7 @@ struct SavedHistory: Sendable {
         }
     }
 
-    /// Whether the delta log is of another history than a snapshot taken since the listing.
+    /// Whether a snapshot taken since the listing has diverged from the delta log.
     func isAstray(
         snapshotAt revision: Int64,
         of record: ClusterRecord,
@@ -116,7 +117,7 @@ struct SavedHistory: Sendable {
 }
 
 extension DeltaWriter {
-    /// Throws, and ends the log for good, if the cluster lacks what was saved from it.
+    /// Throws, and ends the log permanently, if the cluster lacks changes that were saved from it.
     ///
     /// - Parameter isStart: The job has not watched the cluster yet.
     func confirm(
@@ -129,8 +130,8 @@ extension DeltaWriter {
         switch try await history.check(record, on: source, members) {
         case .same: return
         case .unknown:
-            // The log goes on meanwhile. An unmet request would keep the next job from starting
-            // for as long as the store is away.
+            // The log continues meanwhile. An unmet request for a full backup would keep the next
+            // job from starting for as long as the store is unreachable.
             guard isStart, history.isListed else { return }
             try ask(forFull: "the last saved change can no longer be compared with the cluster")
         case .reverted(let evidence):

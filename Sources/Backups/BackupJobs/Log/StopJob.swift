@@ -37,7 +37,7 @@ package struct StopJob: Sendable {
         }
     }
 
-    /// Nil if the order is out of date.
+    /// The cluster's record; nil if the stop request is out of date.
     private func currentRecord() throws(OperatorError) -> ClusterRecord? {
         guard let record = try cluster.record() else { return nil }
         guard order.began != nil else { return record }
@@ -45,7 +45,7 @@ package struct StopJob: Sendable {
         return order.state == .starting || stop.incarnation == record.incarnation ? record : nil
     }
 
-    /// Waits for a lock; nil if the order is out of date. The delta log writer of an earlier
+    /// Waits for a lock; nil if the stop request is out of date. The delta log writer of an earlier
     /// release keeps its lock for about ten seconds after the members have stopped.
     private func enter(_ place: WorkPlace) async throws(OperatorError) -> (any DiskLock)? {
         let start = host.clocks.monotonicNow()
@@ -174,7 +174,7 @@ package struct StopJob: Sendable {
         if order.state == .deleted {
             state = .deleted
         } else if problem != nil, try claimsStop(series, record) {
-            // The store was away when the cluster last started.
+            // The store was unreachable when the cluster last started.
             state = .starting
         }
         // A standby may already have the segment that the store has lost.
@@ -191,7 +191,7 @@ package struct StopJob: Sendable {
         return problem
     }
 
-    /// Whether standbys take the store for complete. A `saved` heartbeat does not change that.
+    /// Whether standbys consider the store complete. A `saved` heartbeat does not change that.
     private func claimsStop(
         _ series: BackupSeries,
         _ record: ClusterRecord
@@ -210,7 +210,8 @@ package struct StopJob: Sendable {
         }
     }
 
-    /// Nil if the backup and the segments that lead to `saved` have every acknowledged write.
+    /// Why the store may lack an acknowledged write; nil if the backup and the segments up to
+    /// `saved` have them all.
     private func lack(
         in place: String,
         _ full: Backup?,
@@ -259,11 +260,11 @@ package struct StopJob: Sendable {
 
 extension BackupDirectory {
     fileprivate var stopPlace: WorkPlace { WorkPlace(path: path + "/stop", disk: disk) }
-    /// Names the stores that were told of the last stop.
+    /// A copy of the record, which names the stores in which the last stop was announced.
     fileprivate var stoppedRecordFile: String { path + "/stop/record.json" }
     fileprivate var stopFile: String { path + "/stop/state.json" }
 
-    /// If it cannot be read, the job runs again.
+    /// Nil if the file is unreadable, so that the job runs again.
     var stopResult: StopResult? {
         (try? StateFile.load(StopResult.self, at: stopFile, on: disk)) ?? nil
     }

@@ -2,8 +2,8 @@ import Backup
 import ClusterAPI
 import DiskIO
 
-/// A store together with the parts of the delta log that it has not taken yet and that wait on this
-/// machine: to be read from.
+/// A view of a store for reading, which includes the segments still queued for upload on this
+/// machine.
 struct StoreWithLog: ObjectStore {
     private let store: any ObjectStore
     private let log: LogDirectory
@@ -21,10 +21,11 @@ struct StoreWithLog: ObjectStore {
         try list(folder, startingWith: "")
     }
 
-    /// The first page has all that waits, and a later one may repeat some of it.
+    /// The first page has all queued segments, and a later page may repeat some of them.
     func page(_ request: ListRequest) throws(StoreError) -> ObjectPage {
         guard request.token == nil else { return try store.page(request) }
-        // First what waits: whoever sends it removes it only then.
+        // List the queue before the store, because a segment leaves the queue only after its
+        // upload.
         let waiting = try onDisk { () throws(DiskError) in try log.waiting() }
         let own = waiting.map { part in
             StoredObject(
@@ -41,7 +42,7 @@ struct StoreWithLog: ObjectStore {
     }
 
     func read(_ name: String, _ receive: ([UInt8]) -> Bool) throws(StoreError) {
-        // The store may have half of it.
+        // Prefer the queued copy, because the store may have a partial one.
         if let part = DeltaObject(name: name, size: 0), let bytes = try? log.packed(part) {
             _ = receive(bytes)
         } else {

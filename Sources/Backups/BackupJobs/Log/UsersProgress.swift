@@ -20,9 +20,9 @@ package struct UsersProgress: Sendable {
 
     /// - Parameters:
     ///   - saved: Each store's newest auth revision.
-    ///   - check: The last one whose users are saved, by an earlier writer or a backup.
+    ///   - check: The last check whose users are saved, by an earlier writer or a backup.
     package init(saved: [UInt64], since check: Check) {
-        // etcd begins to count at 1.
+        // etcd's auth revision starts at 1.
         lanes = saved.map { Lane(saved: max($0, 1), since: check) }
         latest = check
     }
@@ -54,7 +54,7 @@ package struct UsersProgress: Sendable {
         copied > lanes[store].saved ? lanes[store].since : nil
     }
 
-    /// - Parameter check: The one before that copy.
+    /// - Parameter check: The check before that copy.
     package mutating func noteUpload(of authRevision: UInt64, after check: Check, to store: Int) {
         lanes[store].saved = authRevision
         let since = Check(authRevision: authRevision, revision: check.revision, time: check.time)
@@ -63,6 +63,6 @@ package struct UsersProgress: Sendable {
 
     package func saved(in store: Int) -> UInt64 { lanes[store].saved }
 
-    /// For the next writer.
+    /// The check that the next writer starts from.
     package var lastSavedCheck: Check? { lanes.map(\.since).max() }
 }

@@ -2,7 +2,7 @@ import Backup
 import ClusterAPI
 import Planning
 
-/// What is remembered of one of two stores.
+/// The cached state of one of two stores.
 struct StoreMemory: Hashable, Codable {
     var seen: StoreObservation
     /// The last epoch that was claimed in this store, and whether the store enforces it.
@@ -10,7 +10,7 @@ struct StoreMemory: Hashable, Codable {
 }
 
 extension BackupMemory {
-    /// The part of this memory that holds for the stores that `spec` names.
+    /// The part of this state that is valid for the stores that `spec` names.
     ///
     /// The fence survives as long as one store stays, so that a superseded writer cannot take over
     /// by editing its spec.

@@ -16,7 +16,7 @@ struct CatchUp {
     /// One bad object must not block the others, but a full store rejects them all.
     private static let maxFailures = 5
 
-    /// Records what is left, and any failure, in `memory`.
+    /// Runs the copy, and records the remaining backlog and any failure in `memory`.
     func run(_ memory: inout BackupMemory) {
         var targets = WriteSet(series, listed: contents)
         do throws(StoreError) {

@@ -57,7 +57,7 @@ final class PairUploader: Sendable {
         self.queueCheck = queueCheck
     }
 
-    /// A store has failed several times in a row.
+    /// Whether a store has failed several times in a row.
     var hasFailingStore: Bool {
         state.withLock { $0.schedules.contains { $0.backoff >= Self.maxBackoff } }
     }
@@ -104,7 +104,7 @@ final class PairUploader: Sendable {
             let waiting = spooled.filter { !state.ledger.has($0, in: index) }
             return (waiting, state.ledger.uploads[index].failure != nil)
         }
-        // A failing store is tried even without a segment, to notice its return.
+        // A failing store is tried even without a segment, to notice when it recovers.
         guard !waiting.isEmpty || isFailing || heartbeats.isDue(in: index) else { return }
         try lanes[index].series.withLock { known throws(OperatorError) in
             let store = spec.stores[index]
@@ -139,7 +139,8 @@ final class PairUploader: Sendable {
                 do throws(DiskError) {
                     return try directory.packed(segment)
                 } catch {
-                    // The other store has it, and it did not wait for this one.
+                    // The other store has the segment, so it has left the queue without waiting for
+                    // this one.
                     guard error.kind == .notFound else { throw error }
                     return nil
                 }

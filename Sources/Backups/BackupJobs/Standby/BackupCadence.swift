@@ -12,7 +12,7 @@ struct BackupCadence: Codable {
     /// Milliseconds until the backup after the next is overdue; nil without a schedule.
     private let limit: Int64?
 
-    /// - Parameter known: What the last listing has found.
+    /// - Parameter known: The result of the last listing.
     init(of timeline: Timeline, for order: StandbyOrder, after known: BackupCadence?) {
         let newest = timeline.backups.last
         backup = newest?.name ?? "the start of timeline \(timeline.id)"
@@ -40,7 +40,8 @@ struct BackupCadence: Codable {
 }
 
 extension Backup {
-    /// By the spec in its manifest. The operator itself tolerates one late backup.
+    /// Two backup periods, by the spec in the manifest. The operator itself tolerates one late
+    /// backup.
     fileprivate var twoPeriods: Duration? {
         let spec = resource?["spec"]?["backup"]
         guard case .string(let text) = spec?["schedule"]?.value,

@@ -10,21 +10,22 @@ package struct HeartbeatReader: Codable {
     private static let maxPause: Int64 = 60_000
     private static let maxSegments = 1000
 
-    /// Of the last one that was read.
+    /// The number of the last heartbeat that was read.
     private var number = 0
     private var polled: Int64?
     private var listed: Int64?
     /// The last heartbeat of any state.
     private(set) var last: Heartbeat?
-    /// The last one that says what to expect next; nil for a source of an earlier release.
+    /// The last heartbeat that says what to expect next; nil for a source of an earlier release.
     private(set) var promise: Heartbeat?
-    /// When that was written, at the earliest.
+    /// The earliest time at which `promise` may have been written.
     private var heard: Int64 = 0
-    /// One has arrived while this reader was looking, so the source still writes them.
+    /// Whether a heartbeat has arrived while this reader was polling, which shows that the source
+    /// still writes them.
     private(set) var hasHeardLive = false
     /// The file names of the segments that heartbeats have named.
     var segments: [String] = []
-    /// A heartbeat has named another backup or timeline, or other users.
+    /// Whether a heartbeat has named another backup or timeline, or other users.
     var hasNews = false
 
     package init() {}
@@ -65,7 +66,8 @@ package struct HeartbeatReader: Codable {
     ) throws(StoreError) {
         var numbers = try series.heartbeatNumbers(of: uid, after: max(0, number - 1))
         if numbers.isEmpty, number > 0 {
-            // The store has lost them, or was replaced by an old copy. The source counts anew.
+            // The store has lost the heartbeats, or was replaced by an old copy. The source
+            // restarts its numbering.
             numbers = try series.heartbeatNumbers(of: uid)
             (number, polled, hasNews) = (0, nil, true)
             if promise?.isFinal == true { promise?.expectNext() }
@@ -95,7 +97,7 @@ package struct HeartbeatReader: Codable {
         segments = (segments + (heartbeat.segments ?? [])).suffix(Self.maxSegments)
         (self.number, last) = (number, brief)
         guard heartbeat.state != .saved else {
-            // A backup may end after the stop, but has nothing new then.
+            // A backup may finish after the stop, but then contains nothing new.
             if let stop = promise, stop.isFinal,
                 stop.timeline != heartbeat.timeline || stop.saved < heartbeat.saved
             {
@@ -113,7 +115,7 @@ package struct HeartbeatReader: Codable {
         promise?.nextSeconds.map { now - heard > Int64($0) * 1000 + Self.grace } ?? false
     }
 
-    /// Nil if the source promises no heartbeats.
+    /// The source's state according to its heartbeats; nil if it promises none.
     package func state(of timeline: TimelineID, for order: StandbyOrder) -> SourceState? {
         guard let promise, promise.state != .unlogged else { return nil }
         var state = SourceState()
@@ -143,14 +145,15 @@ package struct HeartbeatReader: Codable {
 }
 
 extension Heartbeat {
-    /// Withdraws a stop that may no longer hold, so that silence counts again.
+    /// Withdraws a stop that may no longer hold, so that missing heartbeats count again.
     fileprivate mutating func expectNext() {
         self = Heartbeat(.starting, of: timeline, saved: saved, at: time)
     }
 }
 
 extension StandbyOrder {
-    /// The operator of an earlier release sends only its wall clock.
+    /// The current time in milliseconds. The operator of an earlier release sends only its wall
+    /// clock.
     var now: Int64 { uptime ?? asked.milliseconds }
 
     func time(at uptime: Int64) -> Timestamp { asked.advanced(by: .milliseconds(uptime - now)) }

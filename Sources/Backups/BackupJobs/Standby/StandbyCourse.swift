@@ -12,7 +12,7 @@ package struct StandbyCourse: Hashable, Sendable {
     package private(set) var segments: [DeltaObject] = []
     /// The users and roles that replace those of the staged data, or else of `base`.
     package private(set) var users: UsersObject?
-    /// What the store holds that the standby cannot follow.
+    /// Describes data in the store that the standby cannot follow.
     package private(set) var warning: String?
     /// See `StandbyUpdate.notice`.
     package private(set) var notice: String?
@@ -34,7 +34,7 @@ package struct StandbyCourse: Hashable, Sendable {
     ///
     /// - Parameters:
     ///   - named: `spec.standby.timeline`.
-    ///   - saved: How far the source says that it has uploaded the standby's timeline.
+    ///   - saved: The last revision of the standby's timeline that the source reports as uploaded.
     ///   - waits: Whether to wait for the first backup of a new timeline.
     package init?(
         _ order: StandbyOrder,
@@ -88,7 +88,7 @@ package struct StandbyCourse: Hashable, Sendable {
         }
     }
 
-    /// With the segments applied, the standby has all that the store holds.
+    /// Whether the standby has everything in the store once the segments are applied.
     var isComplete: Bool { warning == nil && !isPartial }
 
     mutating func add(notice text: String) { notice = notice.map { "\($0); \(text)" } ?? text }
@@ -111,7 +111,7 @@ package struct StandbyCourse: Hashable, Sendable {
         if let problem = stored.problem { add(notice: problem) }
     }
 
-    /// The timeline to follow. Notes why there is none, or why it may be the wrong one.
+    /// The timeline to follow. Records why there is none, or why it may be the wrong one.
     private mutating func choose(
         for point: StandbyPoint?,
         named: String?,
@@ -194,7 +194,7 @@ package struct StandbyCourse: Hashable, Sendable {
         var startsOver = start > point.revision && !segments.isEmpty
         let logged = hasDiverged ? nil : contents.users(of: lineage).last
         if let newest = later.last {
-            // The delta log lacks what a gap has swallowed, and perhaps the users.
+            // The delta log lacks the revisions in a gap, and perhaps the users.
             let known = point.authRevision.map { max($0, logged?.authRevision ?? 0) }
             let lacksUsers = known == nil || newest.authRevision ?? .max > known ?? 0
             startsOver = startsOver || hasDiverged || reached < newest.revision || lacksUsers
@@ -217,7 +217,8 @@ extension Timeline {
         if let index = backups.firstIndex(where: { $0.name == point.backup }) {
             return backups[(index + 1)...]
         }
-        // That one has been pruned, is only in another store, or belongs to the timeline before.
+        // The loaded backup has been pruned, is only in another store, or belongs to the previous
+        // timeline.
         return backups.drop { backup in
             guard let known = point.authRevision else { return false }
             return backup.revision <= point.revision && backup.authRevision ?? 0 <= known
@@ -227,7 +228,7 @@ extension Timeline {
 }
 
 extension Backup {
-    /// The cluster was reverted since it took the earlier backup.
+    /// Whether the cluster was reverted since it took the earlier backup.
     fileprivate func contradicts(_ earlier: Backup) -> Bool {
         revision < earlier.revision || authRevision ?? .max < earlier.authRevision ?? 0
             || (revision, compactRevision) == (earlier.revision, earlier.compactRevision)
@@ -236,8 +237,7 @@ extension Backup {
 }
 
 extension BackupSeries.Contents {
-    /// Whether another cluster has saved data that no timeline counts, and that this one has
-    /// not replaced.
+    /// Whether another cluster has saved untrusted data that this timeline has not replaced.
     fileprivate func hasUntrustedRival(of timeline: Timeline) -> Bool {
         let replaced = timeline.origin?.replacedAt ?? []
         let isRival = { (id: TimelineID?, revision: Int64) in
@@ -290,7 +290,7 @@ extension Inheritance {
         ancestors = timeline.origin?.ancestors
     }
 
-    /// A promotion takes the place of every cluster that the store has by then.
+    /// A promotion replaces every cluster that the store has by then.
     fileprivate mutating func replace(_ ends: [TimelineEnd]) {
         replaces = ((replaces ?? []) + ends.map(\.timeline)).lastOfEach
         replacedAt = ends

@@ -67,7 +67,7 @@ package struct StandbyJob: Sendable {
         return text.replacing("spec.backup.encryption", with: "spec.standby.encryption")
     }
 
-    /// The operator orders a fetch only when it has no use for the last one's file.
+    /// The operator requests a fetch only when it no longer needs the previous fetch's file.
     private func removeFiles() throws(OperatorError) {
         try onDisk { () throws(DiskError) in
             for name in try cluster.disk.list(place.path) where name.hasPrefix("snapshot") {
@@ -85,7 +85,7 @@ package struct StandbyJob: Sendable {
         try removeFiles()
         let source = standby.source(in: record.namespace)
         var series = try BackupSeries(of: source, spec, timeout: Self.storeTimeout)
-        // One that cannot be read costs only a listing.
+        // An unreadable file only costs a full listing.
         let last = try? StateFile.load(StandbyPoll.self, at: pollPath, on: cluster.disk)
         var poll = StandbyPoll(after: last, for: order, in: series, generation: generation)
         let course: StandbyCourse
@@ -122,7 +122,7 @@ package struct StandbyJob: Sendable {
                 prepared.standby?.isComplete = isAll && course.isComplete
             } catch {
                 guard let next = course.segments.first else { throw error }
-                // A later full backup leads past a segment that is damaged, or whose key is gone.
+                // A later full backup can bypass a segment that is damaged, or whose key is gone.
                 let detour = try list(series, standby, &poll, without: next)
                 try StateFile.save(poll, at: pollPath, on: cluster.disk)
                 guard let base = detour.base else { throw error }
@@ -205,7 +205,8 @@ package struct StandbyJob: Sendable {
             (point.uid, point.incarnation) = (
                 past.point.timeline.uid, past.point.timeline.incarnation
             )
-            // The restore has changed the count, so the timeline's first backup is loaded too.
+            // The restore has changed the auth revision, so the timeline's first backup is loaded
+            // too.
             (point.revision, point.authRevision, point.isDetached) = (past.revision, nil, false)
             let last = past.legs.flatMap(\.segments).last ?? past.target?.deltas.last
             point.time = last?.time ?? point.time
@@ -236,7 +237,8 @@ package struct StandbyJob: Sendable {
             do throws(OperatorError) {
                 delta = try storing { () throws(StoreError) in try series.delta(segment, ring) }
             } catch {
-                // What came before is worth applying. The next fetch starts here, and reports it.
+                // Apply the earlier segments. The next fetch starts at this one, and reports the
+                // error.
                 if point == staged { throw error }
                 break
             }

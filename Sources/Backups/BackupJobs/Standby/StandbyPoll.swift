@@ -7,25 +7,26 @@ package import Planning
 package struct StandbyPoll: Codable {
     private struct Store: Codable {
         var heartbeats = HeartbeatReader()
-        /// The last revision that its log is known to have. The segment that follows a full backup
-        /// may begin before that backup's revision.
+        /// The last revision that this store's log is known to have. The segment that follows a
+        /// full backup may begin before that backup's revision.
         var logEnd: Int64 = 0
         /// The numbers of the other clusters' last heartbeats, by UID.
         var others: [String: Int] = [:]
         var isReadable = true
     }
 
-    /// The result of the last whole listing, which holds only for the data that it was made for.
+    /// The result of the last full listing, which is valid only for the standby data that it was
+    /// made for.
     private struct Listing: Codable {
         var time: Int64
         var backup: String
         var timeline: TimelineID
         /// The auth revision of the users that the data had yet to get.
         var users: UInt64?
-        /// What `index` returned, and when it was last compared.
+        /// The result of `index`, and when it was last compared.
         var index: [String]
         var compared: Int64
-        /// Unencrypted segments are not trusted.
+        /// Whether unencrypted segments are distrusted.
         var requiresEncryption: Bool
         var warning: String?
         var notice: String?
@@ -36,7 +37,7 @@ package struct StandbyPoll: Codable {
     /// How long to wait for a new timeline's first backup, which saves loading its data twice.
     private static let firstBackupDelay = 2 * minute
 
-    /// That of the spec, which names the stores, the keys and perhaps the timeline.
+    /// The generation of the spec, which names the stores, the keys and perhaps the timeline.
     private var generation: Int64
     private let places: [String]
     private let operatorSince: Timestamp?
@@ -44,10 +45,10 @@ package struct StandbyPoll: Codable {
     private var stores: [Store]
     private var listing: Listing?
     private var cadence: BackupCadence?
-    /// Since when the standby cannot take all that the store has.
+    /// Since when the standby has been unable to apply everything in the store.
     private var unsettledSince: Int64?
 
-    /// - Parameter last: The previous poll's, which is kept as far as it still holds.
+    /// - Parameter last: The previous poll's state, which is kept as far as it is still valid.
     package init(
         after last: StandbyPoll?,
         for order: StandbyOrder,
@@ -63,7 +64,7 @@ package struct StandbyPoll: Codable {
         if last.generation == generation { listing = last.listing }
     }
 
-    /// Comes before any listing, so that the listing has all that the heartbeats name.
+    /// Call this before any listing, so that the listing has everything that the heartbeats name.
     package mutating func readHeartbeats(
         for order: StandbyOrder,
         in series: BackupSeries
@@ -80,7 +81,8 @@ package struct StandbyPoll: Codable {
         }
     }
 
-    /// Nil if it takes a whole listing to tell. A promotion always makes one.
+    /// Plans the catch-up without a full listing; nil if one is needed, as it always is for a
+    /// promotion.
     package mutating func course(
         for order: StandbyOrder,
         in series: BackupSeries
@@ -115,7 +117,7 @@ package struct StandbyPoll: Codable {
         }
         let segments = continuation()
         let hasAll = segments.last?.last ?? point.revision >= end(of: point.timeline)
-        // The listing says why the rest cannot be used.
+        // A full listing will show why the rest cannot be used.
         guard hasAll || point.isDetached || known.warning != nil else { return nil }
         if !segments.isEmpty { cadence?.saved = now }
         return StandbyCourse(
@@ -126,7 +128,7 @@ package struct StandbyPoll: Codable {
         )
     }
 
-    /// Lists the stores. The course is nil if they have nothing to follow.
+    /// Lists the stores. The plan is nil if they have nothing to follow.
     ///
     /// - Parameters:
     ///   - named: `spec.standby.timeline`.
@@ -140,14 +142,14 @@ package struct StandbyPoll: Codable {
     ) throws(StoreError) -> (course: StandbyCourse?, contents: BackupSeries.Contents) {
         listing = nil
         let now = order.now
-        // Before the listing, so that a change in between causes another.
+        // Read the index before the listing, so that a change in between causes another listing.
         let names =
             if let point = order.staged { try index(after: point, in: series) } else { [String]() }
         var contents = try series.recentContents(known: [])
         if let point = order.staged, let end = contents.omitted["\(point.timeline)"]?.before,
             end > point.revision + 1
         {
-            // These save loading the backup that follows them.
+            // These earlier segments save loading the backup that follows them.
             let needsSeal = series.hasKey && contents.hasEncryptedBackup(of: point.uid)
             let earlier = try listedSegments(after: point, in: series)
             contents.deltas += earlier.filter { $0.first < end && ($0.isSealed || !needsSeal) }
@@ -190,7 +192,7 @@ package struct StandbyPoll: Codable {
         return (course, contents)
     }
 
-    /// What the source says of the timeline that the standby has.
+    /// The source's reported state for the standby's timeline.
     package func sourceState(for order: StandbyOrder) -> SourceState? {
         guard let timeline = order.staged?.timeline else { return nil }
         let used = stores.filter { $0.heartbeats.promise?.state != .moved }
@@ -232,7 +234,7 @@ package struct StandbyPoll: Codable {
 
     private var hasHeartbeats: Bool { stores.contains { $0.heartbeats.promise != nil } }
 
-    /// A heartbeat that was only found does not show that the source still writes them.
+    /// A heartbeat that was already in the store does not show that the source still writes them.
     private func reliesOnHeartbeats(at now: Int64, isCheckDue: Bool) -> Bool {
         stores.map(\.heartbeats).contains { reader in
             guard let promise = reader.promise else { return false }
@@ -290,8 +292,8 @@ package struct StandbyPoll: Codable {
         return found
     }
 
-    /// The names whose change calls for a whole listing. A source of an earlier release announces
-    /// no backup, and perhaps no timeline.
+    /// The object names whose change calls for a full listing. A source of an earlier release
+    /// announces no backup, and perhaps no timeline.
     private func index(after point: StandbyPoint, in series: BackupSeries) throws(StoreError)
         -> [String]
     {
