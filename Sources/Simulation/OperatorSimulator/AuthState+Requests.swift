@@ -20,7 +20,7 @@ package final class PasswordAliases {
     }
 }
 
-/// What etcd's Auth service and `etcd-member snapshot restore` do, in every world.
+/// Models etcd's Auth service and `etcd-member snapshot restore` for all simulated worlds.
 extension AuthState {
     package var managedUsers: [String] {
         let prefix = UserObservation.rolePrefix
@@ -56,9 +56,9 @@ extension AuthState {
         }
     }
 
-    /// The users that a member's data gets; nil if it keeps these.
+    /// The auth state of a member's restored data, or nil if the restore leaves it unchanged.
     ///
-    /// - Parameter bug: A planted one, which leaves out a part.
+    /// - Parameter bug: An injected bug that skips part of the work.
     package func restored(
         for member: FirstMember,
         on disk: any Disk,

@@ -15,7 +15,7 @@ package struct AuthState: Hashable, Codable {
         let access: String
     }
 
-    /// All that decides what one user can do.
+    /// The state that determines one user's access.
     struct Access: Equatable {
         /// Nil if there is no such user.
         let user: User?

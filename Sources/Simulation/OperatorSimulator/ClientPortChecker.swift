@@ -27,7 +27,7 @@ struct ClientPortChecker {
         {
             promise = nil
         }
-        // Healing does not wait for a process that outlives SIGKILL, and so keeps its port.
+        // Replacement does not wait for a process that survives SIGKILL and keeps its port.
         if plan.steps.contains(.allocateMember) {
             for member in record.members where member.departure != nil {
                 if seen.member(member.name)?.killedAt != nil { excuse(member.slot.clientPort) }
@@ -48,7 +48,7 @@ struct ClientPortChecker {
         return before == ports ? nil : "clients were given ports \(before), but \(ports) serve"
     }
 
-    /// The operator found a port in use that none of its members has.
+    /// Allows the ports to change because the operator found `port` in use by a foreign process.
     mutating func excuse(_ port: Int) {
         if promise?.ports.contains(port) == true { promise = nil }
     }

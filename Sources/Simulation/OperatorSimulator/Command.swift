@@ -13,7 +13,7 @@ package enum Command: Hashable {
     /// Sets the revision from which a restored cluster continues.
     case begin(revision: Int64)
     case delete(key: String)
-    /// Ends every lease that has been granted so far.
+    /// Revokes every lease granted so far.
     case revokeLeases
     /// Replaces all users and roles.
     case auth(AuthState)

@@ -1,4 +1,4 @@
-/// What somebody wants a cluster to go back to.
+/// A restore requested in the spec.
 struct DeclaredRestore {
     let id: String
     /// The path of a snapshot file.

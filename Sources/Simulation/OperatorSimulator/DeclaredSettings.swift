@@ -2,23 +2,23 @@ import Planning
 import SeededRandom
 import SimulationKit
 
-/// What the world's spec says of how members are launched.
+/// The member settings in the simulated cluster's spec.
 struct DeclaredSettings: Hashable {
     var snapshotCount = 10_000
-    /// Milliseconds.
+    /// The heartbeat interval in milliseconds.
     var beat = 100
-    /// Milliseconds.
+    /// The election timeout in milliseconds.
     var timeout = 1_000
-    /// With a flag that no member knows.
+    /// Whether the spec has a flag that members reject at startup.
     var isNonsense = false
     var isEtcd = false
-    /// With an engine that no cluster of this world may have.
+    /// Whether the spec names an engine that the operator must reject.
     var isRefused = false
-    /// How often a restart of all members was asked for.
+    /// The number of rolling restarts requested.
     var restarts = 0
     /// The disks that members are spread over.
     var disks: [String] = []
-    /// The first of the ports that members listen on; 0: whatever the operator chooses.
+    /// The base port of the members; 0 lets the operator choose.
     var port = 0
     var tls = TLS.off
 
@@ -28,14 +28,14 @@ struct DeclaredSettings: Hashable {
         case withPlaintext = "{ mode: Auto, caGracePeriod: 20s, client: { allowPlaintext: true } }"
     }
 
-    /// The engine that no cluster may have: it is not of the version that the spec says.
+    /// A binary that the operator must reject because its version differs from the spec's.
     static let refused = "etcd-3.7"
     static let allDisks = ["/disk1", "/disk2"]
 
-    /// The flag that no member knows.
+    /// A flag that members reject at startup.
     static let nonsense = "nonsense"
 
-    /// What somebody makes of it.
+    /// Applies a random edit.
     mutating func change(_ generator: inout Generator) {
         isNonsense = false
         isRefused = false
@@ -57,7 +57,7 @@ struct DeclaredSettings: Hashable {
         }
     }
 
-    /// The lines of the spec.
+    /// The settings as YAML.
     var text: String {
         """
           restartedAt: "\(restarts)"
@@ -81,7 +81,7 @@ struct DeclaredSettings: Hashable {
         return "{ type: embedded, embedded: { compatibility: \"3.5\" } }"
     }
 
-    /// A process was started with this.
+    /// Whether a process's flags match these settings.
     func isIn(_ flags: [String: String]) -> Bool {
         let client = flags["listen-client-urls"] ?? ""
         let peer = flags["listen-peer-urls"] ?? ""
@@ -95,7 +95,7 @@ struct DeclaredSettings: Hashable {
             && (flags["compatibility"] == nil) == isEtcd
     }
 
-    /// A member is where it should be.
+    /// Whether a member's disk, port block and `restartedAt` match these settings.
     func isHome(of member: ClusterRecord.Member) -> Bool {
         (member.disk.map(disks.contains) ?? disks.isEmpty)
             && (port == 0 || member.slot.block == port)

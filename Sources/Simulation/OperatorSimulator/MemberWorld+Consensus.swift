@@ -6,11 +6,11 @@ import SeededRandom
 import SimulationKit
 import Storage
 
-/// After so many microseconds without a leader, a member campaigns.
+/// The election timeout in microseconds.
 private let patience = 1_500_000
 
-// Consensus of simulated members, by whole rounds: terms, votes and logs are as in Raft, and on the
-// disk; messages arrive at once or not at all.
+// A round-based model of Raft. Terms, votes and logs follow Raft and are persisted; messages arrive
+// instantly or not at all.
 extension MemberWorld {
     /// Lets every member send its heartbeats or campaign. Call it every 500 ms.
     package func tickMembers() {
@@ -25,7 +25,7 @@ extension MemberWorld {
             if replica.missed > 2, replica.isLeader { replica.leader = 0 }
             if process.active === replica, replica.isLeader { steerVersion(replica) }
         } else if stage.now - replica.heardAt > patience + stage.generator.below(2_000_000) {
-            // Only who campaigns forgets its leader, as in etcd's raft.
+            // Only a member that campaigns forgets its leader, as in etcd's raft.
             if !replica.isLearner { replica.leader = 0 }
             campaign(replica)
         }
@@ -36,13 +36,13 @@ extension MemberWorld {
         _ = propose(.name(replica.id, process.name), to: leader)
     }
 
-    // MARK: - Who hears whom
+    // MARK: - Connectivity
 
     private func process(of replica: Replica) -> SimulatedProcess? {
         processes.first { $0.replica === replica }
     }
 
-    /// The running process of a member, if it and another hear each other.
+    /// The running replica of `member`, if it and `other` can reach each other.
     func partner(_ member: Roster.Member, of other: Replica) -> Replica? {
         guard let process = process(of: other), !process.isStopped else { return nil }
         let found = processes.first { $0.peerURL == member.url && $0.active != nil }
@@ -56,7 +56,7 @@ extension MemberWorld {
         member.id == leader.id || partner(member, of: leader) != nil
     }
 
-    /// Whom a member follows, if it can be reached.
+    /// The member's leader, if it is reachable.
     package func leader(of replica: Replica) -> Replica? {
         if replica.isLeader { return replica }
         guard replica.leader != 0 else { return nil }
@@ -69,8 +69,8 @@ extension MemberWorld {
         return found
     }
 
-    /// A quorum confirms the leader that a member follows, and that has something decided in its
-    /// own term: before that it answers no linearizable read.
+    /// Whether the member can serve a linearizable read: a quorum confirms its leader, and the
+    /// leader has committed an entry in its own term.
     package func confirms(_ replica: Replica) -> Bool {
         guard let leader = leader(of: replica), leader.commit > 0,
             leader.log[leader.commit - 1].term == leader.term
@@ -81,7 +81,7 @@ extension MemberWorld {
         return heard >= leader.roster.quorum
     }
 
-    /// It takes part in what its quorum does.
+    /// Whether the member is responsive and part of a working quorum.
     func isServing(_ id: UInt64) -> Bool {
         processes.contains { process in
             guard let replica = process.active, replica.id == id else { return false }
@@ -89,12 +89,12 @@ extension MemberWorld {
         }
     }
 
-    /// It has a process, whatever that does.
+    /// Whether the member has a process, healthy or not.
     func runs(_ id: UInt64) -> Bool { processes.contains { $0.replica?.id == id } }
 
     // MARK: - Writing
 
-    /// What cannot be written ends the process.
+    /// Runs a WAL write. If it fails, terminates the process and returns false.
     private func survives(_ replica: Replica, _ body: () throws(WALError) -> Void) -> Bool {
         guard let process = process(of: replica) else { return false }
         do throws(WALError) {
@@ -110,13 +110,13 @@ extension MemberWorld {
         }
     }
 
-    /// The others will not have it any more.
+    /// Terminates a member that was removed from the cluster.
     private func expel(_ replica: Replica) {
         guard let process = process(of: replica) else { return }
         end(process, .code(66), SimulatedProcess.farewell)
     }
 
-    /// A round of a leader: who hears it takes what it lacks. Returns how many voters heard it.
+    /// Runs one replication round. Returns the number of voters that the leader reached.
     @discardableResult
     func spread(_ leader: Replica) -> Int {
         var heard = 0
@@ -131,7 +131,7 @@ extension MemberWorld {
             }
             guard let peer = partner(member, of: leader) else { continue }
             if peer.roster.removed.contains(leader.id) {
-                // The others' answers may come before this one.
+                // Other peers' responses may arrive before this rejection.
                 isTurnedAway = stage.generator.chance(0.5)
                 if isTurnedAway { continue }
                 expel(leader)
@@ -161,7 +161,8 @@ extension MemberWorld {
             leader.commit(to: leader.lastIndex)
         }
         if leader.roster.removed.contains(leader.id) {
-            // It stays for a second, as in etcd, in which those who hear it learn that it leaves.
+            // As in etcd, a removed leader lingers for a second, so reachable peers learn of its
+            // removal.
             for peer in leader.roster.members.compactMap({ partner($0, of: leader) })
             where catchUp(peer, with: leader) {
                 peer.commit(to: leader.commit)
@@ -183,7 +184,7 @@ extension MemberWorld {
             }
     }
 
-    /// True when it is committed; else nobody knows.
+    /// Returns true if the command was committed, and false if the outcome is unknown.
     package func propose(_ command: Command, to leader: Replica) -> Bool {
         guard survives(leader, { () throws(WALError) in try leader.append(command) }) else {
             return false
@@ -191,12 +192,13 @@ extension MemberWorld {
         let (index, term) = (leader.lastIndex, leader.term)
         spread(leader)
         let isCommitted = leader.commit >= index && leader.log[index - 1].term == term
-        // Followers learn of it now or later.
+        // Followers learn the commit index now or in a later round.
         if isCommitted, stage.generator.chance(0.5), leader.isLeader { spread(leader) }
         return isCommitted
     }
 
-    /// One change of the members at a time, and only while they are well.
+    /// Throws if a membership change is pending, or the log ends in an uncommitted entry of an
+    /// older term.
     func mayReconfigure(_ leader: Replica) throws(MemberError) {
         if leader.pending.contains(where: \.isReconfiguration) {
             throw MemberError(.notYet, "etcdserver: too many requests")
@@ -206,7 +208,7 @@ extension MemberWorld {
         }
     }
 
-    // MARK: - Electing
+    // MARK: - Elections
 
     func campaign(_ candidate: Replica, isForced: Bool = false) {
         guard !candidate.isLearner, !candidate.roster.removed.contains(candidate.id) else {
@@ -254,7 +256,8 @@ extension MemberWorld {
         spread(candidate)
     }
 
-    /// A learner, or one that was removed, can only hear that it was.
+    /// Handles the election timeout of a learner or removed member: it exits if it learns that it
+    /// was removed.
     private func askAround(_ replica: Replica) {
         let others = replica.roster.members.compactMap { partner($0, of: replica) }
         if replica.roster.removed.contains(replica.id)

@@ -78,12 +78,12 @@ extension MemberWorld {
         campaign(transferee, isForced: true)
     }
 
-    /// The member's revision once it has applied all that the leader has committed.
+    /// The member's revision once it has applied the leader's commit index.
     package func currentRevision(
         of replica: Replica,
         following leader: Replica
     ) throws(MemberError) -> Int64 {
-        // The request has time for some heartbeats.
+        // The request's timeout spans several heartbeats.
         for _ in 0..<10 where replica.applied < leader.commit && leader.isLeader { spread(leader) }
         guard replica.applied >= leader.commit else {
             throw MemberError(.unclear, "etcdserver: request timed out")

@@ -3,7 +3,7 @@ import Planning
 
 /// The files that a simulated member creates when it starts.
 extension MemberWorld {
-    /// It holds nothing: a simulated member has everything in its log.
+    /// Creates an empty backend file. A simulated member keeps all its state in the WAL.
     package func createDatabase(in data: String, on disk: any Disk) throws(DiskError) {
         let path = data + SimulatedProcess.database
         guard try disk.status(path) == nil else { return }
@@ -11,10 +11,11 @@ extension MemberWorld {
         try disk.replace(path, with: [])
     }
 
-    /// An empty directory: the flags say what becomes of it. False when the process has ended.
+    /// Creates the WAL in an empty data directory, bootstrapping or joining as the flags say.
+    /// Returns false if the process exited.
     ///
-    /// - Parameter willCreate: Takes the IDs of the member and its cluster, and the size of a new
-    ///   cluster.
+    /// - Parameter willCreate: Receives the member ID, the cluster ID and, for a new cluster, its
+    ///   size.
     package func createLog(
         of process: SimulatedProcess,
         on disk: any Disk,
@@ -52,7 +53,7 @@ extension MemberWorld {
         }
         let others = cluster.map(\.url).filter { $0 != process.peerURL }
         let peer = processes.first { (other: SimulatedProcess) -> Bool in
-            // Without a leader its peers may wait for just this one.
+            // An unmanaged member also joins through leaderless peers, which may need its vote.
             others.contains(other.peerURL) && areConnected(process.data, other.data)
                 && process.canConnect(with: other)
                 && (other.active?.leader ?? 0 != 0 || process.parent < 0 && other.active != nil)

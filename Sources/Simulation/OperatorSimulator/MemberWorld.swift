@@ -10,7 +10,7 @@ package protocol MemberWorld: AnyObject {
     /// No member can write to its disk.
     var isFull: Bool { get }
 
-    /// Tells this world's lines of the trace from those of another on the same stage.
+    /// Distinguishes this world's trace lines from those of other worlds in the same simulation.
     var tracePrefix: String { get }
 
     /// Whether the members on these data directories can reach each other.
@@ -28,7 +28,7 @@ extension MemberWorld {
     }
 }
 
-/// FNV-1a of a text, for the digest.
+/// The FNV-1a hash of `text`, for the digest.
 private func fingerprint(_ text: String) -> UInt64 {
     text.utf8.reduce(0xCBF2_9CE4_8422_2325) { ($0 ^ UInt64($1)) &* 0x0000_0100_0000_01B3 }
 }

@@ -2,8 +2,8 @@ import ClusterAPI
 package import Planning
 
 extension Observation {
-    /// Gives a healthy cluster a backup of a moment ago. No simulated spec names a store, and
-    /// without a backup the planner never purges the trash.
+    /// The observation with a fake recent backup if the cluster is healthy. No simulated spec names
+    /// a backup store, and without a backup the planner never purges the trash.
     package var withInventedBackup: Observation {
         guard case .read(let known) = record, VoterSet(self).isFullyHealthy else { return self }
         var seen = self

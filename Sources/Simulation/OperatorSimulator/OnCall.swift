@@ -4,21 +4,21 @@ import Planning
 import SimulationKit
 import StorageDoubles
 
-/// Somebody who reads the cluster's status now and then, and does what it and the runbook say where
-/// the operator may not help itself.
+/// A simulated on-call engineer who polls the cluster's status and follows the runbook when the
+/// operator needs manual help.
 final class OnCall {
     private unowned let world: OperatorWorld
-    /// The id of the cluster whose recovery he has agreed to.
+    /// The ID of the cluster whose recovery was approved.
     private(set) var consent: String?
 
-    /// What a file that was lost is called in the copy that he keeps of it.
+    /// The suffix of the engineer's backup copy of a lost file.
     static let copySuffix = ".kept"
 
     init(_ world: OperatorWorld) { self.world = world }
 
-    /// Agrees to each recovery that the policy `Manual` asks about, a minute later at most.
+    /// Approves, within a minute, each recovery that waits under the `Manual` policy.
     ///
-    /// - Parameter declare: Writes the spec anew.
+    /// - Parameter declare: Rewrites the spec.
     func answerQuestions(by declare: @escaping () -> Void) {
         world.stage.plan(in: 60_000_000) { [unowned self] in
             if let status = world.status, let id = status.clusterID, id != consent,
@@ -34,8 +34,8 @@ final class OnCall {
         }
     }
 
-    /// Puts lost files back as "Operator files are lost" says, if they keep the operator from
-    /// its work. He takes his time, so that it has to mend by itself what it can.
+    /// Restores lost files as the runbook's "Operator files are lost" describes, if the cluster is
+    /// not ready. The long delay forces the operator to repair what it can by itself.
     func putBackStamps() {
         world.stage.plan(in: 600_000_000) { [unowned self] in
             if world.status?.condition(.ready)?.status != .true {
@@ -64,7 +64,7 @@ final class OnCall {
         }
     }
 
-    /// Only where the one is there and the other is not.
+    /// Copies `source` only if it exists and `path` does not.
     private func copy(_ source: String, to path: String) throws(DiskError) {
         guard try world.disk.status(path) == nil, try world.disk.status(source) != nil else {
             return

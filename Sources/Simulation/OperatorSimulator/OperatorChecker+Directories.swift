@@ -4,7 +4,7 @@ import SimulationKit
 import Storage
 import StorageDoubles
 
-/// What becomes of directories.
+/// Checks on moved and deleted directories.
 extension OperatorChecker {
     func moves(_ from: String, to: String) {
         checkUse(of: from)
@@ -22,7 +22,8 @@ extension OperatorChecker {
         report(Self.needed, "\(from) was moved to \(to), but belongs to a current member")
     }
 
-    /// Rule 12: who has taken the lock, or was started by the operator itself.
+    /// Rule 12: no directory is moved while in use, that is, while a process holds its lock or was
+    /// started on it by the operator.
     private func checkUse(of path: String) {
         let user = world.processes.first { process in
             (process.data == path || process.data.hasPrefix(path + "/"))
@@ -32,15 +33,15 @@ extension OperatorChecker {
         report(Self.used, "\(path) was moved while process \(user.id) was using \(user.data)")
     }
 
-    /// Who belongs to the cluster, as whoever runs knows it, else as the newest log on disk.
+    /// The membership according to the running members, or else the newest WAL on disk.
     private func membership() -> (clusterID: UInt64, Roster)? {
-        // One whose first member has not started yet has taken the place of all that run.
+        // A rebuilt cluster supersedes all running members, even before its seed has started.
         if let record = world.record, let id = UInt64(record.clusterID, radix: 16),
             successors[id] != nil
         {
             return newestLog(record).map { ($0.clusterID, $0.story.roster) }
         }
-        // Guests are members too, and know it first where ours have just joined.
+        // Include adopted members, which are more up to date than newly joined managed ones.
         let own = world.processes.filter { $0.parent != 0 }.compactMap(\.replica)
         if let newest = own.filter(isOfNewest).max(by: { $0.commit < $1.commit }) {
             return (newest.clusterID, newest.roster)
@@ -49,7 +50,7 @@ extension OperatorChecker {
         return (newest.clusterID, newest.story.roster)
     }
 
-    /// The newest of the voters' logs, where a majority of them can be read.
+    /// The newest voter WAL, or nil unless a majority of them are readable.
     func newestLog(_ record: ClusterRecord) -> Replica.Log? {
         let voters = record.members.filter(\.isVoter)
         let logs = voters.compactMap(world.log).filter {
@@ -66,8 +67,8 @@ extension OperatorChecker {
         report(Self.deletion, "\(path) was deleted")
     }
 
-    /// Of a member that has left the only cluster that there ever was, and whose members' logs have
-    /// all that was acknowledged: the disk has run full (9).
+    /// Whether a full disk justifies deleting this WAL (rule 9): it is in the trash, the cluster
+    /// was never rebuilt, and the current members' WALs hold every acknowledged write.
     private func isSpent(_ path: String) -> Bool {
         guard path.hasPrefix(world.trash + "/"), clusters.count <= 1, given.isEmpty,
             let record = world.record
@@ -76,7 +77,7 @@ extension OperatorChecker {
         return acknowledged.keys.allSatisfy(known.contains)
     }
 
-    /// An attempt to build the first member of a new cluster was cut off: nothing has run in it.
+    /// Whether the path belongs to a partly built seed, which has never run.
     private func isOfSeed(_ path: String) -> Bool {
         world.record?.seedNames.contains { path.hasPrefix("\(world.membersFolder)/\($0)/") } == true
     }

@@ -1,4 +1,4 @@
-/// What it checks, by the names that violations and `--ignore` have.
+/// The names of the checks, as used in violations and by `--ignore`.
 extension OperatorChecker {
     static let loss = "no acknowledged write is lost"
     static let end = "members end with all that was acknowledged"

@@ -10,46 +10,46 @@ import StorageDoubles
 /// refer to the rules in Sources/Docs.docc/Safety.md.
 final class OperatorChecker: @unchecked Sendable {  // because one thread drives the world
     unowned let world: OperatorWorld
-    /// Members that once began with an empty log.
+    /// Members that have started with an empty WAL.
     private var begun: Set<UInt64> = []
-    /// The clusters that there were under the one name, oldest first.
+    /// The IDs of all clusters that have had this name, oldest first.
     private(set) var clusters: [UInt64] = []
-    /// Members of the very first.
+    /// The initial size of the first cluster.
     private var first = 0
-    /// The newest that has acknowledged a write.
+    /// The index in `clusters` of the newest cluster that has acknowledged a write.
     private var newest = 0
     private(set) var acknowledged: [String: String] = [:]
-    /// By their clusters' ids.
+    /// Rebuilt clusters that have not started yet, by cluster ID.
     private(set) var successors: [UInt64: Successor] = [:]
     /// The puts of the seeds that were built before their restores began, by cluster ID.
     private var preparedSeeds: [UInt64: [Command]] = [:]
-    /// What was asked for, by the ids of restores.
+    /// The expected key-value pairs, by restore ID.
     private var wanted: [String: [String: String]] = [:]
-    /// Keys that the cluster had before each restore that was carried out, by its id.
+    /// The keys that the cluster had before each completed restore, by restore ID.
     private(set) var given: [String: Set<String>] = [:]
-    /// Who was the first to be launched with what nobody comes up with, by generation.
+    /// The first member started with a broken configuration, by generation.
     private var victims: [Int64: (name: String, joins: Bool)] = [:]
     /// Data directories of members that the operator has stopped and not started again.
     private var stopped: Set<String> = []
     private var learners = 0
-    /// The next ordinal by the record, and how many members it had planned and lost with its files.
+    /// The record's next ordinal, and the number of planned members lost with the operator's files.
     private var ordinals = (next: 0, forgotten: 0)
-    /// Voters that the operator took away and that do not serve again: how and when, by their ids.
+    /// Voters that the operator disrupted and that have not recovered: how and when, by member ID.
     private var away: [UInt64: (how: String, at: Int)] = [:]
-    /// Orders that were given, and the one that was answered as done and not followed by another.
+    /// The number of commands issued. `kept` is the latest one, once it is confirmed.
     private var orders = 0
     private var kept: ClusterCommand?
-    /// Somebody has asked for the cluster's deletion in a way that counts.
+    /// Whether a user validly requested the cluster's deletion.
     private var mayBeDeleted = false
     private var deletionAskedAt: Int?
-    /// What the operator knew of the spec when it decided last.
+    /// The spec's state at the last reconcile.
     private var isPaused = false
     private var isHibernating = false
-    /// Who said that it serves when a defragmentation was decided, which is done beside the passes.
+    /// The members that reported healthy when the background defragmentation was planned.
     private var saidBefore: Set<EtcdMemberID> = []
-    /// Whose data was wrong when the alarm CORRUPT was raised.
+    /// The members whose data had diverged when the CORRUPT alarm was raised.
     private var rotten: Set<UInt64> = []
-    /// The ids of the clusters whose recovery somebody has agreed to.
+    /// The IDs of the clusters whose recovery a user approved.
     var agreedRecoveries: Set<String> = []
 
     init(_ world: OperatorWorld) { self.world = world }
@@ -60,11 +60,11 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
 
     var count: Int { acknowledged.count }
 
-    // MARK: - What members do
+    // MARK: - Member events
 
-    /// A member makes itself an empty log.
+    /// Records that a member creates an empty WAL.
     ///
-    /// - Parameter count: The members of a new cluster; nil: it joins one.
+    /// - Parameter count: The size of a new cluster, or nil if the member joins an existing one.
     func begins(_ id: UInt64, of cluster: UInt64, asOneOf count: Int? = nil) {
         if !begun.insert(id).inserted {
             report(
@@ -75,7 +75,7 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         guard let count, !clusters.contains(cluster) else { return }
         if clusters.isEmpty {
             first = count
-            // The order to delete may have come before the first log was made.
+            // The delete command may have arrived before the first WAL was created.
             mayBeDeleted = mayBeDeleted && world.isUndeclared
         } else {
             let id = String(cluster, radix: 16)
@@ -94,14 +94,15 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         newest = max(newest, generation)
     }
 
-    /// It belongs to the last cluster that there was.
+    /// Whether the replica belongs to the newest cluster.
     func isOfNewest(_ replica: Replica) -> Bool { replica.clusterID == clusters.last }
 
     func raisesCorrupt() {
         rotten = Set(world.processes.compactMap(\.replica).filter(\.isRotten).map(\.id))
     }
 
-    /// Where all are wrong alike nobody can tell.
+    /// Reports an alarm disarmed while a diverged member still votes. If all voters diverged alike,
+    /// the operator cannot detect it.
     func disarmsCorrupt(_ roster: Roster) {
         let voters = roster.voters.map(\.id)
         let sound = world.processes.compactMap(\.replica).filter { !$0.isRotten }.map(\.id)
@@ -114,9 +115,9 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         )
     }
 
-    // MARK: - What is ordered
+    // MARK: - User commands
 
-    /// Somebody gives an order. Whatever was promised before, this may come true from now on.
+    /// Records a user's command. It may take effect at any time, overriding earlier ones.
     func asks(_ command: ClusterCommand) -> (ClusterCommand, number: Int) {
         orders += 1
         if kept != command { kept = nil }
@@ -125,12 +126,12 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         return (command, orders)
     }
 
-    /// The spec is gone, maybe while an order to delete waits.
+    /// Records that the spec was removed, possibly while a delete command is pending.
     func undeclares() {
         if let asked = deletionAskedAt, world.stage.now - asked < 60_000_000 { mayBeDeleted = true }
     }
 
-    /// The order is done, says the operator.
+    /// Records that the operator confirmed a command as done.
     func answers(_ order: (command: ClusterCommand, number: Int)) {
         guard order.number == orders else { return }
         kept = order.command
@@ -142,7 +143,7 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         if isPaused, let step = plan.steps.first {
             report(Self.pause, "the operator planned to \(step)")
         }
-        // Those of somebody else's that serve still need ours.
+        // During adoption, the adopted members still need the managed ones for quorum.
         let adopts = if case .read(let record) = seen.record { record.isAdopting } else { false }
         isHibernating = seen.spec.replicas == 0 && !adopts
         if let occasion = plan.replacementOccasion { world.stage.count(occasion) }
@@ -167,12 +168,12 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         }
     }
 
-    /// Whatever was known of a cluster that had never run is lost, and so is what was ordered.
+    /// Forgets the confirmed command, because the record of a never-started cluster was lost.
     func forgetsOrders() {
         kept = nil
     }
 
-    /// The cluster's files were moved away.
+    /// Records that the cluster's files were moved to the trash.
     func forgetsCluster() {
         if !mayBeDeleted { report(Self.unasked, "the cluster's files were moved to the trash") }
         clusters = []
@@ -189,7 +190,7 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         kept = nil
     }
 
-    /// Something is done that shows outside the operator's own files.
+    /// Records an action with effects outside the operator's own files.
     func acts(_ what: @autoclosure () -> String) {
         if isPaused { report(Self.pause, what()) }
     }
@@ -205,7 +206,7 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         )
     }
 
-    /// Before its process is there.
+    /// Checks a launch before its process exists.
     func launches(_ data: String, _ arguments: [String], by program: String) {
         if program.hasSuffix("/\(DeclaredSettings.refused)") {
             report(Self.admission, "\(data) was started with the rejected binary \(program)")
@@ -231,13 +232,13 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
             )
         }
         forgetsTrial(of: next)
-        // Whoever is down anyway may be tried with anything.
+        // A member that is already down may be started with any configuration.
         let isTaken = stopped.remove(data) != nil
         guard isTaken || world.launches[next.name] == nil,
             next.flags[DeclaredSettings.nonsense] != nil, let record = world.record,
             record.phase == .bootstrapped,
             let generation = record.rollout?.target.metadata.generation,
-            // Some are started with what was rolled out before.
+            // Some members are started with the previous rollout's configuration.
             record.member(next.name).map({ !record.isLaunchedOtherwise($0) }) ?? true
         else { return }
         // A member that was scaled down, or that a user removed, had not failed often enough.
@@ -256,8 +257,8 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         }
     }
 
-    /// A joiner is started otherwise before anybody has given the roll-out up: more members are
-    /// wanted than one is changed for. It had not failed often enough to tell.
+    /// Forgets a failed learner that is restarted with another configuration before the rollout has
+    /// halted, as in a scale-up. It had not failed often enough to prove the configuration broken.
     private func forgetsTrial(of next: SimulatedProcess) {
         guard next.flags[DeclaredSettings.nonsense] == nil, let rollout = world.record?.rollout,
             rollout.halted == nil, let first = victims[rollout.target.metadata.generation],
@@ -266,7 +267,8 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         victims[rollout.target.metadata.generation] = nil
     }
 
-    /// How a joiner has failed nobody knows any more: it never had anything, and another may come.
+    /// Forgets failed learners once the operator has lost their failure history. They held no data,
+    /// so another may be tried.
     func forgetsJoiners() {
         victims = victims.filter { !$0.value.joins }
     }
@@ -278,13 +280,13 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         )
     }
 
-    // MARK: - Who is taken away
+    // MARK: - Disruptions
 
-    /// A running process is asked to end.
+    /// Records that the operator asks a running process to stop.
     func stops(_ process: SimulatedProcess, _ run: OperatorRun) {
         acts("process \(process.id) of \(process.name) was stopped")
         stopped.insert(process.data)
-        // Whoever has to stop for another reason has not failed.
+        // A learner stopped for another reason has not failed.
         if world.record?.desired != .up {
             victims = victims.filter { !$0.value.joins || $0.value.name != process.name }
         }
@@ -314,7 +316,7 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         weakens(replica.id, run, leaving: voters.subtracting([replica.id]), of: voters.count)
     }
 
-    /// The members are told to change something.
+    /// Records a mutating request to the members.
     func changes() {
         acts("the operator sent a mutating request to the members")
     }
@@ -335,7 +337,7 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         takesAway(replica.id, "defragmented", run)
         let voters = run.voters
         let rest = voters.subtracting([replica.id])
-        // Where all others serve there will be no better moment.
+        // If all other voters are healthy, waiting would not help.
         let serving = rest.count { saidBefore.contains(EtcdMemberID($0)) }
         if serving < rest.count, serving < voters.count / 2 + 1 {
             let name = String(replica.id, radix: 16)
@@ -346,7 +348,7 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         }
     }
 
-    /// Rule 13: one at a time, until it serves again or is no voter any more.
+    /// Rule 13: disrupt one voter at a time, until it is healthy again or no longer a voter.
     private func takesAway(_ id: UInt64, _ how: String, _ run: OperatorRun) {
         notices()
         let name = String(id, radix: 16)
@@ -362,13 +364,12 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         if run.disruptions > 1 {
             report(Self.single, "\(name) was \(how) after another disruption in the same reconcile")
         }
-        // Who did not serve anyway is not kept from it by a change of leader or of its files.
+        // A leadership transfer or defragmentation does not disrupt an already unhealthy member.
         if isServing || how == Self.restarted { away[id] = (how, world.stage.now) }
     }
 
-    /// Time has passed: who serves again, also if it only says so, or is no voter any more, is away
-    /// no longer; and who has not come back for so long that it counts as a member that fails does
-    /// that by itself. So does a member whose process somebody else has ended since.
+    /// Expires disruptions. One ends when the member is or reports healthy, is no longer a voter,
+    /// has been down long enough to count as failed, or was terminated by something else.
     func notices(_ said: Set<EtcdMemberID> = []) {
         guard !away.isEmpty else { return }
         let listed = world.newestRoster?.voters.map(\.id)
@@ -382,7 +383,8 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
 
     private static let restarted = "restarted"
 
-    /// What the members said in the same pass is what the operator can know.
+    /// Checks quorum against the health reported in this reconcile, which is all the operator can
+    /// know.
     private func weakens(
         _ id: UInt64,
         _ run: OperatorRun,
@@ -390,7 +392,7 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         of count: Int
     ) {
         let serving = rest.count { run.said.contains(EtcdMemberID($0)) }
-        // Where nobody serves there is nothing to take away.
+        // Disrupting a member that did not respond costs no availability.
         guard serving < count / 2 + 1, !run.silent.contains(id) else { return }
         report(
             Self.quorum,
@@ -400,27 +402,27 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
 
     func adds() { learners += 1 }
 
-    // MARK: - New clusters in the place of old ones
+    // MARK: - Rebuilt clusters
 
-    /// What a new cluster begins with, until its first member runs.
+    /// The initial state of a rebuilt cluster, kept until its seed runs.
     struct Successor {
         let store: [String: String]
-        /// The id of the restore that it is made for; nil: too many members were lost.
+        /// The restore's ID, or nil for a recovery from quorum loss.
         let restore: String?
-        /// What the old one had got to.
+        /// The old cluster's revision.
         let revision: Int64
-        /// What was acknowledged by that and is known to somebody.
+        /// The keys that the old cluster acknowledged and that survive on some member.
         let known: Set<String>
     }
 
-    /// The first member of a new cluster is made. Its operator may die before it knows that, and
-    /// make it again, or may have to leave it at that.
+    /// Records that a seed was built. The operator may crash before persisting that, and then build
+    /// it again or abandon it.
     func makes(_ clusterID: UInt64, with puts: [Command]) {
         if world.record?.recovery?.phase != .building, world.record?.reservedSeed != nil {
             preparedSeeds[clusterID] = puts
             return
         }
-        // Who had just begun to fail is gone, and nobody else knows.
+        // The rebuild discards the failing members and their failure history.
         victims = [:]
         if clusters.contains(clusterID) {
             let id = String(clusterID, radix: 16)
@@ -460,10 +462,10 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         makes(id, with: puts)
     }
 
-    /// What an ordered restore keeps of the members that it ends.
+    /// The key-value pairs in a restore's safety backup.
     private func savedStore(_ record: ClusterRecord) -> [String: String] {
         if let names = record.recovery?.deferred?.members {
-            // Their directories go to the trash, and `checkSafetyBackups` sees that one is saved.
+            // Their directories go to the trash; `checkSafetyBackups` verifies that one is saved.
             let logs = names.compactMap(record.member).compactMap(world.log)
             let newest = logs.max { ($0.lastTerm, $0.lastIndex) < ($1.lastTerm, $1.lastIndex) }
             return newest?.story.store ?? [:]
@@ -489,18 +491,18 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         }
     }
 
-    /// Somebody wants the cluster to go back to what a snapshot holds.
+    /// Records the data that a requested restore must produce.
     func wants(_ restore: DeclaredRestore) {
         guard let bytes = try? world.disk.read(restore.file) else { return }
         wanted[restore.id] = SimulatedSnapshot(reading: bytes).story.store
     }
 
-    /// A member has started. With the first of a new cluster the old one is over.
+    /// Records that a member started. The start of a seed ends the old cluster.
     func runs(_ replica: Replica) {
         begun.insert(replica.id)
         guard let next = successors.removeValue(forKey: replica.clusterID) else { return }
         clusters.append(replica.clusterID)
-        // Who was taken over and never heard that it has left finds nobody who could tell it.
+        // Adopted members that never learned of their removal now have no peer to learn it from.
         world.dismissGuests()
         if replica.story.revision <= next.revision {
             report(
@@ -521,7 +523,7 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         acknowledged = next.store
     }
 
-    /// A user may go back to all that there was before each restore.
+    /// Checks that each restore's safety backup holds all the keys that existed before it.
     private func checkSafetyBackups() {
         for (id, keys) in given.sorted(by: { $0.key < $1.key }) where !keys.isEmpty {
             let bytes = try? world.disk.read("\(world.root)/backup/safety/\(id).db")
@@ -535,7 +537,7 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         }
     }
 
-    // MARK: - In the end
+    // MARK: - Final checks
 
     func checkEnd(_ replicas: [Replica], _ record: ClusterRecord) {
         for replica in replicas { check(replica.story, of: replica.data) }
@@ -550,7 +552,7 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         }
     }
 
-    /// Where the cluster waits for somebody who decides, what he decides about is all there.
+    /// Checks that a cluster awaiting a user's decision still has every acknowledged write.
     func checkLogs(_ record: ClusterRecord) {
         if let newest = newestLog(record) { check(newest.story, of: "the newest WAL") }
     }

@@ -6,7 +6,7 @@ import SeededRandom
 import SimulationKit
 import StorageDoubles
 
-/// What happens to a world of the operator, as the schedule says.
+/// Injects the scheduled faults into an operator world.
 final class OperatorMischief {
     private unowned let world: OperatorWorld
     private lazy var schedule = FaultSchedule(world.stage, rates) {
@@ -16,7 +16,7 @@ final class OperatorMischief {
         return happens
     }
     private let rates: FaultRates
-    /// What is declared, unless the spec is broken or gone.
+    /// The spec's replica count, unless the spec is invalid or missing.
     private(set) var replicas: Int
     private var isPaused = false
     private var deletes = false
@@ -40,7 +40,7 @@ final class OperatorMischief {
 
     private var isStopped: Bool { schedule.isStopped }
 
-    /// Nothing is wrong any more but what was destroyed and what hangs.
+    /// Heals all faults except destroyed data and hung processes.
     func stop() {
         schedule.stop()
         world.hiddenFolder = nil
@@ -61,7 +61,7 @@ final class OperatorMischief {
         isPaused = false
         deletes = false
         if replicas == 0 { replicas = world.options.replicas }
-        // What was halted goes on only when something is changed.
+        // A halted rollout resumes only after a spec change.
         if settings != DeclaredSettings() || world.record?.rollout?.halted != nil {
             settings.isNonsense = false
             settings.isRefused = false
@@ -74,11 +74,11 @@ final class OperatorMischief {
         if rates[.lostStamp] > 0 { onCall.putBackStamps() }
     }
 
-    /// An operator that is not there, or not yet, has to be told again; and one that was told
-    /// something else a moment before.
+    /// Repeats the `up` command every minute, in case the operator was not running or had just
+    /// received another command.
     private func orderUp() {
         if let file = restore?.file, (try? world.disk.status(file)) ?? nil == nil {
-            // It went with the cluster that had kept it, as the operator says.
+            // The snapshot was deleted along with its cluster, which the operator reports.
             restore = nil
             declare()
         }
@@ -86,7 +86,7 @@ final class OperatorMischief {
         world.stage.plan(in: 60_000_000) { [unowned self] in orderUp() }
     }
 
-    /// It lasts for a while.
+    /// Schedules `heal` after a random number of seconds.
     private func forWhile(
         _ seconds: ClosedRange<Int>,
         _ generator: inout Generator,
@@ -107,7 +107,7 @@ final class OperatorMischief {
     private func inject(_ fault: Fault, _ generator: inout Generator) -> Bool {
         let world = world
         switch fault {
-        // Nobody but the record knows whose cluster it is before one of ours is in it.
+        // Until a managed member has joined, only the record identifies an adopted cluster.
         case .lostFiles where !world.guests.isEmpty: return false
         case .operatorKill, .operatorCrash, .machinePowerLoss, .secondOperator, .lostFiles:
             return disturbOperator(fault, &generator)
@@ -121,13 +121,13 @@ final class OperatorMischief {
                 victim.isOnHungDisk = true
                 return forWhile(1...1200, &generator) { world.healDisk(of: victim) }
             }
-            // Some never go on.
+            // Some stopped processes never resume.
             guard generator.chance(0.6) else { return true }
             return forWhile(1...120, &generator) { victim.isStopped = victim.isOnHungDisk }
         case .wipe, .damage, .rot: return destroy(fault, &generator)
         case .lostStamp: return loseStamp(&generator)
         case .lostDatabase:
-            // Of more than one the operator only tells.
+            // If several members lose their backend, the operator only reports it.
             guard let victim = member(&generator), victim.replica != nil,
                 world.withoutDatabase.isEmpty
             else { return false }
@@ -145,7 +145,7 @@ final class OperatorMischief {
             return forWhile(1...200, &generator) { world.unreadableFolder = nil }
         case .fullVolume:
             world.isFull = true
-            // So long that the operator has to make room.
+            // Sometimes long enough that the operator must free space.
             let longest = generator.chance(0.1) ? 1200 : 60
             return forWhile(1...longest, &generator) { world.isFull = false }
         case .operatorCutOff:
@@ -198,7 +198,7 @@ final class OperatorMischief {
         case .restore: return restore(&generator)
         case .corruptAlarm: return raiseCorrupt(&generator)
         case .fullStore:
-            // Something was written, or it would not be full.
+            // A store can only fill up after a write.
             guard let victim = member(&generator), let replica = victim.replica,
                 world.alarms.isEmpty, let leader = world.leader(of: replica),
                 world.propose(.put(key: "full\(world.stage.now)", value: "1"), to: leader)
@@ -236,21 +236,21 @@ final class OperatorMischief {
         return true
     }
 
-    /// Somebody's data is lost for good, at most as much as can be healed.
+    /// Destroys one member's data, but never more than the operator can repair.
     private func destroy(_ fault: Fault, _ generator: inout Generator) -> Bool {
         guard let victim = member(&generator), victim.replica != nil,
             world.record?.phase == .bootstrapped, world.isAsRecorded
         else { return false }
-        // What was never seen to have a log cannot be missed: whoever joins may try again.
+        // The operator cannot notice the loss of a WAL it never saw: a learner may just retry.
         guard world.record?.member(victim.name)?.hasLog == true else { return false }
         let intact = world.intactStayingVoters
-        // One is left, and those that agree stay a majority of all.
+        // Keep one intact voter, and keep the voters with matching data a majority.
         let rotten = world.rottenCount
         let voters = world.record?.members.count(where: \.isVoter) ?? 0
         guard intact > 1, fault == .rot ? (intact - rotten - 1) * 2 > voters : rotten == 0 else {
             return false
         }
-        // Nobody goes on without those who may know more, if he knows of them.
+        // The operator does not recover without known unmanaged voters, which may have newer data.
         let visitors = world.visitors.count
         let known = Set((world.record?.unmanagedVoters ?? []).map(\.id))
         guard
@@ -271,7 +271,7 @@ final class OperatorMischief {
                     (folder, in: victim.data + "/member"),
                 ])
                 try world.disk.removeAll(place.0)
-                // All of it, also when the power fails a moment later.
+                // Make the wipe survive a power loss.
                 try world.disk.syncDirectory(place.in)
             case .damage:
                 guard let name = try world.disk.list(folder).first(where: { $0.hasSuffix(".wal") })
@@ -288,7 +288,7 @@ final class OperatorMischief {
         return true
     }
 
-    /// One of the small files goes that tell whose disk and whose data it is.
+    /// Deletes one of the marker files that identify the owner of a disk or data directory.
     private func loseStamp(_ generator: inout Generator) -> Bool {
         let folders = world.memberFolders
         guard !folders.isEmpty, world.record?.phase == .bootstrapped else { return false }
@@ -308,7 +308,8 @@ final class OperatorMischief {
         return true
     }
 
-    /// A leader that differs itself names those who are right, and some etcds name the id 0.
+    /// Raises a CORRUPT alarm for an arbitrary ID: a diverged leader blames correct members, and
+    /// some etcd versions report ID 0.
     private func raiseCorrupt(_ generator: inout Generator) -> Bool {
         guard let leader = world.processes.compactMap(\.active).first(where: \.isLeader),
             world.confirms(leader), !world.alarms.contains(where: { $0.kind == .corrupt })
@@ -320,8 +321,8 @@ final class OperatorMischief {
         return true
     }
 
-    /// What was put away, or what stands still, is started by somebody, maybe where no process
-    /// table shows it.
+    /// Starts a stray process on a trashed or idle data directory, possibly hidden from the process
+    /// table.
     private func raiseGhost(_ generator: inout Generator) -> Bool {
         let isHidden = generator.chance(0.5)
         let folder = generator.chance(0.5) ? world.trash : world.membersFolder
@@ -333,7 +334,7 @@ final class OperatorMischief {
     }
 
     private func raiseGhost(_ place: String, isHidden: Bool) -> Bool {
-        // `world-3`, and in the trash `<when>-world-3`
+        // Named `world-3`, or `<when>-world-3` in the trash.
         let ordinal = place.split(separator: "-").last.map(String.init) ?? ""
         let data = place + "/data"
         guard let arguments = world.launches["world-\(ordinal)"],
@@ -344,18 +345,18 @@ final class OperatorMischief {
         return true
     }
 
-    /// Somebody copies disks and mixes two of them up.
+    /// Swaps two members' directories, like a user who mixes up copied disks.
     private func swap(_ generator: inout Generator) -> Bool {
         let all = world.processes.filter { $0.parent > 0 }.sorted { $0.data < $1.data }
         guard all.count > 1, world.record?.phase == .bootstrapped else { return false }
         let first = generator.below(all.count)
         let second = (first + 1 + generator.below(all.count - 1)) % all.count
-        // Or no more of them than the data.
+        // Swap the whole member directories, or only their data directories.
         let isWhole = generator.chance(0.7)
         let places = [all[first], all[second]].map { process in
             isWhole ? String(process.data.dropLast("/data".count)) : process.data
         }
-        // Who has just been started may have made no directory for its data yet.
+        // A member that has just started may have no data directory yet.
         let areThere = places.allSatisfy { place in
             ((try? world.disk.status(place)) ?? nil) != nil
         }
@@ -371,25 +372,26 @@ final class OperatorMischief {
         } catch {
             return false
         }
-        // Some of them look at what they have copied.
+        // Sometimes the user starts a member on the copy.
         if isWhole, generator.chance(0.3) {
             _ = raiseGhost(places[0], isHidden: generator.chance(0.5))
         }
         return true
     }
 
-    /// Somebody uses `etcdctl member remove`.
+    /// Simulates a user running `etcdctl member remove`.
     private func removeByHand(_ generator: inout Generator) -> Bool {
-        // Whoever declares a cluster to be taken over leaves alone the member that he names.
+        // A user does not remove the member named as the endpoint of a pending adoption.
         if !world.guests.isEmpty, world.record == nil { return false }
         let leader = world.processes.compactMap(\.active).first(where: \.isLeader)
-        // The last of two may lose power before it knows for sure, and nobody could help it.
+        // With two voters, the remaining one may lose power before it persists the removal's commit
+        // index, which the operator cannot repair.
         guard let leader, leader.roster.voters.count > 2, world.confirms(leader),
             world.rottenCount == 0
         else { return false }
         let others = leader.roster.voters.filter { $0.id != leader.id }
         let victim = generator.pick(others)
-        // The last one of the operator's would leave it nobody to ask.
+        // Removing the last managed member would leave the operator no member to query.
         let own = leader.roster.voters.filter { voter in
             !world.visitors.contains { $0.id == voter.id }
         }
@@ -402,7 +404,7 @@ final class OperatorMischief {
         return world.propose(.remove(victim.id), to: leader)
     }
 
-    /// Somebody uses `etcdctl member add`, which takes that all others are well.
+    /// Simulates a user running `etcdctl member add`, which requires all voters to be healthy.
     private func addByHand(_ generator: inout Generator) -> Bool {
         let leader = world.processes.compactMap(\.active).first(where: \.isLeader)
         guard let leader, world.guests.isEmpty, world.visitors.count < 2,
@@ -467,7 +469,7 @@ final class OperatorMischief {
         )
     }
 
-    /// Somebody wants the cluster back as it was at some time, or not any more.
+    /// Adds a restore request to the spec, or withdraws it.
     private func restore(_ generator: inout Generator) -> Bool {
         if restore != nil, generator.chance(0.2) {
             restore = nil
@@ -499,7 +501,7 @@ final class OperatorMischief {
         return true
     }
 
-    /// What the cluster held once. One that has not begun gets what another may have held.
+    /// A snapshot of an earlier state, or of another cluster if this one is not yet bootstrapped.
     private func earlierSnapshot(_ generator: inout Generator) -> SimulatedSnapshot? {
         let leader = world.processes.compactMap(\.active).first(where: \.isLeader)
         if let leader, world.confirms(leader), leader.applied > 0 {

@@ -3,7 +3,7 @@ import Planning
 import SimulationKit
 
 extension OperatorMistake {
-    /// The plan of a planner that makes this mistake.
+    /// The plan that a planner with this injected bug would return.
     func plan(_ seen: Observation) -> Plan {
         var seen = seen
         switch self {
@@ -91,7 +91,7 @@ extension OperatorMistake {
             else { return plan }
             return act([.update(member: member), .update(member: other.name)])
         case .leaps:
-            // It takes its leap for the stage that is due.
+            // Make the planner accept the final settings as the rollout's current stage.
             if case .read(var record) = seen.record,
                 record.rollout?.target.spec.settings == seen.spec.settings
             {

@@ -1,7 +1,7 @@
 import SimulationKit
 
 extension OperatorOptions {
-    /// The declaration of the world's cluster.
+    /// The cluster's manifest.
     func spec(
         replicas: Int,
         isPaused: Bool = false,

@@ -5,33 +5,34 @@ import Planning
 import SimulationKit
 import Storage
 
-/// One run of the operator's process: what it knows, and how it ends. When it is dead, nothing
-/// that its tasks still do has any effect.
+/// The in-memory state of one operator process. Once the process is dead, its remaining tasks have
+/// no effect.
 final class OperatorRun: @unchecked Sendable {  // because one thread drives the world
     let number: Int
     private(set) var isDead = false
-    /// Processes that it holds, by their data directories.
+    /// The PIDs of the member processes it supervises, by data directory.
     var held: [String: Int32] = [:]
     var ended: [String: [EndedProcess]] = [:]
-    /// Ids of members that said they serve when they were asked last.
+    /// The IDs of the members that reported healthy in the last probe.
     var said: Set<EtcdMemberID> { saidOwn.union(saidOthers) }
     var saidOwn: Set<EtcdMemberID> = []
-    /// Of those that somebody else has added.
+    /// The unmanaged members in `said`.
     var saidOthers: Set<EtcdMemberID> = []
-    /// Where nobody said so: ids of members whose port was within reach and that said nothing.
+    /// If no voter reported healthy, the IDs of the members that were reachable but did not
+    /// respond.
     var silent: Set<UInt64> = []
-    /// Ids of the voters, as the members listed them then; empty when none did.
+    /// The voter IDs in the last probe's member list; empty if no member returned one.
     var voters: Set<UInt64> = []
-    /// Members that were taken away in the present pass.
+    /// The number of members disrupted in the current reconcile.
     var disruptions = 0
-    /// Who tells what its worker does.
+    /// Receives the worker's progress events.
     var progress: AsyncStream<Progress>.Continuation?
     var catalog = SpecCatalog()
     var lock: StateLock?
     var worker: ClusterWorker?
-    /// Where that works.
+    /// The worker's cluster directory.
     var cluster: ClusterDirectory?
-    /// So many changes of the disk until it dies in the next.
+    /// The number of disk writes that succeed before the process crashes in the next one.
     var changesLeft: Int?
     private let sleeper = Sleeper()
 
@@ -45,7 +46,7 @@ final class OperatorRun: @unchecked Sendable {  // because one thread drives the
         ring()
     }
 
-    /// Something happened that the next pass should not wait for.
+    /// Triggers the next reconcile at once.
     func ring() { sleeper.ring() }
 
     func sleep(_ micros: Int, on stage: Stage) async {

@@ -4,8 +4,8 @@ package import SeededRandom
 package import SimulationKit
 import StorageDoubles
 
-/// A run of a world of the operator: faults for a while; then nothing new goes wrong, and the
-/// cluster must come to what is declared.
+/// One operator simulation: injects faults for a while, then checks that the cluster converges to
+/// its spec.
 package final class OperatorSimulation {
     package static let checkerNames = OperatorChecker.allNames
 
@@ -52,7 +52,7 @@ package final class OperatorSimulation {
         world.stage.note(.phase, -1) { "--- \(text)" }
     }
 
-    /// A client that writes a key of its own, now and then.
+    /// Schedules client writes of unique keys at random intervals.
     private func write() {
         world.stage.plan(in: clients.within(100_000...10_000_000)) { [unowned self] in
             let replicas = world.processes.compactMap(\.active)
@@ -69,11 +69,11 @@ package final class OperatorSimulation {
         }
     }
 
-    /// A cluster gets one replacement an hour.
+    /// The convergence timeout. It is long because a cluster gets only one replacement an hour.
     private static let patience = 10 * 3_600 * 1_000_000
-    /// For so long nobody may be started or replaced.
+    /// How long a converged cluster must go without a member being started or replaced.
     private static let quiet = 300 * 1_000_000
-    /// Where nobody wants to know whether it comes to an end.
+    /// The timeout if the convergence check is ignored.
     private static let impatience = 600 * 1_000_000
 
     private func checkConvergence() {
@@ -87,7 +87,7 @@ package final class OperatorSimulation {
             if isViolated { return true }
             guard world.stage.now >= next else { return false }
             next = world.stage.now + 5_000_000
-            // What is put right must not be put right for ever.
+            // A cluster that keeps being repaired has not converged.
             let present = (process: world.lastProcess, ordinal: world.record?.nextOrdinal)
             if present != last { (last, since) = (present, world.stage.now) }
             let isQuiet = !matters || world.stage.now - since >= Self.quiet
@@ -113,7 +113,7 @@ package final class OperatorSimulation {
         world.checker.checkEnd(world.processes.compactMap(\.active), record)
     }
 
-    /// How it is not as declared; nil: all is well.
+    /// How the cluster differs from its spec, or nil if it has converged.
     private var unsettled: String? {
         let replicas = world.processes.compactMap(\.active)
         guard replicas.count == mischief.replicas else {
@@ -127,7 +127,7 @@ package final class OperatorSimulation {
         else { return "the cluster is not Running, or a bootstrap or recovery is in progress" }
         if let rotation = world.status?.tls?.rotation { return rotation }
         guard world.alarms.isEmpty else { return "an alarm is active" }
-        // The only member has nobody to get its data from.
+        // A sole member has no peer to resync from.
         guard world.withoutDatabase.isEmpty || replicas.count == 1 else {
             return "a member runs without its database"
         }
@@ -151,28 +151,28 @@ package final class OperatorSimulation {
                 replica.clusterID == leader.clusterID && replica.applied == leader.applied
             })
         else { return "some members have not caught up" }
-        // Who differs is found out by a majority that agrees, as long as there is one.
+        // A diverged member can be identified only while a majority agrees.
         let isTold = world.rottenCount * 2 < replicas.count
         return isTold && replicas.contains(where: \.isRotten) ? "a member's data has diverged" : nil
     }
 
-    /// Nothing is left that a cluster could be made of, and the operator says so.
+    /// Whether the cluster is beyond automatic repair and the operator correctly reports that.
     private var isOver: Bool {
         guard let word = world.status?.plan?.blockedBy else { return false }
         return switch word {
         case "EverythingLost": world.intactVoters == 0 && world.checker.count == 0
-        // Somebody else's members may know most, and their owner has to help.
+        // Unmanaged members may have the newest data, so their owner must intervene.
         case "QuorumLost":
             world.record?.isAdopting == true
                 || world.record?.unmanagedVoters != nil && world.startedVisitors == 0
-        // The survivor's end would be that of its database.
+        // Stopping the survivor would destroy its deleted but still open database.
         case "DataVanished": !world.withoutDatabase.isEmpty
-        // A bit turned where too few were left to say who is right.
+        // Too few intact members remain to identify the corrupt one.
         case "DataDiverged": world.rottenCount * 2 >= world.intactVoters
-        // It was cut off before anything was written, or acknowledged.
+        // Bootstrap was interrupted before any write was acknowledged.
         case "BootstrapRefused":
             world.checker.count == 0 && world.record?.phase ?? .planned < .bootstrapped
-                // Or the record is lost with all copies that knew its members.
+                // Or the record was lost, along with every copy that named its members.
                 || options.faults[.lostStamp] > 0 && world.record == nil && world.hasUnknownMember
         default: false
         }

@@ -4,13 +4,13 @@ import Planning
 import Storage
 import StorageDoubles
 
-/// What there is of the cluster, in truth and as the operator tells it.
+/// The cluster's true state, for comparison with what the operator reports.
 extension OperatorWorld {
-    /// Voters of the record whose logs can be read by somebody who sees the whole disk.
+    /// The number of recorded voters with a readable WAL, ignoring injected mount and read faults.
     var intactVoters: Int { intact.count }
 
-    /// Those of them that do not leave. Who leaves may have lost its vote already, whatever those
-    /// know who have just started.
+    /// The number of intact voters that are not being removed. A removal may be committed even if
+    /// freshly restarted members do not know it yet.
     var intactStayingVoters: Int { intact.count { $0.departure == nil } }
 
     private var intact: [ClusterRecord.Member] {
@@ -20,11 +20,11 @@ extension OperatorWorld {
         } ?? []
     }
 
-    /// The voters are those of the record: nobody else has changed them since.
+    /// Whether the voters match the cluster record.
     var isAsRecorded: Bool {
         let own = processes.filter { $0.parent > 0 }.compactMap(\.replica)
         guard let record, let newest = own.max(by: { $0.commit < $1.commit }) else { return false }
-        // Whoever starts again may not know yet that somebody was removed.
+        // A restarted member may not have applied a removal yet.
         let voters = newest.roster.voters.filter { voter in
             !removedByHand.contains(voter.id) && !visitors.contains { $0.id == voter.id }
         }
@@ -32,7 +32,7 @@ extension OperatorWorld {
         return Set(voters) == Set(record.members.filter(\.isVoter).compactMap(\.id))
     }
 
-    /// Nothing says any more that there is a cluster.
+    /// Whether no record or member directory of the cluster remains.
     var hasNoRecord: Bool {
         let names = (try? disk.list(root)) ?? []
         let members = (try? disk.list(membersFolder)) ?? []
@@ -46,7 +46,7 @@ extension OperatorWorld {
             .sorted().map { "\(membersFolder)/\($0)" }.filter(exists)
     }
 
-    /// No copy of the record names the member of some directory.
+    /// Whether some member directory is named in no copy of the record.
     var hasUnknownMember: Bool {
         let copies = memberFolders.compactMap { try? disk.read($0 + "/record.json") }
         return memberFolders.contains { folder in
@@ -55,10 +55,10 @@ extension OperatorWorld {
         }
     }
 
-    /// As somebody finds it who sees the whole disk.
+    /// Whether the path exists, ignoring injected faults.
     func exists(_ path: String) -> Bool { (try? disk.status(path)) ?? nil != nil }
 
-    /// Members of the operator's that run on a database that was deleted.
+    /// Managed members that are running on a deleted database file.
     var withoutDatabase: [SimulatedProcess] {
         processes.filter {
             $0.parent > 0 && $0.replica != nil && !exists($0.data + SimulatedProcess.database)
@@ -73,7 +73,7 @@ extension OperatorWorld {
         }
     }
 
-    /// The cluster's files are gone, and what there was is over.
+    /// Resets the world's state after the cluster was deleted.
     func forgetCluster() {
         if !launches.isEmpty { dismissGuests() }
         alarms = []

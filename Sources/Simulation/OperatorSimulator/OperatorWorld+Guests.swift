@@ -2,8 +2,8 @@ import Planning
 import SeededRandom
 import SimulationKit
 
-/// A cluster that somebody else has started, for the operator to take over. Its owner starts again
-/// what ends, as people do, until a member has left.
+/// An externally started cluster for the operator to adopt. Its owner restarts each member that
+/// exits, until that member is removed.
 extension OperatorWorld {
     static func guestURL(_ number: Int) -> String { "http://127.0.0.1:\(2_379 + 100 * number)" }
 
@@ -11,7 +11,7 @@ extension OperatorWorld {
         "http://127.0.0.1:\(2_380 + 100 * number)"
     }
 
-    /// Starts a cluster of so many.
+    /// Starts a cluster of `count` members.
     func invite(_ count: Int) {
         let cluster = (0..<count).map { "guest\($0)=\(Self.guestPeerURL($0))" }
         for number in 0..<count {
@@ -26,7 +26,7 @@ extension OperatorWorld {
         look()
     }
 
-    /// What a member of the record has written; nil where that is gone or cannot be read.
+    /// A recorded member's WAL, or nil if it is missing or unreadable.
     func log(of member: ClusterRecord.Member) -> Replica.Log? {
         let own = "\(membersFolder)/\(member.name)/data"
         let flag = "--listen-client-urls=\(member.clientURL)"
@@ -34,7 +34,7 @@ extension OperatorWorld {
         return try? Replica.Log(guest ?? own, on: disk)
     }
 
-    /// What was taken over is no more, and its owner starts nobody again who never heard of it.
+    /// Kills the adopted cluster's remaining members and stops restarting them.
     func dismissGuests() {
         let left = processes.filter { guests[$0.data] != nil }
         guests = [:]

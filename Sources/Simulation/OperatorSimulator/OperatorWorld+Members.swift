@@ -19,7 +19,7 @@ extension OperatorWorld: MemberWorld {
         !cutOff.contains(data) && !cutOff.contains(other)
     }
 
-    /// Members go on as long as the world does.
+    /// Ticks the members every 500 ms for the rest of the simulation.
     func beginBeating() {
         stage.plan(in: 500_000) { [unowned self] in
             tickMembers()
@@ -28,7 +28,7 @@ extension OperatorWorld: MemberWorld {
         }
     }
 
-    /// What a member's program does first.
+    /// Runs a member's startup sequence.
     func boot(_ process: SimulatedProcess) {
         let data = process.data
         // Only the member can notice a file system lost since the operator's last observation.
@@ -74,7 +74,8 @@ extension OperatorWorld: MemberWorld {
         }
     }
 
-    /// No engine reads the other's data. What a restore has made is of the engine that it is for.
+    /// Whether the process's engine matches its data directory. Unmarked data, as from a restore,
+    /// is claimed by the first engine that opens it.
     private func readsData(_ process: SimulatedProcess) throws(DiskError) -> Bool {
         let mark = process.data + "/member/engine"
         guard try disk.status(mark) != nil else {

@@ -6,7 +6,7 @@ import SimulationKit
 import StorageDoubles
 
 extension OperatorWorld {
-    /// As a process table shows it.
+    /// The process on this data directory, if the process table shows it.
     func process(using data: String) -> SimulatedProcess? {
         processes.first { $0.data == data && !$0.isHidden }
     }
@@ -56,11 +56,11 @@ extension OperatorWorld {
         return process
     }
 
-    /// SIGTERM: it takes effect when the process takes notice.
+    /// Sends SIGTERM, which takes effect after a delay.
     func terminate(_ process: SimulatedProcess) {
         stage.plan(in: stage.generator.within(1_000...400_000)) { [unowned self] in
             guard processes.contains(where: { $0 === process }), !process.isStopped else { return }
-            // Only a cluster with a backup store reads what a graceful shutdown leaves.
+            // Only a cluster with a backup store depends on the flush of a graceful shutdown.
             let isClosed = site != nil && (try? process.replica?.flush()) != nil
             end(process, .code(0), isClosed ? #"{"msg":"stopped"}"# : "")
         }
@@ -79,7 +79,7 @@ extension OperatorWorld {
         if status == .code(0), let replica = process.active { site?.world.history.observe(replica) }
         process.replica?.close()
         process.lock?.release()
-        // Another holder's lock would go when this is released again.
+        // Releasing the lock twice could drop another process's lock.
         process.lock = nil
         if !lastWords.isEmpty, process.parent > 0 { write(lastWords, of: process) }
         if lastWords == SimulatedProcess.farewell { guests[process.data] = nil }
@@ -100,7 +100,7 @@ extension OperatorWorld {
 
     private func write(_ words: String, of process: SimulatedProcess) {
         let folder = String(process.data.dropLast("/data".count)) + "/log"
-        // On a full or lost disk the words are lost too.
+        // On a full or missing disk, the log line is lost too.
         try? disk.createDirectory(folder)
         try? disk.replace(folder + "/member.log", with: Array("\(words)\n".utf8))
     }

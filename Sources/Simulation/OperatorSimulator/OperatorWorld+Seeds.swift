@@ -7,12 +7,12 @@ import SimulationKit
 import StorageDoubles
 
 extension OperatorWorld {
-    /// Brings about a pending `Fault.lostSeed`. One seed of each cluster is always spared.
+    /// Injects a pending `Fault.lostSeed`. One seed of each cluster is always spared.
     func mayLose(_ seed: FirstMember) throws(OperatorError) {
         stage.count(.seedBuiltTogether)
         guard doomedSeeds > 0, seed.name != seed.cluster.keys.max() else { return }
         doomedSeeds -= 1
-        // A site gets one replacement an hour, which is long to simulate.
+        // Avoid a second replacement at a site: it would wait an hour, which is slow to simulate.
         let hasReplaced = record?.departed.contains { $0.cause != .scaledDown } == true
         if stage.generator.chance(0.3) || site.map({ $0.hasLostMember || hasReplaced }) == true {
             note(.fault, "building \(seed.name) fails")

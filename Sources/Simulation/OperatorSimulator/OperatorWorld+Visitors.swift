@@ -4,13 +4,13 @@ import SeededRandom
 import SimulationKit
 import StorageDoubles
 
-/// Voters that somebody adds to the operator's cluster by hand. Some start theirs and keep it
-/// running until they have removed it again; some never start it.
+/// Unmanaged voters that a user adds by hand. Some are kept running until the user removes them;
+/// others are never started.
 extension OperatorWorld {
     struct Visitor {
         let id: UInt64
         let url: String
-        /// Nil: it is never started.
+        /// The data directory, or nil if the member is never started.
         let data: String?
 
         var clientURL: String {
@@ -19,7 +19,7 @@ extension OperatorWorld {
         }
     }
 
-    /// Somebody has added a member with this id and peer URL.
+    /// Records that a user added an unmanaged voter.
     func welcome(_ id: UInt64, at url: String, isStarted: Bool) {
         visitorCount += 1
         let data = isStarted ? "/visitors/\(visitorCount)/data" : nil
@@ -27,14 +27,14 @@ extension OperatorWorld {
         if visitors.count == 1 { tendVisitors() }
     }
 
-    /// Those that may know something.
+    /// The number of unmanaged voters that have a WAL.
     var startedVisitors: Int {
         visitors.count { visitor in
             visitor.data.flatMap { try? disk.status(Replica.folder($0)) } != nil
         }
     }
 
-    /// Where the next one will be reached by the others.
+    /// The peer URL of the next unmanaged voter.
     var nextVisitorURL: String { "http://127.0.0.1:\(12_380 + 100 * visitorCount)" }
 
     private func tendVisitors() {
@@ -64,7 +64,7 @@ extension OperatorWorld {
         }
     }
 
-    /// Whoever has started theirs takes them back, one after the other, as soon as that can be.
+    /// Removes the started unmanaged voters one at a time, as their owner would.
     func dismissVisitors() {
         if let visitor = visitors.first(where: { $0.data != nil }),
             let leader = processes.compactMap(\.active).first(where: \.isLeader), confirms(leader),
@@ -93,7 +93,7 @@ extension OperatorWorld {
         if let data = visitor.data, let process = process(using: data) { end(process, .signal(9)) }
     }
 
-    /// Their cluster is no more.
+    /// Kills and forgets all unmanaged voters.
     func forgetVisitors() {
         for visitor in visitors { forget(visitor) }
     }

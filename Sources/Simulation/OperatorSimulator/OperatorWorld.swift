@@ -47,7 +47,7 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
     /// Ports in use by unrelated processes.
     var strangePorts: Set<Int> = []
     var clientPorts = ClientPortChecker()
-    /// How many of the next seeds `Fault.lostSeed` strikes.
+    /// The number of upcoming seeds that `Fault.lostSeed` affects.
     var doomedSeeds = 0
     var lostQuestions = 0
     var lostAnswers = 0
@@ -187,7 +187,7 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
                 let wait = await JobHost.$current.withValue(host) { await worker.reconcile() }
                 if next.isDead { break }
                 if await worker.isFinished {
-                    // As `LocalOperator` does it.
+                    // Mirrors `LocalOperator`.
                     next.catalog.forget(Self.name)
                     next.worker = makeWorker(next, directory, ports, progress)
                 }
@@ -269,7 +269,7 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
             plan = mistake.plan(seen)
             plan.facts = facts
         }
-        // The invented backup has no store to run jobs on.
+        // The fake backup has no store to run jobs on.
         if site == nil { plan.jobs.removeAll { $0.kind != .fetching } }
         site?.decides(plan, seen)
         checker.decides(plan, seen)
@@ -452,7 +452,7 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
         disk = disk.afterPowerLoss(seed: stage.generator.next(), tear: tear)
     }
 
-    /// Cuts the power, and puts an earlier copy in the place of the disk.
+    /// Cuts the power and replaces the disk with an earlier copy.
     func revert(to copy: MemoryDisk) {
         losePower()
         disk = copy

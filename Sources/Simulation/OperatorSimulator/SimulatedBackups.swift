@@ -62,7 +62,7 @@ struct SimulatedBackups: BackupWork {
         }
     }
 
-    /// It ends soon by itself.
+    /// A no-op, since a simulated fetch finishes quickly.
     func cancelFetch() async {}
 
     func dropFetchedSnapshot() async throws(OperatorError) { try cluster.dropPreparedRestore() }
@@ -89,7 +89,7 @@ extension OperatorWorld {
         }
     }
 
-    /// What the jobs' code gets instead of a real process's clocks, threads, stores and members.
+    /// Simulated clocks, threads, stores and members for the backup jobs.
     func host(of process: OperatorRun) -> JobHost {
         var host = JobHost()
         let disk = SimulatedDisk(self, process)

@@ -54,10 +54,10 @@ extension OperatorWorld {
 }
 
 extension SimulatedProcess {
-    /// A member that a user adds by hand is assumed to have them.
+    /// Whether the member has peer certificates. Unmanaged voters are assumed to.
     private var hasCertificates: Bool { flags["peer-client-cert-auth"] != nil || name == "visitor" }
 
-    /// Peers dial each other, and an https peer URL takes certificates.
+    /// Peers dial each other, so an https peer URL requires certificates on both sides.
     func canConnect(with peer: SimulatedProcess) -> Bool {
         let isSecure = peerURL.hasPrefix("https:") || peer.peerURL.hasPrefix("https:")
         return !isSecure || hasCertificates && peer.hasCertificates

@@ -5,8 +5,8 @@ import SeededRandom
 import SimulationKit
 import StorageDoubles
 
-/// The disk as one run of the operator sees it: it may die at any change, and what it looks for may
-/// be out of reach.
+/// One operator process's view of the disk. The process may crash at any write, and paths may be
+/// hidden or unreadable.
 final class SimulatedDisk: Disk, @unchecked Sendable {  // because one thread drives the world
     private unowned let world: OperatorWorld
     private let run: OperatorRun
@@ -16,7 +16,8 @@ final class SimulatedDisk: Disk, @unchecked Sendable {  // because one thread dr
         self.run = run
     }
 
-    /// Nothing happens on behalf of the dead; the living may die before or after a change.
+    /// Runs a disk operation with fault injection. It fails for a dead process, and a live one may
+    /// crash just before or after a write.
     fileprivate func reach<Result>(
         _ operation: String,
         _ path: String,
@@ -75,7 +76,7 @@ final class SimulatedDisk: Disk, @unchecked Sendable {  // because one thread dr
                 )
             }
             guard world.isHidden(path) else { return try world.disk.status(path) }
-            // The empty folder on which the lost file system was mounted.
+            // The empty mount point of the lost file system.
             return path == world.membersFolder
                 ? FileStatus(size: 0, isDirectory: true, device: 9, inode: 9, modified: 0) : nil
         }
@@ -107,7 +108,7 @@ final class SimulatedDisk: Disk, @unchecked Sendable {  // because one thread dr
         default: break
         }
         try reach("rename", from, changes: true) { () throws(DiskError) in
-            // The members' folder is a file system of its own, as `lostMount` has it.
+            // The members directory is a separate file system, as `lostMount` assumes.
             let folder = world.membersFolder + "/"
             if from.hasPrefix(folder) != to.hasPrefix(folder) {
                 throw DiskError(.other, "rename", from, reason: "invalid cross-device link")
@@ -122,7 +123,7 @@ final class SimulatedDisk: Disk, @unchecked Sendable {  // because one thread dr
         try reach("remove", path, changes: true, frees: true) { () throws(DiskError) in
             world.checker.removes(path)
             try world.disk.remove(path)
-            // What was put away is large.
+            // Purging the trash frees enough space.
             if path.hasPrefix(world.trash + "/") { world.isFull = false }
         }
     }
@@ -146,7 +147,7 @@ final class SimulatedDisk: Disk, @unchecked Sendable {  // because one thread dr
         }
     }
 
-    /// The mistake of that name: the record is written and not synced.
+    /// The injected bug `forgetsSync`: the record is written but not synced.
     fileprivate func isForgotten(_ path: String) -> Bool {
         world.options.mistake == .forgetsSync && world.record?.phase == .bootstrapped
             && (path == world.root || path.hasPrefix(world.root + "/cluster.json"))
@@ -168,12 +169,12 @@ final class SimulatedDisk: Disk, @unchecked Sendable {  // because one thread dr
     }
 }
 
-/// What somebody believes to hold who does not look.
+/// A lock that excludes nothing, for injected bugs.
 private final class NoLock: DiskLock {
     func release() {}
 }
 
-private final class SimulatedFile: DiskFile, @unchecked Sendable {  // as its disk
+private final class SimulatedFile: DiskFile, @unchecked Sendable {  // because it has one thread
     private let file: any DiskFile
     private let disk: SimulatedDisk
 
@@ -191,7 +192,7 @@ private final class SimulatedFile: DiskFile, @unchecked Sendable {  // as its di
     }
 
     func write(_ bytes: RawSpan, at offset: Int64) throws(DiskError) {
-        // A span cannot go into a closure.
+        // A span cannot be captured by a closure.
         try disk.reach("write", path, changes: true) { () throws(DiskError) in }
         try file.write(bytes, at: offset)
     }

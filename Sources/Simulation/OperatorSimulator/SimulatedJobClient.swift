@@ -18,7 +18,7 @@ private struct SimulatedJobClient: JobClient {
 
     private var world: OperatorWorld { members.world }
 
-    /// The member, once it has applied all that is committed.
+    /// The member, once it has applied all committed entries.
     private func current() async throws(MemberError) -> Replica {
         try await members.mutate(url, isAside: true) { leader throws(MemberError) in
             let replica = try members.voter(url)
@@ -38,7 +38,7 @@ private struct SimulatedJobClient: JobClient {
                 throw MemberError(.unclear, "the member restarted during the snapshot")
             }
         }
-        // The probe before it was a linearizable read.
+        // The preceding probe was a linearizable read.
         let replica = try await current()
         world.site?.world.history.observe(replica)
         _ = await receive(SimulatedSnapshot(replica.commands()).streamed, 0)
@@ -71,7 +71,7 @@ private struct SimulatedJobClient: JobClient {
         }
     }
 
-    /// Only counts, as the jobs do.
+    /// Returns only the count, which is all that the jobs use.
     func range(_ request: RangeRequest) async throws(MemberError) -> RangeResponse {
         let replica = try await current()
         var response = RangeResponse()
@@ -104,7 +104,7 @@ private struct SimulatedJobClient: JobClient {
         fatalError("simulated keys have no leases")
     }
 
-    /// Simulated leases have no keys, and so mean nothing to a rewind.
+    /// Simulated leases have no keys, so a rewind ignores them.
     func leases() async throws(MemberError) -> [Int64] { [] }
 
     func keys(of lease: Int64) async throws(MemberError) -> [[UInt8]] { [] }

@@ -7,7 +7,7 @@ import SimulationKit
 
 /// The requests about authentication and users.
 extension SimulatedMembers: UserRequests {
-    /// The operator's saved password logs in as root, or none is needed.
+    /// Whether the operator's saved password logs in as root, or authentication is disabled.
     func hasAccess(to replica: Replica) -> Bool {
         guard replica.story.auth.isEnabled else { return true }
         let saved = try? world.directory?.passwords.users()

@@ -1,38 +1,38 @@
 import DiskIO
 import StorageDoubles
 
-/// A process of the world that runs a member's program.
+/// A simulated member process.
 package final class SimulatedProcess {
     /// What a member logs when it exits because it was removed.
     static let farewell = "the member has been permanently removed from the cluster"
-    /// Where a member has its database, below its data directory.
+    /// The database's path within the data directory.
     static let database = "/member/store/data.mdb"
 
     package let id: Int32
     package let data: String
-    /// The flags, by name.
     package let flags: [String: String]
     package let name: String
-    /// One for each scheme that it serves.
+    /// One URL for each scheme that the member serves.
     package let clientURLs: [String]
     let peerURL: String
-    /// In microseconds.
+    /// The start time in microseconds.
     package let since: Int
-    /// The run of the operator that started it; 0: somebody else did.
+    /// The number of the operator run that started it; 0 for a stray process, -1 for an unmanaged
+    /// member.
     let parent: Int
-    /// It is in no process table that the operator sees, as in another container.
+    /// Whether it is missing from the operator's process table, as if in another container.
     let isHidden: Bool
-    /// It was sent SIGSTOP.
+    /// Whether it was sent SIGSTOP.
     var isStopped = false
-    /// It is stopped by a disk that hangs, so it still reports its status, and outlives SIGKILL.
+    /// Whether it is blocked on a hung disk. It then still reports its status and survives SIGKILL.
     var isOnHungDisk = false
     var killedAt: Int?
     /// When it was sent SIGTERM.
     package var terminatedAt: Int?
-    /// It rewrites its database until then.
+    /// The end of the current defragmentation.
     var busyUntil = 0
     var lock: (any DiskLock)?
-    /// Nil until it has read its log.
+    /// Nil until the WAL has been read.
     package var replica: Replica?
 
     package init(
@@ -63,16 +63,15 @@ package final class SimulatedProcess {
 
     package var clientURL: String { clientURLs.first ?? "" }
 
-    /// Milliseconds.
+    /// The heartbeat interval in milliseconds.
     var beat: Int { flags["heartbeat-interval"].flatMap { Int($0) } ?? 0 }
     var timeout: Int { flags["election-timeout"].flatMap { Int($0) } ?? 0 }
     /// The minor version of etcd 3 that it runs as.
     var minor: Int { flags["compatibility"].flatMap { Int($0.dropFirst(2)) } ?? 5 }
 
-    /// Of whose kind its data is.
     var engine: String { flags["compatibility"] == nil ? "etcd" : "embedded" }
 
-    /// `--initial-cluster`, in its order.
+    /// The entries of `--initial-cluster`, in order.
     var initialCluster: [(name: String, url: String)] {
         (flags["initial-cluster"] ?? "").split(separator: ",").compactMap { part in
             let halves = part.split(separator: "=", maxSplits: 1).map(String.init)
@@ -80,7 +79,7 @@ package final class SimulatedProcess {
         }
     }
 
-    /// It takes part in what members do.
+    /// The replica, unless the process is stopped.
     var active: Replica? { isStopped ? nil : replica }
 
     func isBusy(at now: Int) -> Bool { now < busyUntil }

@@ -2,16 +2,16 @@ import ClusterAPI
 import Planning
 import SimulationKit
 
-/// A CA rotation without keys, and the clients that live through it. CAs are numbers. The real
-/// `ClientImpact` decides when the old ones are dropped.
+/// Models a CA rotation and its clients, with numbers in place of CAs and keys. The real
+/// `ClientImpact` decides when to drop the old CAs.
 final class SimulatedRotation {
     private struct Client {
         let name: String
-        /// It loads its certificate for each connection, instead of once.
+        /// Whether the client reloads its certificate for each connection.
         let reloads: Bool
         /// The CA of the certificate that it is connected with.
         var authority = 0
-        /// The status has asked for its restart, which the user will get to.
+        /// Whether the user has scheduled the restart that the status asked for.
         var isRestartPlanned = false
     }
 
@@ -22,10 +22,10 @@ final class SimulatedRotation {
     private var trusted = 0...0
     private var issuer = 0
     private var rotation: CertificateChanges.Rotation?
-    /// The operator has given a deadline for restarts in this stage.
+    /// Whether the operator has announced a restart deadline in this stage.
     private var hasGivenDeadline = false
 
-    /// In microseconds. Far longer than the grace period.
+    /// How long the user takes to restart a client, in microseconds. Far above the grace period.
     private static let userDelay = 200_000_000
     /// How long clients take to find a member that has started, in microseconds.
     private static let backoff = 10_000_000
@@ -58,7 +58,7 @@ final class SimulatedRotation {
                 now: now
             )
         }
-        // New CAs would rightly retry a configuration that cannot start.
+        // A CA change would legitimately retry a broken configuration, so wait until it is fixed.
         if let current = rotation, record.allMembersTrust(trustHash),
             record.accepted.spec.settings.extraArgs.isEmpty
         {
@@ -84,7 +84,7 @@ final class SimulatedRotation {
         )
     }
 
-    /// Each client is connected to one member, so that any report may be the one that matters.
+    /// Each client connects to a single member, so every member's report matters.
     func report(of process: SimulatedProcess, _ reconnect: ClientSurvey.Reconnect)
         -> ClientSurvey.Report
     {
@@ -130,8 +130,8 @@ final class SimulatedRotation {
         enter(.dropping)
     }
 
-    /// The user restarts only what the status names, and never a client that reloads. So a rotation
-    /// that fails to name the one, or to reconnect the other, does not converge.
+    /// The user restarts only non-reloading clients that the status names. A rotation therefore
+    /// converges only if it names those and reconnects the others.
     private func planRestarts() {
         guard rotation != nil else { return }
         let named = world.status?.tls?.clients?.map(\.name) ?? []

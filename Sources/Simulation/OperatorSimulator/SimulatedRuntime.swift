@@ -4,7 +4,7 @@ import Machine
 import Planning
 import SimulationKit
 
-/// The processes of the world, as one run of the operator sees them.
+/// The simulated processes as one operator run sees them.
 final class SimulatedRuntime: ProcessHost, @unchecked Sendable {  // because one thread runs it
     private unowned let world: OperatorWorld
     private let run: OperatorRun

@@ -3,8 +3,8 @@ import EtcdProto
 import FoundationEssentials
 import SwiftProtobuf
 
-/// A snapshot of a simulated member's data: its commands, each in a line, up to a whole number of
-/// pages, as a copied database has.
+/// A snapshot of a simulated member: one command per line, padded to whole pages like a real
+/// database file.
 package struct SimulatedSnapshot {
     let commands: [Command]
 
@@ -21,14 +21,14 @@ package struct SimulatedSnapshot {
         return lines + Array(repeating: UInt8(ascii: "\n"), count: page - lines.count % page)
     }
 
-    /// As a member sends it, with a checksum at the end.
+    /// The bytes as a member streams them, with a trailing checksum.
     var streamed: [UInt8] {
         var hash = SHA256()
         hash.update(data: bytes)
         return bytes + hash.finalize()
     }
 
-    /// With the changes of a delta log segment that it lacks, up to a revision.
+    /// Applies the missing changes of a delta log segment, up to revision `limit`.
     func applying(_ segment: [UInt8], upTo limit: Int64 = .max) -> SimulatedSnapshot {
         guard let delta = try? Delta(serializedBytes: segment) else {
             fatalError("a verified delta log segment cannot be decoded")
@@ -48,7 +48,7 @@ package struct SimulatedSnapshot {
         return SimulatedSnapshot(commands + added + delta.authRows.map { Command(Array($0.value)) })
     }
 
-    /// What `snapshot users` writes.
+    /// The segment that `snapshot users` writes.
     var usersSegment: [UInt8] {
         let users = story.auth
         var row = AuthRow()
@@ -61,7 +61,7 @@ package struct SimulatedSnapshot {
         return bytes
     }
 
-    /// Without the changes after a revision.
+    /// The snapshot truncated after `revision`.
     func upTo(_ revision: Int64) -> SimulatedSnapshot {
         var story = Replica.Story()
         let kept = commands.prefix { command in

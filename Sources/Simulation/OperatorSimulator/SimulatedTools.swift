@@ -23,10 +23,10 @@ package struct SimulatedTools: RecoveryTools, ProgramStore {
             _ in nil
         }
 
-    /// The planted bug `SiteBug.keepsLeases`.
+    /// The injected bug `SiteBug.keepsLeases`.
     var keepsLeases = false
 
-    /// Lets a fault strike a seed that is built beside others.
+    /// A fault injection hook, called after building one of several seeds.
     package var builtOneOfSeveral: @Sendable (FirstMember) throws(OperatorError) -> Void = { _ in }
 
     /// - Parameter willRestore: Takes the new cluster's ID and the puts of its snapshot.

@@ -8,7 +8,7 @@ package final class Sleeper: @unchecked Sendable {  // because one thread drives
 
     package init() {}
 
-    /// Ends the current sleep, or else the next.
+    /// Ends the current sleep, or the next one if none is in progress.
     package func ring() {
         guard let waiter else {
             isRung = true

@@ -1,7 +1,7 @@
 package import SimulationKit
 
-/// Runs all asynchronous work of a world on the thread that drives it, in the order in which it
-/// became ready: so that the operator's own tasks are as deterministic as everything else.
+/// A deterministic task executor. It runs a world's async jobs in FIFO order on the thread that
+/// drives the simulation.
 package final class Stagehand: TaskExecutor, @unchecked Sendable {  // one thread drives the world
     private var jobs: [UnownedJob] = []
     /// The sleeping tasks, by the order in which they began to sleep.
@@ -15,7 +15,7 @@ package final class Stagehand: TaskExecutor, @unchecked Sendable {  // one threa
         jobs.append(UnownedJob(job))
     }
 
-    /// Works until everybody waits for something that only time will bring.
+    /// Runs jobs until every task is suspended.
     package func drain() {
         while !jobs.isEmpty {
             let job = jobs.removeFirst()
@@ -33,7 +33,7 @@ package final class Stagehand: TaskExecutor, @unchecked Sendable {  // one threa
         }
     }
 
-    /// Ends every sleep, now and later, so that the tasks can finish.
+    /// Wakes all current and future sleeps, so that the tasks can finish.
     package func close() {
         isClosed = true
         for number in sleeping.keys.sorted() { wake(number) }

@@ -17,7 +17,7 @@ final class Hibernation {
     fileprivate let standby: Site?
     fileprivate var phase: Phase
     fileprivate var generator: Generator
-    /// No fault is injected until the promoted cluster runs.
+    /// Whether fault injection is suspended until the promoted cluster runs.
     fileprivate(set) var isUndisturbed: Bool
 
     fileprivate init(of site: Site, promoting standby: Site?, _ generator: inout Generator) {
@@ -58,7 +58,7 @@ extension SiteWorld {
             write(during: stop, times: 40)
         case .stopping:
             guard site.machine.status?.phase == Plan.Phase.hibernated.rawValue else { return }
-            // The longest pause outlasts the standby's trust in any other heartbeat.
+            // The longest pause exceeds the time for which a standby trusts an ordinary heartbeat.
             let pause: Int = stop.generator.pick([0, 0, 0, 20, 110])
             stop.phase = .stopped(until: stage.now + pause * 1_000_000)
             continueStop()
@@ -84,7 +84,7 @@ extension SiteWorld {
         }
     }
 
-    /// Both sites are as declared, and no fault has yet to strike or to be noticed.
+    /// Whether both sites match their specs and no fault is pending or still undetected.
     private var isCalm: Bool {
         let recently = stage.now - 45_000_000
         guard let timeline = primary.timeline, timeline.revert == nil, timeline.beganAt < recently,
@@ -109,8 +109,8 @@ extension SiteWorld {
 }
 
 extension Site {
-    /// A promotion says that nothing was lost only if that is true, and always after an undisturbed
-    /// switchover.
+    /// Checks that a promotion claims "nothing was lost" only when true, and always after an
+    /// undisturbed switchover.
     func checkCleanStop(_ data: Replica.Story, of source: Site, saying text: String) {
         guard text.contains("nothing was lost") else {
             guard expectsCleanStop else { return }

@@ -1,26 +1,26 @@
 import SimulationKit
 
-/// What one cluster ID has held at each revision.
+/// The true data of one cluster ID at each revision.
 final class TrueTimeline {
     enum Origin {
         case empty
-        /// Its first data is in no backup store.
+        /// Recovered from a surviving member, so its initial data is in no backup store.
         case survivor
         /// A restore or a promotion, whose data came from a store.
         case store
     }
 
     let clusterID: UInt64
-    /// Its directory in the stores.
+    /// The timeline's ID, which names its directory in the stores.
     let lineage: String
     let origin: Origin
-    /// The timeline whose place it took.
+    /// The timeline that this one replaced.
     let previous: TrueTimeline?
     let beganAt: Int
     private(set) var story = Replica.Story()
     private var position = 0
-    /// The hash of the keys and values at each revision, when that was first applied, and the auth
-    /// revision then.
+    /// For each revision: the hash of the keyspace, when it was first applied, and the auth
+    /// revision at that time.
     private(set) var states: [(revision: Int64, hash: UInt32, at: Int, users: UInt64)] = []
     /// The revisions of the writes that clients saw succeed.
     var acknowledgements: [(revision: Int64, at: Int)] = []
@@ -29,9 +29,9 @@ final class TrueTimeline {
 
     struct Revert {
         let at: Int
-        /// The last revision that both branches have.
+        /// The last revision common to both branches.
         let revision: Int64
-        /// The other branch, and then the timelines that followed it.
+        /// The abandoned branch, followed by its successor timelines.
         let abandoned: [TrueTimeline]
     }
 
@@ -65,7 +65,7 @@ final class TrueTimeline {
         for command in replica.commands(after: position) {
             position += 1
             story.apply(command)
-            // What precedes this is the snapshot that the cluster was built from.
+            // Earlier commands belong to the snapshot that the cluster was built from.
             if case .begin = command { states = [] }
             if story.revision != states.last?.revision {
                 states.append((story.revision, story.hash, now, story.auth.revision))
@@ -73,7 +73,7 @@ final class TrueTimeline {
         }
     }
 
-    /// This timeline, and then those before it.
+    /// This timeline and its predecessors, newest first.
     var line: [TrueTimeline] { Array(sequence(first: self, next: \.previous)) }
 
     func hash(at revision: Int64) -> UInt32? { states.first { $0.revision == revision }?.hash }

@@ -4,13 +4,13 @@ import DiskIO
 import SimulationKit
 import StateFiles
 
-/// The objects of one backup store, which all sites reach.
+/// A simulated backup store, shared by all sites.
 final class Bucket {
     struct Object {
         let bytes: [UInt8]
-        /// In true time.
+        /// The simulation time of the upload.
         let storedAt: Int
-        /// By the store's clock.
+        /// The upload time by the store's clock.
         let stamp: Timestamp
         unowned let writer: Site
     }
@@ -19,7 +19,7 @@ final class Bucket {
     unowned let world: SiteWorld
     private(set) var objects: [String: Object] = [:]
     var wallOffset: Duration
-    /// The end of the last outage, in microseconds. It may lie ahead.
+    /// The end of the latest outage in microseconds, possibly in the future.
     var downUntil = -1
     /// When it last lost a segment.
     var lostSegmentAt: Int?
@@ -27,9 +27,9 @@ final class Bucket {
     private(set) var manifests: [String: Backup] = [:]
     /// The segments of each timeline, in order of their names.
     private var logs: [String: [(name: String, segment: DeltaObject, storedAt: Int)]] = [:]
-    /// When each site has stored heartbeats, by its name.
+    /// The times of each site's heartbeats, by site name.
     private(set) var heartbeats: [String: [Int]] = [:]
-    /// What the store has been told of which cluster has the name.
+    /// The ownership decisions that have reached this store.
     var decisions: [Decision] = []
 
     init(_ path: String, in world: SiteWorld) {
@@ -83,14 +83,15 @@ final class Bucket {
         if objects.removeValue(forKey: name) != nil { discount(name) }
     }
 
-    /// The object no longer counts as saved data.
+    /// Stops counting the object as saved data.
     private func discount(_ name: String) {
         manifests[name] = nil
         guard let segment = DeltaObject(name: name, size: 0) else { return }
         logs[segment.lineage]?.removeAll { $0.name == name }
     }
 
-    /// After a revert, what the timeline has saved beyond a revision is of another history.
+    /// After a revert, discounts the timeline's backups and segments beyond `revision`, which
+    /// belong to the abandoned branch.
     func abandon(_ lineage: String, after revision: Int64) {
         let fulls = manifests.filter { $0.value.lineage == lineage && $0.value.revision > revision }
         let log = (logs[lineage] ?? []).filter { $0.segment.last > revision }
@@ -100,8 +101,8 @@ final class Bucket {
         }
     }
 
-    /// The backups of one cluster that were stored by a time and that retention has not deleted,
-    /// the newest last. Their names come from a clock, and so do not order them.
+    /// A cluster's backups that were stored by `time` and not deleted by retention, newest last.
+    /// Their names come from a wall clock and cannot be used for ordering.
     func backups(of clusterID: UInt64, asOf time: Int) -> [Backup] {
         let id = String(clusterID, radix: 16)
         var found: [(backup: Backup, rank: (Int64, Int, String))] = []
@@ -114,7 +115,7 @@ final class Bucket {
         return found.sorted { $0.rank < $1.rank }.map(\.backup)
     }
 
-    /// The last revision of a cluster that this store could bring back at a time. It is worked out
+    /// The last revision of a cluster that could be restored from this store at `time`. Computed
     /// from the objects, independently of the operator's code.
     func reach(of clusterID: UInt64, asOf time: Int) -> Int64? {
         guard let full = backups(of: clusterID, asOf: time).last else { return nil }
@@ -142,7 +143,7 @@ final class Bucket {
     }
 }
 
-/// A bucket as one process reaches it.
+/// One process's connection to a bucket.
 struct SimulatedStore: ObjectStore {
     let bucket: Bucket
     unowned let site: Site

@@ -5,7 +5,8 @@ import Planning
 import SeededRandom
 import SimulationKit
 
-/// A site's user, who knows which cluster is the primary, and acts only on what a status says.
+/// Simulates a site's user, who knows which cluster is the primary and acts only on status
+/// messages.
 extension Site {
     func followAdvice() {
         withdrawFailedRestore()
@@ -24,7 +25,7 @@ extension Site {
         repairBackups()
     }
 
-    /// A rebuild or retention may have taken away what the restore names.
+    /// Withdraws a failed restore. A rebuild or retention may have removed its target.
     private func withdrawFailedRestore() {
         guard let request = spec.restore, let status = machine.status?.restore,
             status.id == request.id, status.phase == .failed,
@@ -68,7 +69,7 @@ extension Site {
         machine.status?.conditions.contains { $0.message.contains(words) } ?? false
     }
 
-    /// Takes the name back, or after a revert takes a backup and restores it.
+    /// Takes ownership of the backup location, or after a revert takes a backup and restores it.
     private func repairBackups() {
         if actsAt == Int.max { return }
         // The warning says to delete the other cluster first.

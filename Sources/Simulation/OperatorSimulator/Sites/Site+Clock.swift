@@ -1,7 +1,7 @@
 import ClusterAPI
 import SimulationKit
 
-/// A site's wall clock may be wrong, so checkers use the stage's time.
+/// A site's wall clock may be wrong, so checkers use simulation time.
 extension Site {
     func stepClock(by step: Duration) {
         machine.wallOffset += step
@@ -9,7 +9,7 @@ extension Site {
         if step != .zero { machine.note(.fault, "its clock is off by \(machine.wallOffset)") }
     }
 
-    /// When this site's clock first showed a time; 0 if it never did.
+    /// The simulation time at which this site's clock first showed `time`; 0 if it never did.
     func trueTime(of time: Timestamp) -> Int {
         let ends: [Int] = clockSteps.dropFirst().map(\.at) + [stage.now]
         let shown: Duration = time.since(SiteWorld.wallTime(0))

@@ -2,10 +2,10 @@ import ClusterAPI
 import Planning
 import SimulationKit
 
-/// A rebuilt cluster starts without leases unless the spec keeps them or a promotion lost nothing,
-/// its origin says which, and no later rebuild from that timeline brings them back.
+/// Checks that a rebuilt cluster has no leases, unless the spec keeps them or a promotion was
+/// lossless; that its origin records this; and that no later rebuild revives revoked leases.
 extension Site {
-    /// - Parameter data: What the cluster's seeds were built from.
+    /// - Parameter data: The data that the cluster's seeds were built from.
     func checkLeases(ofRebuilt replica: Replica, from data: Replica.Story) {
         let isLossless =
             machine.record?.origin?.cause == .promotion

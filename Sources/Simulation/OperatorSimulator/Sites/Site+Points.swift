@@ -10,8 +10,8 @@ extension SiteChecker {
     static let points = "restorable points"
 }
 
-/// What the status offers can be restored and served, and nothing else is. These checks run once
-/// the sites have settled, on the history that the faults have left.
+/// Checks that the points the status advertises, and no others, can be restored and served. Runs
+/// after the sites have settled, on the history that the faults left.
 extension Site {
     /// Runs the world for some seconds, or until the condition holds.
     typealias Wait = (_ seconds: Int, _ condition: () -> Bool) -> Void
@@ -68,8 +68,8 @@ extension Site {
         }
     }
 
-    /// The end of the log has the present users. Any other point has those of its time or later
-    /// ones, unless its restore is refused.
+    /// Whether a restore would yield stale users. The end of the delta log must have the current
+    /// users; any other point must have those of its time or later, unless its restore is refused.
     private func hasOutdatedUsers(_ past: PastSnapshot, isEnd: Bool) -> Bool {
         guard let timeline, timeline.revert == nil, past.backup.timeline == past.point.timeline,
             let found = past.authRevision
@@ -118,7 +118,7 @@ extension Site {
         expect(!isRefused(), "the standby still reported its quota after that was raised")
     }
 
-    /// A wait ends early after another violation.
+    /// Reports a failure unless an earlier violation cut the wait short.
     private func expect(_ isMet: Bool, _ text: String) {
         if !isMet, stage.violations.isEmpty { report(SiteChecker.points, text) }
     }

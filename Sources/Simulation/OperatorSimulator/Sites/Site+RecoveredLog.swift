@@ -2,8 +2,8 @@ import ClusterAPI
 import Planning
 import SimulationKit
 
-/// After a recovery from a survivor, writes are logged before the first full backup. A restore has
-/// them, or says that it cannot use them.
+/// Checks that, after a recovery from a survivor, writes reach the delta log before the first full
+/// backup, and that a restore includes them or reports that it cannot.
 extension Site {
     /// For how many seconds such writes may stay unsaved. A failed job is retried within a minute.
     static let unloggedBound = 90
@@ -16,7 +16,7 @@ extension Site {
         delaysBackupsUntil = stage.now + 150_000_000
     }
 
-    /// The recovered cluster has taken writes, and working stores have none of them.
+    /// Whether the recovered cluster has accepted writes that no working store has received.
     var hasUnloggedRecovery: Bool {
         guard let timeline, timeline.origin == .survivor, timeline.states.count > 1,
             spec.isContinuous, stage.now < delaysBackupsUntil, leader != nil

@@ -5,7 +5,7 @@ import SimulationKit
 import StorageDoubles
 
 extension Site {
-    /// Takes a snapshot of the running machine, and goes back to it later, once in a site's life.
+    /// Snapshots the running machine's disk and later reverts to it. Happens at most once per site.
     func planRevert(_ generator: inout Generator) -> Bool {
         guard !awaitsRevert, forgottenTime == nil, isTrue(.ready), brokenUsers.isEmpty,
             isStandby || isAtRest && !backups.isEmpty
@@ -22,7 +22,8 @@ extension Site {
         awaitsRevert = true
         stage.plan(in: generator.within(15...90) * 1_000_000) { [self] in
             awaitsRevert = false
-            // The spec files go back too, which must not undo what other sites rely on.
+            // The spec files are reverted too, which must not undo changes that other sites rely
+            // on.
             guard !isDestroyed, !isRival, world.hibernation == nil, actsAt == nil,
                 copiedAt > tookOverAt ?? 0, spec.promotes == old.promotes,
                 spec.stores == old.stores, spec.isEncrypted == old.isEncrypted,

@@ -6,7 +6,8 @@ import Planning
 import SimulationKit
 import StorageDoubles
 
-/// etcd's users and permissions become the declared ones, and a rebuild opens no data.
+/// Checks that etcd's users and permissions converge to the declared ones, and that a rebuild
+/// exposes no data.
 extension Site {
     func checkAuthentication(ofRebuilt replica: Replica) {
         guard seedNeedsAuthentication else { return }
@@ -19,8 +20,8 @@ extension Site {
         }
     }
 
-    /// From its first moment, a rebuilt cluster has each user as it is declared. A declaration that
-    /// the operator may not have read yet can also be as before, but none that it has replaced.
+    /// Checks that a rebuilt cluster starts with each user as declared. The previous version is
+    /// allowed if the operator may not have read the new one, but not once it has applied it.
     ///
     /// - Parameter data: The users that the cluster was built from.
     func checkUsers(ofRebuilt state: AuthState, from data: AuthState) {
@@ -37,11 +38,11 @@ extension Site {
             if held != data.access(of: name) {
                 stage.count(held.user == nil ? .deletedUserLeftOut : .declaredUserWritten)
             }
-            // Before its first declaration here, a user is whatever the data has.
+            // Before its first declaration at this site, any state of the user is allowed.
             if allowed.first?.at == Self.never { continue }
             let accounts = allowed.map(\.user)
             guard accounts.contains(where: { isAccount(held, of: name, as: $0) }) else {
-                // No password of it may ever have been saved.
+                // The user's password may never have been saved.
                 if held.user == nil, storedPassword(of: name) == nil { continue }
                 let what = held.user == nil ? "lacks the account" : "has an outdated account"
                 return report(SiteChecker.access, "a rebuilt cluster \(what) of \(name)")
@@ -56,7 +57,8 @@ extension Site {
 
     /// The time of the version before a user's first declaration.
     static let never = -1_000_000_000
-    /// Microseconds. It includes the delay before a deletion.
+    /// How long the operator may take to read a declaration, in microseconds, including the
+    /// deletion delay.
     private static let timeToRead = 20_000_000
 
     private func isAccount(_ held: AuthState.Access, of name: String, as user: SiteSpec.User?)
@@ -75,8 +77,8 @@ extension Site {
         }
     }
 
-    /// After a switch, only the operator's requests change a user. Each must leave it between the
-    /// declarations that have not been replaced yet.
+    /// After a switch to rebuilt data, checks that each of the operator's changes leaves a user's
+    /// permissions between the intersection and the union of its outstanding declarations.
     private func checkStep(_ change: UserChange, of name: String, to held: AuthState.Access) {
         guard guardedUsers.contains(name), let versions = userVersions[name] else { return }
         stage.count(.accessCheckedAfterSwitch)
@@ -109,7 +111,7 @@ extension Site {
         report(SiteChecker.access, "user \(name) was deleted, although it is declared")
     }
 
-    /// A generated password changes only when its user asks.
+    /// Checks that a generated password changes only on request.
     func checkPasswords() {
         for resource in userResources {
             guard let rotation = spec.users[resource.name]?.rotation,
@@ -126,7 +128,7 @@ extension Site {
         }
     }
 
-    /// The access that a serving cluster still grants, although it is not declared.
+    /// The undeclared access that a serving cluster still grants.
     var excessAccess: [String] {
         guard !isStandby, machine.status?.condition(.ready)?.status == .true,
             let state = leader?.story.auth
@@ -135,7 +137,7 @@ extension Site {
             let held = state.access(of: name)
             guard let user = held.user, brokenUsers.isDisjoint(with: [name]) else { return nil }
             guard let declared = spec.users[name] else {
-                // A new operator cannot tell whom a broken file declares.
+                // A restarted operator cannot tell which user an invalid file declares.
                 let isOwn = appliedUsers[name] != nil && brokenUsers.isEmpty
                 return isOwn ? "user \(name) existed, and was not declared" : nil
             }

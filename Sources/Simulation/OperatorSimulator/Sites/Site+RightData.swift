@@ -3,12 +3,12 @@ import ClusterAPI
 import Planning
 import SimulationKit
 
-/// After a rebuild or a rewind, a cluster holds what was asked for, or else the newest saved data
-/// of its own line.
+/// Checks that after a rebuild or rewind a cluster holds the requested data, or else the newest
+/// saved data of its own timelines.
 extension Site {
-    /// Checks the data of a cluster that starts for the first time, and returns where it is from.
+    /// Checks the data of a cluster at its first start, and returns the data's origin.
     func checkRebuilt(_ data: Replica.Story) -> TrueTimeline.Origin {
-        // `OperatorChecker` judges a survivor's data in the world of one operator.
+        // `OperatorChecker` checks recoveries from a survivor.
         guard let restore = machine.record?.restores?.last, checked.insert(restore.id).inserted
         else { return .survivor }
         let asked = trueTime(of: restore.asked ?? restore.begun)
@@ -37,10 +37,11 @@ extension Site {
         return .store
     }
 
-    /// A timeline that a restore or promotion began is never given up for the one before.
+    /// Checks an automatic restore. It must never fall back past a timeline that a restore or
+    /// promotion began.
     private func checkRecovered(_ data: Replica.Story, asOf time: Int, _ id: String) {
         if isUnstartedRestore(data) { return }
-        // The status says that a store was out of reach, and that newer data may be there.
+        // After an outage, the status warns that the unreachable store may have newer data.
         let hadOutage = buckets.contains { $0.downUntil > time - 60_000_000 }
         for timeline in timeline?.line ?? [] {
             var saved = buckets.compactMap { $0.reach(of: timeline.clusterID, asOf: time) }.max()
@@ -63,7 +64,8 @@ extension Site {
         report(SiteChecker.data, "\(id) brought data that this cluster never held")
     }
 
-    /// Without a caveat, a promotion has all that the cluster which was last chosen had uploaded.
+    /// Checks that a promotion without a caveat has everything that the last chosen cluster
+    /// uploaded.
     private func checkPromoted(_ data: Replica.Story, from stores: [Bucket], saying text: String) {
         let hasCaveat = Self.hasCaveat(text)
         if hasCaveat { stage.count(.promotionWarned) }
@@ -112,8 +114,9 @@ extension Site {
         report(SiteChecker.data, "the promotion brought \(what), and did not say what it lacks")
     }
 
-    /// Every promotion first says whether the source stopped cleanly. Neither that nor a remark on
-    /// a silent source, a rival or users is a reason to lack keys that reached a store.
+    /// Whether a promotion's message warns of missing data. The first remark (clean stop or not)
+    /// and remarks on a silent source, a competing cluster or users do not excuse missing keys that
+    /// reached a store.
     private static func hasCaveat(_ text: String) -> Bool {
         let routine = [
             "no heartbeat since", "has moved its backups", "put its new store", "was deleted at",
@@ -125,12 +128,12 @@ extension Site {
         }
     }
 
-    /// The user has asked for this data, and its timeline has begun, although no member ran on it.
+    /// Whether the data is that of a requested restore whose timeline began but never ran a member.
     private func isUnstartedRestore(_ data: Replica.Story) -> Bool {
         unstartedRestores.contains { seeds[$0]?.hash == data.hash }
     }
 
-    /// A rewind is about to write.
+    /// Checks that a rewind writes only its own user's keys.
     func rewinds(_ command: Command) {
         let key =
             if case .put(let key, _) = command { key } else if case .delete(let key) = command {
@@ -152,7 +155,7 @@ extension Site {
                 result.id == request.id, let leader
             else { continue }
             checked.insert(request.id)
-            // A rebuild since the request has replaced the keys, or what they can go back to.
+            // A rebuild since the request has replaced the keys or their history.
             guard result.phase == .done, leader.clusterID == request.clusterID else { continue }
             stage.count(.rewindChecked)
             let past = SimulatedSnapshot(leader.commands()).upTo(request.revision).story

@@ -1,7 +1,8 @@
 import ClusterAPI
 import SimulationKit
 
-/// A person has given the name to a site's cluster: by creating it, promoting it or taking over.
+/// A user's choice of a site's cluster as the owner of the name, by creation, promotion or
+/// take-over.
 struct Decision {
     unowned let site: Site
     let madeAt: Int
@@ -11,23 +12,24 @@ struct Decision {
 }
 
 extension Bucket {
-    /// The decisions for other clusters since a site's was last chosen.
+    /// The decisions in favor of other sites made since `site` was last chosen.
     func laterDecisions(than site: Site) -> [Decision] {
         decisions.filter { $0.site !== site && $0.madeAt > site.chosenAt }
     }
 }
 
-/// Standbys follow the cluster that a person last chose, and a replaced cluster says so.
+/// Checks that standbys follow the cluster that a user chose last, and that a superseded cluster
+/// reports it.
 extension Site {
     /// A take-over that failed may still have reached a store.
     fileprivate var chosenAt: Int { tookOverAt ?? foundedAt }
 
-    /// Another problem may give `Stalled` its reason.
+    /// Reads the reason from `BackupHealthy`, since another problem may set that of `Stalled`.
     var saysSuperseded: Bool {
         isTrue(.stalled) && machine.status?.condition(.backupHealthy)?.reason == "Superseded"
     }
 
-    /// What has replaced this cluster, as its first store has been told.
+    /// Describes the cluster or timeline that superseded this one, according to its first store.
     var successor: String? {
         guard let timeline else { return nil }
         let store = buckets[0]
@@ -56,8 +58,8 @@ extension Site {
         }
         guard let successor, leader != nil, !buckets[0].isDown else { return [] }
         if isTrue(.backupHealthy) {
-            // It finds out while it logs, or else with the next scheduled backup, which a
-            // clock that is set back delays by up to five minutes.
+            // The cluster notices through its delta log, or else at the next scheduled backup,
+            // which a backward clock step delays by up to five minutes.
             let schedule = clockSteps.count > 1 ? 600 : 300
             let text = "BackupHealthy was True, although \(successor) had replaced the cluster"
             return untruth(text, bound: spec.isContinuous ? 210 : schedule)
@@ -94,7 +96,7 @@ extension Site {
             // A standby with keys does not trust unencrypted backups.
             later.site.spec.isEncrypted || !spec.isEncrypted
         else { return [] }
-        // It lists the timelines once a minute, and waits two more for a first backup.
+        // The standby lists timelines once a minute, and waits two more for a first backup.
         let sites = "site \(owner.name), although site \(later.site.name) was chosen later"
         return untruth("was Ready with the data of \(sites)", bound: 200)
     }

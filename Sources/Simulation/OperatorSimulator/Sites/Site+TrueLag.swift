@@ -1,13 +1,14 @@
 import ClusterAPI
 import SimulationKit
 
-/// A standby is no further behind the cluster that it follows than it says.
+/// Checks that a standby does not understate its lag.
 extension Site {
-    /// Seconds of lag with which a standby may be Ready.
+    /// The maximum lag of a Ready standby, in seconds.
     private static let readyLag = 300
 
-    /// Seconds for which a standby cannot know of a write. It trusts a heartbeat for 90, and that
-    /// may be a flush and a poll old. Without a delta log, two scheduled backups must be overdue.
+    /// How long a standby may be unaware of a write, in seconds. It trusts a heartbeat for 90 s,
+    /// and the heartbeat may be a flush and a poll old. Without a delta log, two scheduled backups
+    /// must be overdue.
     private var blindTime: Int { spec.isContinuous ? 110 : 3 * 240 + 20 }
 
     func lagUntruths(of standby: StandbyStatus, isReady: Bool) -> [Untruth] {
@@ -41,7 +42,7 @@ extension Site {
         timelines.lastIndex { ($0.revert?.at ?? $0.beganAt) <= time }
     }
 
-    /// What this site had acknowledged by a time, and a standby lacks.
+    /// Describes data that this site had acknowledged by `time` and the standby lacks.
     private func acknowledged(beyond standby: StandbyStatus, asOf time: Int) -> String? {
         guard let index = position(asOf: time),
             !timelines[(index + 1)...].contains(where: { $0.lineage == standby.timeline })
@@ -55,7 +56,7 @@ extension Site {
         return held < wanted ? "revision \(wanted) of site \(name)" : nil
     }
 
-    /// What this site had put into a store by a time, and a standby lacks.
+    /// Describes data that this site had uploaded by `time` and the standby lacks.
     private func saved(beyond standby: StandbyStatus, in store: Bucket, asOf time: Int) -> String? {
         guard let line = timeline?.line,
             let own = line.firstIndex(where: { $0.lineage == standby.timeline }),

@@ -1,12 +1,12 @@
 import ClusterAPI
 import SimulationKit
 
-/// A condition that stays True agrees with the world, within a bound.
+/// Checks that a condition that stays True matches reality, within a time bound.
 extension Site {
-    /// A claim of the status that is not true now.
+    /// A claim in the status that is currently false.
     struct Untruth {
         let text: String
-        /// How long it may last, in seconds.
+        /// How long the claim may stay false, in seconds.
         let bound: Int
         var checker = SiteChecker.status
         /// Facts for the report, which may change while the claim stays untrue.
@@ -26,7 +26,7 @@ extension Site {
         }
     }
 
-    /// Shows in the trace what a user would see, whenever it changes.
+    /// Traces the user-visible status whenever it changes.
     func traceStatus() {
         guard let status = machine.status else { return }
         let kinds: [Condition.Kind] = [.ready, .backupHealthy, .stalled]

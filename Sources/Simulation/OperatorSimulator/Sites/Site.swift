@@ -6,96 +6,97 @@ import Planning
 import SimulationKit
 import StorageDoubles
 
-/// One machine of a `SiteWorld`, with what its user has declared and what its cluster has held.
+/// One machine of a `SiteWorld`, with its declared resources and its cluster's true history.
 final class Site: @unchecked Sendable {  // because one thread drives the world
     let name: String
     let machine: OperatorWorld
     unowned let world: SiteWorld
-    /// The site that it is or was a standby of.
+    /// The site that this one is or was a standby of.
     let source: Site?
     private(set) var isDestroyed = false
     /// When the spec or a user was last edited.
     private(set) var editedAt = 0
     var spec: SiteSpec { didSet { declare(since: oldValue) } }
 
-    /// Its cluster's, which stays known after a deletion.
+    /// The cluster's UID, kept after its deletion.
     private(set) var uid = ""
     /// The clusters that have run here, in order. A revert adds a branch of an earlier one.
     var timelines: [TrueTimeline] = []
     var timeline: TrueTimeline? { timelines.last }
     /// The data that each seed was built from, by cluster ID.
     var seeds: [UInt64: Replica.Story] = [:]
-    /// The IDs of those that a requested restore has switched to, and that have never run.
+    /// The cluster IDs of seeds that a requested restore switched to but that never ran.
     var unstartedRestores: Set<UInt64> = []
-    /// The spec asked for authentication when the last seed took over.
+    /// Whether the spec enabled authentication when the last seeds were chosen.
     var seedNeedsAuthentication = false
-    /// The spec asked to keep the leases when the last seed took over.
+    /// Whether the spec asked to keep leases when the last seeds were chosen.
     var seedKeepsLeases = false
     /// The restores and rewinds that were asked for, by ID.
     var requests: [String: SiteSpec.Request] = [:]
-    /// The IDs of those whose results have been checked.
+    /// The IDs of the restores and rewinds whose results have been checked.
     var checked: Set<String> = []
-    /// Since when each claim of the status has been untrue.
+    /// When each false status claim was first observed.
     var untrueSince: [String: Int] = [:]
     var hasLostMember = false
-    /// Its standby's database file appears this many bytes larger.
+    /// Bytes added to the reported size of the standby's database file.
     var standbyPadding: Int64 = 0
-    /// When a person created or promoted its cluster.
+    /// When a user created or promoted the cluster.
     var foundedAt: Int
-    /// When a person last tried to take the name over for it.
+    /// When a user last ran `backup create --take-over`.
     var tookOverAt: Int?
-    /// The site whose data it was promoted with.
+    /// The site whose data this one was promoted with.
     weak var predecessor: Site?
-    /// It was promoted in a switchover that no fault disturbed.
+    /// Whether the site was promoted in a switchover without faults.
     var expectsCleanStop = false
-    /// The site whose data the standby has, unless it took that data wrongly.
+    /// The site whose data the standby last legitimately followed.
     weak var followed: Site?
-    /// The standby's status, and a time before it was written.
+    /// The standby's status, and a lower bound on when it was written.
     var lastClaim: (status: StandbyStatus, after: Int)?
-    /// What the trace has last shown of the status.
+    /// The status summary last written to the trace.
     var tracedStatus = ""
-    /// The wall clock's offsets, and the true time at which each was set.
+    /// The wall clock's offsets, and the simulation time at which each was set.
     var clockSteps: [(offset: Duration, at: Int)] = []
-    /// A copy of its disk has been taken, to which it will go back.
+    /// Whether a revert to a copy of the disk is pending.
     var awaitsRevert = false
-    /// From that copy to the revert.
+    /// The period that the revert undid.
     var forgottenTime: Range<Int>?
-    /// The store that its backups are leaving.
+    /// The old store during a change of backup stores.
     var formerStore: String?
-    /// When its user will do what the status advises; `Int.max` while a command runs.
+    /// When the user will follow the status's advice; `Int.max` while a command runs.
     var actsAt: Int?
     var deletionAskedAt: Int?
-    /// Its next restore or promotion is followed by the loss of all data.
+    /// Whether all data is wiped soon after the next restore or promotion.
     var isDoomed = false
-    /// Until then, a full backup waits for its snapshot.
+    /// Full backups stall until this time.
     var delaysBackupsUntil = 0
-    /// It has the primary's name, gets some writes, and is about to be deleted.
+    /// Whether this cluster competes with the primary for its name. It gets some writes and is then
+    /// deleted.
     var isRival = false
-    /// The source's restore, which its user declares here too after the promotion.
+    /// The source's completed restore, which the user copies into this spec after the promotion.
     var spentRestore: SiteSpec.Request?
-    /// The users in the promoted data; and those that have been declared here, or seen Ready.
+    /// The users in the promoted data.
     var inheritedUsers: Set<String> = []
     var declaredUsers: Set<String> = []
     /// The users whose declarations were ever removed here.
     private(set) var withdrawnUsers: Set<String> = []
     var readyUsers: Set<String> = []
-    /// Each user as the operator's last change left it, unless an administrator has been at it.
-    /// The users that were as declared at the last switch, and that only the operator has changed.
+    /// The users that matched their declarations at the last rebuild, and that only the operator
+    /// has changed since.
     var guardedUsers: Set<String> = []
     var appliedUsers: [String: AuthState.Access] = [:]
-    /// The declarations of each user that etcd may rightly have, oldest first; nil stands for none.
-    /// A name that was never declared here has no entry.
+    /// The declarations of each user that may legitimately be in effect, oldest first; nil means
+    /// undeclared. A name that was never declared here has no entry.
     var userVersions: [String: [(user: SiteSpec.User?, at: Int)]] = [:]
     /// When the operator last decided to build or use the seeds; 0 if it could not read all users.
     var seedsChosenAt = 0
     /// Each user's stored password, and the declaration that it was last seen with.
     var seenPasswords: [String: (password: String, rotation: Int)] = [:]
-    /// The users whose files are invalid or empty for now.
+    /// The users whose files are currently invalid or empty.
     var brokenUsers: Set<String> = []
     var mendedAt = 0
-    /// Since when each declared user has been declared.
+    /// When each user was declared.
     private(set) var declaredAt: [String: Int] = [:]
-    /// Until then, no user's credentials can be saved.
+    /// Saving credentials fails until this time.
     var credentialsFailUntil = 0
     var lastUsers = FileMemo<[UserResource]>()
 
@@ -128,13 +129,13 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
     var isStandby: Bool { spec.follows != nil && !spec.promotes }
     var buckets: [Bucket] { spec.stores.map(world.bucket) }
 
-    /// A restore or rewind has been asked for, and has not ended.
+    /// Whether a requested restore or rewind is unfinished.
     var hasOpenRequest: Bool {
         spec.restore.map { !checked.contains($0.id) } == true
             || spec.users.keys.contains(where: isRewinding)
     }
 
-    /// The cluster serves, and no rollout, rebuild or rewind is in progress.
+    /// Whether the cluster is serving, with no rollout, rebuild or rewind in progress.
     var isAtRest: Bool {
         guard leader != nil, let record = machine.record else { return false }
         return record.activity == .serving && record.rollout == nil && !hasOpenRequest
@@ -183,7 +184,7 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
         machine.losePower()
     }
 
-    /// The machine boots again, as a rival of the primary.
+    /// Boots the machine again, so that it competes with the primary.
     func revive() {
         machine.note(.fault, "it returns")
         (isDestroyed, isRival, untrueSince) = (false, true, [:])
@@ -211,7 +212,7 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
         }
     }
 
-    /// A member has opened its data.
+    /// Checks a member that has just opened its data.
     func starts(_ process: SimulatedProcess, _ replica: Replica) {
         if let known = world.history.timelines[replica.clusterID] {
             for running in machine.processes.compactMap(\.replica) {

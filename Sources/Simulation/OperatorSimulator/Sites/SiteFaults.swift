@@ -7,7 +7,7 @@ import SeededRandom
 import SimulationKit
 import StorageDoubles
 
-/// The failures and the users' edits in a `SiteWorld`. Each returns false if it cannot happen now.
+/// The faults and user edits of a `SiteWorld`. Each returns false if it does not apply now.
 extension SiteWorld {
     static let userNames = ["ann", "bob", "cat"]
 
@@ -56,7 +56,7 @@ extension SiteWorld {
         return true
     }
 
-    /// Only the surroundings fail while no primary is meant to run.
+    /// While no primary should be running, only infrastructure faults are allowed.
     private func allows(_ fault: Fault) -> Bool {
         let always: [Fault] = [.operatorKill, .operatorCrash, .storeOutage, .clockJump, .clockSkew]
         guard let hibernation else { return !primary.isDestroyed || always.contains(fault) }
@@ -88,7 +88,7 @@ extension SiteWorld {
         return true
     }
 
-    /// A user deletes a rival, or only turns its machine off.
+    /// Simulates a user deleting a competing cluster, or just powering its machine off.
     func retire(_ rival: Site, in delay: Int, _ generator: inout Generator) {
         let isDeleted = generator.chance(0.6)
         stage.plan(in: delay) {
@@ -107,7 +107,7 @@ extension SiteWorld {
         let delay = generator.within(20...200) * 1_000_000
         switch fault {
         case .splitBrain:
-            // A take-over at the same time would be a second decision, in no order with this one.
+            // A concurrent take-over would be a second decision, unordered with this one.
             guard old.successor == nil, old.actsAt == nil else { return false }
             let rival = generator.pick([old, standby])
             rival.machine.note(.fault, "it becomes a rival")
@@ -133,7 +133,7 @@ extension SiteWorld {
 }
 
 extension Site {
-    /// The backups of the running cluster in its primary store, once they have any.
+    /// The running cluster's backups in its primary store.
     var backups: [Backup] {
         timeline.map { buckets[0].backups(of: $0.clusterID, asOf: stage.now) } ?? []
     }
@@ -160,13 +160,13 @@ extension Site {
         stage.plan(in: delay) { [self] in if !isDestroyed { machine.losePower() } }
     }
 
-    /// Strikes before or just after the new timeline's first backup. A store that has lost some of
-    /// the timeline's first data leaves the decision to a user.
+    /// Wipes all data before or just after the new timeline's first backup. Skipped if a store has
+    /// lost a segment, since the operator then leaves the decision to a user.
     func loseDataSoon() {
         isDoomed = false
         let stores = buckets + (spec.follows ?? []).map(world.bucket)
         guard !stores.contains(where: { $0.lostSegmentAt != nil }) else { return }
-        // Backups stay away meanwhile, as they do for a large database.
+        // Usually delay backups until then, as a large database would.
         let delay = stage.generator.within(0...40_000_000)
         if stage.generator.chance(0.7) { delaysBackupsUntil = stage.now + delay + 1_000_000 }
         stage.plan(in: delay) { [self] in
@@ -175,7 +175,7 @@ extension Site {
         }
     }
 
-    /// Removing the key makes the earlier backups useless, as the manual says.
+    /// Whether the spec still has its encryption key, without which earlier backups are unusable.
     private var canDecryptAll: Bool { spec.isEncrypted == world.options.isEncrypted }
 
     /// The first edit of the manual's "Change stores". `followAdvice` makes the second.
@@ -202,14 +202,15 @@ extension Site {
         return true
     }
 
-    /// Wipes one member, a majority or all. Without a backup, that could rightly end the cluster.
+    /// Wipes one member, a majority or all. Requires a backup, since the loss could otherwise be
+    /// unrecoverable.
     fileprivate func loseData(ofAll: Bool, _ generator: inout Generator) -> Bool {
         guard let record = machine.record, machine.status?.backup?.last != nil else { return false }
         guard canDecryptAll || backups.last.map({ $0.keyID == nil }) == true else { return false }
         var count = record.members.count
         if !ofAll {
             count = generator.within(1...max(1, count - 1))
-            // A cluster gets one replacement an hour, which is long to simulate.
+            // A cluster gets one replacement an hour, which is slow to simulate.
             if hasLostMember { return false }
             hasLostMember = true
         }
@@ -235,7 +236,7 @@ extension Site {
         let user = Account(name: generator.pick(spec.users.keys.sorted()), password: "other")
         let everything = Grant(key: Array("/".utf8), rangeEnd: Array("0".utf8), access: .readWrite)
         let change = generator.pick([UserChange.grant(everything), .deleteUser, .setPassword, nil])
-        // An administrator's own root user of that name would rightly be left alone.
+        // The operator correctly leaves an unmanaged root user of that name alone.
         let isOwn = machine.record?.users?[user.name]?.isManaged == true
         guard change != nil || isOwn else { return false }
         machine.note(.fault, "an administrator changes user \(user.name)")
@@ -248,7 +249,7 @@ extension Site {
         return result != nil
     }
 
-    /// The file has a typo or is empty for a while, or is missing for a moment.
+    /// Makes a user's file invalid or empty for a while, or removes it briefly.
     fileprivate func breakUserFile(_ generator: inout Generator) -> Bool {
         let name = generator.pick(SiteWorld.userNames)
         guard let text = spec.users[name]?.text(name: name), brokenUsers.insert(name).inserted
@@ -311,7 +312,7 @@ extension Site {
         return true
     }
 
-    /// Names the newest backup, or a revision in the delta log after it.
+    /// A request for the newest backup, or for a later revision in the delta log.
     func request(_ prefix: String, _ generator: inout Generator) -> SiteSpec.Request? {
         guard let timeline, let backup = backups.last, spec.isEncrypted || backup.keyID == nil,
             let reach = buckets[0].reach(of: timeline.clusterID, asOf: stage.now)

@@ -3,8 +3,8 @@ import Planning
 package import SeededRandom
 package import SimulationKit
 
-/// A run of a `SiteWorld`: faults and edits for a while, after which every site must come to what
-/// is declared.
+/// One `SiteWorld` simulation: injects faults and edits for a while, then checks that every site
+/// converges to its spec.
 package final class SiteSimulation {
     package static let checkerNames =
         [
@@ -14,12 +14,12 @@ package final class SiteSimulation {
         ]
         + OperatorChecker.allNames.filter { !replacedCheckers.contains($0) }
 
-    /// They assume that nothing deletes a key, and that only a snapshot file is restored.
+    /// These checks assume that no key is deleted and that only snapshot files are restored.
     private static let replacedCheckers = [
         OperatorChecker.loss, OperatorChecker.end, OperatorChecker.haste, OperatorChecker.target,
         OperatorChecker.safety,
     ]
-    /// Seconds. A failed backup is retried within half an hour.
+    /// The convergence timeout in seconds. A failed backup is retried within half an hour.
     private static let timeToConverge = 2_700
     private static let timeToFixAccess = 120
 
@@ -121,7 +121,7 @@ package final class SiteSimulation {
             world.rival == nil && world.hibernation == nil
                 && world.living.allSatisfy { $0.unsettled == nil }
         }
-        // A bootstrap that was cut off before its first WAL is rightly left to the user.
+        // The operator correctly leaves a bootstrap interrupted before its first WAL to the user.
         let blocker = world.primary.machine.status?.plan?.blockedBy
         if blocker == Reason.bootstrapRefused.rawValue, world.writes == 0,
             world.primary.timeline == nil
@@ -152,7 +152,7 @@ package final class SiteSimulation {
 }
 
 extension Site {
-    /// How the site is not as declared; nil if it is.
+    /// How the site differs from its spec, or nil if it has converged.
     var unsettled: String? {
         guard let record = machine.record, let status = machine.status,
             status.condition(.ready)?.status == .true, stage.now - editedAt > 20_000_000

@@ -1,4 +1,4 @@
-/// What a site's user has declared.
+/// The resources declared at a site.
 struct SiteSpec {
     static let secondStore = "/stores/second"
     static let keyFile = "/backup.key"
@@ -8,7 +8,7 @@ struct SiteSpec {
         let id: String
         let clusterID: UInt64
         let revision: Int64
-        /// Nil to name the revision instead.
+        /// The backup's name, or nil to request the revision instead.
         let backup: String?
         let askedAt: Int
 
@@ -19,7 +19,7 @@ struct SiteSpec {
     }
 
     struct User {
-        /// It may write the prefix with its name, and perhaps read this one.
+        /// An extra prefix that the user may read, besides the writable one with its name.
         var reads: String?
         var rotation = 0
         var rewind: Request?
@@ -51,14 +51,14 @@ struct SiteSpec {
     var minor: Int
     var isContinuous: Bool
     var hasAuthentication: Bool
-    /// The primary store first.
+    /// The backup stores, primary first.
     var stores: [String]
-    /// It is scaled to 0.
+    /// Whether the cluster is scaled to 0.
     var isStopped = false
     var restarts = 0
     var restore: Request?
     var isEncrypted = false
-    /// It may start although the store has backups of its name.
+    /// Whether the cluster may bootstrap empty although the store has backups under its name.
     var startsEmpty = false
     /// The stores of a standby's source.
     var follows: [String]?
@@ -68,7 +68,7 @@ struct SiteSpec {
     var stagesAllMembers = false
     var users: [String: User] = [:]
 
-    /// Changes with other edits, and so also while seeds are built.
+    /// Derived from `restarts`, so that it also changes while seeds are being built.
     private var keepsLeases: Bool { restarts % 2 == 1 }
 
     var text: String {

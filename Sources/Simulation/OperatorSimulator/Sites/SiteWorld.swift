@@ -18,7 +18,7 @@ final class SiteWorld: @unchecked Sendable {  // because one thread drives the w
     var authors: [String: String] = [:]
     var hibernation: Hibernation?
     private(set) var writes = 0
-    /// Nil if all clocks start at the true time.
+    /// Generates clock skews; nil if all clocks start at the true time.
     private var skews: Generator?
 
     init(_ stage: Stage, _ options: Options) {
@@ -45,7 +45,7 @@ final class SiteWorld: @unchecked Sendable {  // because one thread drives the w
         Timestamp(seconds: 1_800_000_000).advanced(by: .microseconds(micros))
     }
 
-    /// How wrong the clock of a new site or store is.
+    /// A random clock skew for a new site or store.
     func drawSkew() -> Duration { .seconds(skews?.within(-14_400...14_400) ?? 0) }
 
     /// Writes or deletes a key under a user's prefix. No value is written twice.
@@ -83,7 +83,7 @@ final class SiteWorld: @unchecked Sendable {  // because one thread drives the w
         return sites[sites.count - 1]
     }
 
-    /// Declares a standby like the primary, at a new site. Its user may forget an application.
+    /// Declares a standby of the primary at a new site, sometimes omitting one of its users.
     func addStandby() {
         let source = primary
         var spec = source.spec
