@@ -10,11 +10,11 @@ package import SimulationKit
 package final class KubernetesSimulation {
     package static let checkerNames = KubernetesChecker.allNames
 
-    /// In microseconds, like the next two.
+    /// The convergence timeout. This and the next two periods are in microseconds.
     private static let convergenceLimit = 1_800_000_000
-    /// For this long, a cluster must match its spec without a member being started.
+    /// How long a cluster must match its spec without a member being started.
     private static let settledPeriod = 20_000_000
-    /// For this long, a true reason must stand. It outlasts the user's remedies.
+    /// How long a valid blocking reason must persist. It outlasts the user's remedies.
     private static let blockedPeriod = 180_000_000
 
     private let options: Options
@@ -44,7 +44,7 @@ package final class KubernetesSimulation {
         world.note(.phase, "--- faults for \(options.duration)ms")
         world.run(atMost: options.duration * 1_000) { isViolated }
         if !isViolated { checkConvergence() }
-        // Before the shutdown, whose order is no part of the run.
+        // Report first, because the shutdown order must not affect the digest.
         let report = Report(world.stage, operations: writes)
         world.stage.trace = Trace()
         world.close()
@@ -170,7 +170,7 @@ package final class KubernetesSimulation {
         return replicas.allSatisfy { $0.applied == leader.applied } ? nil : "a member is behind"
     }
 
-    /// The status says that the operator cannot go on, for a reason that holds.
+    /// Whether the status reports the operator as blocked for a valid reason.
     private func isTrulyBlocked(_ status: ClusterStatus) -> Bool {
         guard let name = status.plan?.blockedBy, let reason = Reason(rawValue: name) else {
             return false

@@ -25,7 +25,7 @@ final class KubernetesWorld: @unchecked Sendable {  // because one thread drives
     lazy var tenants = SimulatedTenants(self)
     private let passwords = PasswordAliases()
 
-    /// What the EtcdCluster adopts; nil if it starts empty.
+    /// The StatefulSet to adopt; nil if the cluster starts empty.
     private(set) var statefulSet: SimulatedStatefulSet?
 
     var nodes: [SimulatedNode] = []
@@ -41,15 +41,15 @@ final class KubernetesWorld: @unchecked Sendable {  // because one thread drives
     var leaseFreeAt = 0
     private var operatorCount = 0
 
-    /// When each of the faults that last for a while ends.
+    /// The end time of each temporary fault.
     var faultEnds: [Fault: Int] = [:]
-    /// Set while `Fault.lostSeed` waits for a member to be built beside others.
+    /// Set while `Fault.lostSeed` waits for one of several seeds to be built.
     var loseSeed: ((SimulatedVolume) -> Void)?
     /// The most Pods that `Fault.podQuota` allows.
     var podQuota = 0
-    /// What the user has asked to restore, by the restore's ID.
+    /// The snapshots of requested restores, by restore ID.
     var snapshots: [String: SimulatedSnapshot] = [:]
-    /// No new Pod can start with these.
+    /// Images that can no longer be pulled.
     var lostImages: Set<String> = []
     /// The waits of the last plan, which the status may report.
     var waits: [Wait] = []
@@ -89,7 +89,7 @@ final class KubernetesWorld: @unchecked Sendable {  // because one thread drives
 
     func isActive(_ fault: Fault) -> Bool { stage.now < (faultEnds[fault] ?? 0) }
 
-    /// Whether a fault that lasts for a while hits the current request.
+    /// Whether an active fault affects the current request.
     func strikes(_ fault: Fault) -> Bool { isActive(fault) && stage.generator.chance(0.4) }
 
     func latency() -> Int { stage.generator.within(500...options.slowest) }
@@ -107,7 +107,7 @@ final class KubernetesWorld: @unchecked Sendable {  // because one thread drives
         _ = Task(executorPreference: stagehand) { await body() }
     }
 
-    /// Returns whether the condition came to hold in time.
+    /// Runs until the condition holds; returns false on timeout.
     @discardableResult
     func run(atMost micros: Int, until condition: () -> Bool) -> Bool {
         stage.run(atMost: micros) {
@@ -129,7 +129,7 @@ final class KubernetesWorld: @unchecked Sendable {  // because one thread drives
         }
     }
 
-    /// Leaves no task waiting, and no reference cycle.
+    /// Shuts down, leaving no suspended tasks or reference cycles.
     func close() {
         for process in operators { process.kill("at the end of the run") }
         stagehand.close()

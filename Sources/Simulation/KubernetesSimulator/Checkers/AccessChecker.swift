@@ -6,8 +6,9 @@ import OperatorSimulator
 import Planning
 import SimulationKit
 
-/// From a rebuilt cluster's first moment on, every user has its declared access and its password.
-/// Access changes only then and with the operator's requests, so each of those is checked.
+/// Checks that every user has its declared access and password from the start of a rebuilt cluster.
+/// Access changes only at a rebuild and through the operator's requests, so each of those is
+/// checked.
 final class AccessChecker {
     private struct Version {
         /// Nil if the user is deleted.
@@ -21,7 +22,7 @@ final class AccessChecker {
     private var versions: [String: [Version]] = [:]
     /// The password that each user last had in a cluster that ran.
     private var passwords: [String: String] = [:]
-    /// The users that the last switch has checked.
+    /// The users that were checked at the last rebuild.
     private var guarded: Set<String> = []
     /// The users that each cluster was built from.
     private var seeds: [UInt64: AuthState] = [:]
@@ -39,12 +40,13 @@ final class AccessChecker {
         versions[name, default: [Version(user: nil)]].append(Version(user: user))
     }
 
-    /// Seeds must have what the planner has seen. A deletion counts after its delay.
+    /// Records which declarations the planner has observed, since seeds must include them. A
+    /// deletion counts only after its delay.
     func operatorPlanned(_ plan: Plan, _ seen: Observation) {
         let now = world.stage.now
         for (name, all) in versions {
             let own = seen.users.all.first { $0.name == name }?.metadata
-            // A deletion that the watch has not brought yet looks like the one before it.
+            // A deletion that the watch has not delivered yet looks like the previous one.
             let start = own == nil ? all.lastIndex { $0.seenAt != nil } ?? 0 : 0
             let index = all[start...].firstIndex { version in
                 version.user?.uid == own?.uid && version.user?.generation == own?.generation
@@ -94,7 +96,7 @@ final class AccessChecker {
         guarded.insert(name)
         if [passwords[name], storedPassword(of: name)].contains(password) { return }
         if passwords[name] == nil || storedPassword(of: name) == nil {
-            // It is not in use yet: it gets the password that is provided, or none.
+            // An unused account gets the provided password, or none.
             let provided = world.tenants.providedPasswords[name, default: []].suffix(2) + [""]
             if provided.contains(where: { aliased($0, of: name) == password }) { return }
         }

@@ -3,7 +3,8 @@ import OperatorSimulator
 import Planning
 import SimulationKit
 
-/// An adoption must leave clients a way in, and the StatefulSet no way back.
+/// Checks that an adoption keeps the cluster reachable for clients, and that the StatefulSet cannot
+/// bring a removed member back.
 extension KubernetesChecker {
     private var clientService: Object {
         world.store.get(.services, SimulatedStatefulSet.name) ?? .null

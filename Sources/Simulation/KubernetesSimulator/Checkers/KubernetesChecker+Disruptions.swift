@@ -3,14 +3,14 @@ import OperatorSimulator
 import Planning
 import SimulationKit
 
-/// Evictions and the operator's own steps must together leave a quorum. Members that have failed
-/// are not counted as out, because neither can know of a failure at once.
+/// Checks that evictions and the operator's steps together leave a quorum. Failed members do not
+/// count as disrupted, because neither the PDB nor the operator learns of a failure at once.
 extension KubernetesChecker {
     func excuseDisruptions(for micros: Int) {
         excusedUntil = max(excusedUntil, world.stage.now + micros)
     }
 
-    /// - Parameter isCovered: The PDB selects the Pod.
+    /// - Parameter isCovered: Whether the PDB selects the Pod.
     func podEvicted(_ pod: Object, isCovered: Bool) {
         guard let container = container(of: pod), let voter = servingVoter(in: container)
         else { return }
@@ -48,7 +48,7 @@ extension KubernetesChecker {
         }
         if container.isOriginal || container.hasOldAgent { return }
         guard isReady(container) else { return world.stage.count(.leftServiceFirst) }
-        // Other faults can outdate a Pod's readiness, or use up the operator's bounded wait.
+        // Other faults can make a Pod's readiness stale, or exhaust the operator's bounded wait.
         let planned: [Fault] = [.settings, .replacement]
         let isCalm = Fault.allCases.allSatisfy {
             planned.contains($0) || world.stage.faultCounts[$0] == 0

@@ -4,7 +4,7 @@ import OperatorSimulator
 import Planning
 import SimulationKit
 
-/// While the cluster serves, the operator gives up nothing for a Pod whose node or volume is late.
+/// Checks that a healthy cluster does not roll back or replace a Pod whose node or volume is late.
 extension KubernetesChecker {
     func checkPatience(of plan: Plan) {
         guard let record = world.record else { return }
@@ -26,7 +26,7 @@ extension KubernetesChecker {
         }
     }
 
-    /// It served within the timeout, and the others have served throughout.
+    /// Whether the member was serving within the timeout, and the others have served throughout.
     private func hasJustServed(_ name: String) -> Bool {
         guard let served = servedAt[name] else { return false }
         let others = servedAt.filter { $0.key != name && world.stage.now - $0.value < 2_000_000 }

@@ -3,7 +3,8 @@ import OperatorSimulator
 import Planning
 import SimulationKit
 
-/// A restore runs once, skips the old cluster's revisions, and saves the data that it replaces.
+/// Checks that a restore runs once, skips the old cluster's revisions, and saves the data that it
+/// replaces.
 extension KubernetesChecker {
     func operatorPlanned(_ plan: Plan) {
         checkPatience(of: plan)
@@ -24,8 +25,9 @@ extension KubernetesChecker {
         }
     }
 
-    /// A seed without a node could never be fenced. The cluster would still converge, because the
-    /// simulated user declares every destroyed member lost.
+    /// Checks that each seed's node is recorded, since the seed could not be fenced otherwise. The
+    /// convergence check would miss this, because the simulated user declares every destroyed
+    /// member lost.
     func operatorSaved(record new: Object, over old: Object) {
         guard let record = world.record, record.recovery?.phase == .retiring,
             new["data", "epoch"] == old["data", "epoch"],
@@ -37,8 +39,8 @@ extension KubernetesChecker {
         }
     }
 
-    /// Returns whether this first member of a new cluster has a restore's snapshot. A second run of
-    /// a restore does not count, so the writes that it drops are reported as lost.
+    /// Returns whether this seed holds a restore's snapshot. A repeated restore does not count, so
+    /// the writes that it drops are reported as lost.
     func restoreOpened(_ replica: Replica, replacing keys: [String], of members: [String]) -> Bool {
         let ids = world.snapshots.keys.filter { replica.story.store[$0] != nil }
         guard let id = ids.first, replacedKeys[id] == nil else { return false }
@@ -54,8 +56,8 @@ extension KubernetesChecker {
         return true
     }
 
-    /// Faults that take an old member's data may take the last writes with it. The keys may be in
-    /// the safety backup of an earlier restore, whose cluster never ran.
+    /// Checks that replaced keys are in a safety backup, unless a fault destroyed an old member's
+    /// data. They may be in that of an earlier restore whose cluster never ran.
     func checkSafetyBackups() {
         let saved = Set(safetyBackups.values.flatMap(\.keys))
         for (id, old) in replacedKeys.sorted(by: { $0.key < $1.key }) {

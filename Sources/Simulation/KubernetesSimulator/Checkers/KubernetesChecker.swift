@@ -4,7 +4,7 @@ import OperatorSimulator
 import Planning
 import SimulationKit
 
-/// Checks what happens to acknowledged writes. It reads the true state, never the operator's.
+/// Checks the safety of acknowledged writes against the true state, never the operator's view.
 final class KubernetesChecker: @unchecked Sendable {  // because one thread drives the world
     static let oneCluster = "no two incarnations acknowledge writes"
     static let neededClaims = "no needed PVC is deleted"
@@ -26,18 +26,18 @@ final class KubernetesChecker: @unchecked Sendable {  // because one thread driv
     lazy var access = AccessChecker(world)
     /// The IDs of the voters that a voluntary disruption has taken out, and how.
     var disrupted: [UInt64: String] = [:]
-    /// Until then, a disruption may rest on a readiness that a fault has outdated.
+    /// Until this time, a disruption may be based on readiness that a fault has made stale.
     var excusedUntil = 0
 
-    /// When each member last served, and since when it had without a break.
+    /// When each member was last serving.
     var servedAt: [String: Int] = [:]
     var servingSince: [String: Int] = [:]
 
-    /// What the work Pod has kept, by the restore's ID.
+    /// The safety backups that the work Pod has saved, by restore ID.
     var safetyBackups: [String: [String: String]] = [:]
     /// The acknowledged keys that each restore has replaced, and the members that had them.
     var replacedKeys: [String: (keys: [String], members: [String])] = [:]
-    /// The restores whose safety backup the operator has given up on, with a warning.
+    /// The restores whose safety backup the operator skipped with a warning.
     var skippedSafetyBackups: Set<String> = []
     /// The highest revision that a write was acknowledged at.
     var revision: Int64 = 0
@@ -46,7 +46,7 @@ final class KubernetesChecker: @unchecked Sendable {  // because one thread driv
 
     /// The IDs of the clusters that have run, oldest first.
     private var clusters: [UInt64] = []
-    /// The index of the newest that has acknowledged a write.
+    /// The index of the newest cluster that has acknowledged a write.
     private var newestWriter = 0
     /// The keys that the newest cluster must have, oldest first.
     private var acknowledged: [String] = []
@@ -58,7 +58,7 @@ final class KubernetesChecker: @unchecked Sendable {  // because one thread driv
 
     init(_ world: KubernetesWorld) { self.world = world }
 
-    /// The first violation is preceded by the state of the world.
+    /// Reports a violation, tracing the state of the world before the first one.
     func report(_ checker: String, _ text: String) {
         let stage = world.stage
         guard stage.violations.isEmpty, !stage.ignored.contains(checker) else { return }
@@ -66,7 +66,7 @@ final class KubernetesChecker: @unchecked Sendable {  // because one thread driv
         stage.report(checker, text)
     }
 
-    /// Without a Pod that can ever be ready, the cluster is not available.
+    /// Checks that the cluster is not Available while no Pod can become ready.
     func operatorPublished(_ status: Object) {
         let pods = world.store.all(.pods).filter { $0.name != KubernetesWorld.workPodName }
         // The operator may not have seen the last good Pod go yet.
@@ -102,8 +102,8 @@ final class KubernetesChecker: @unchecked Sendable {  // because one thread driv
         predecessors[clusterID] = world.record?.members.map { $0.name }
     }
 
-    /// A member has read its WAL. If it is the first of a new cluster, that may lack only the
-    /// writes that no member of the old one has any more.
+    /// Records that a member has read its WAL. A new cluster's first member may lack only writes
+    /// that no member of the old cluster still has.
     func memberOpened(_ replica: Replica) {
         disrupted[replica.id] = nil
         if clusters.contains(replica.clusterID) { return }

@@ -17,7 +17,7 @@ extension FaultInjector {
     func disconnect(_ node: SimulatedNode, as state: SimulatedNode.State) {
         world.note(.fault, "\(node.name) is \(state)")
         node.state = state
-        // Its Pods count as ready for as long as it does.
+        // Its Pods count as ready until the node's grace period ends.
         world.checker.excuseDisruptions(for: KubernetesWorld.nodeGracePeriod + 5_000_000)
     }
 
@@ -95,7 +95,7 @@ extension FaultInjector {
 
     // MARK: - Partitions
 
-    /// Cuts off one node or a majority, which goes on acknowledging writes.
+    /// Cuts off one node, or a majority that continues to acknowledge writes.
     func partitionNodes(_ generator: inout Generator) -> Bool {
         let busy = busyNodes(&generator)
         if busy.isEmpty || world.nodes.contains(where: { $0.state == .partitioned }) {
@@ -107,7 +107,7 @@ extension FaultInjector {
         return true
     }
 
-    /// What users do about Pods that stay terminating. The members may be running.
+    /// Force-deletes Pods stuck terminating, as users do. Their members may still be running.
     func forceDeletePods(_ generator: inout Generator) -> Bool {
         let stuck = world.store.all(.pods).filter { (pod: Object) -> Bool in
             guard let node = world.node(of: pod) else { return false }

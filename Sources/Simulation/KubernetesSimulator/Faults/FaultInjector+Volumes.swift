@@ -9,7 +9,8 @@ import StorageDoubles
 
 /// Faults that destroy data.
 extension FaultInjector {
-    /// Most seeds leave one voter its data, because nothing more happens after a total loss.
+    /// Whether these volumes may be destroyed. Most random seeds spare one voter, because a total
+    /// loss ends the interesting part of a run.
     func mayDestroy(_ victims: [SimulatedVolume]) -> Bool {
         guard let record = world.record, record.phase == .bootstrapped else { return false }
         // Until the adoption has ended, only the user could recover.
@@ -48,7 +49,7 @@ extension FaultInjector {
         return true
     }
 
-    /// Takes the PVC or the node of the next seed that is built beside others.
+    /// Deletes the PVC or fails the node of the next seed that is one of several.
     func doomSeed() {
         world.loseSeed = { [unowned self] volume in
             if world.stage.generator.chance(0.6) { world.loseSeed = nil }
@@ -68,7 +69,7 @@ extension FaultInjector {
         }
     }
 
-    /// A volume comes back blank, or only without the member's data.
+    /// Wipes a whole volume, or only its member's data.
     func wipeVolume(_ generator: inout Generator) -> Bool {
         guard let record = world.record else { return false }
         let candidates = world.containers.filter { (container: Container) -> Bool in

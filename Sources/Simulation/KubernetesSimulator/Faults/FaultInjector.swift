@@ -25,7 +25,7 @@ final class FaultInjector {
 
     var isStopped: Bool { schedule.isStopped }
 
-    /// Heals all that is not destroyed.
+    /// Heals all faults except destroyed nodes and data.
     func stop() {
         schedule.stop()
         world.faultEnds = world.faultEnds.mapValues { _ in 0 }
@@ -79,7 +79,7 @@ final class FaultInjector {
             world.note(.fault, "a quota allows \(world.podQuota) Pods")
             world.faultEnds[fault] = world.stage.now + seconds(30...200, &generator)
         case .lateNode, .lateVolume:
-            // One wait must not run into the next, which would outlast the operator's patience.
+            // Back-to-back delays would add up to more than the operator's timeout.
             let last = max(world.faultEnds[.lateNode] ?? 0, world.faultEnds[.lateVolume] ?? 0)
             guard last == 0 || world.stage.now > last + 60_000_000 else { return false }
             let length = seconds(30...120, &generator)
@@ -137,7 +137,7 @@ final class FaultInjector {
         }
     }
 
-    /// As when a backup of the namespace is restored.
+    /// Reverts the record to an earlier version, as restoring a backup of the namespace would.
     private func rollBackRecord(_ generator: inout Generator) -> Bool {
         guard let current = world.record, !world.recordHistory.isEmpty else { return false }
         let object = generator.pick(world.recordHistory)

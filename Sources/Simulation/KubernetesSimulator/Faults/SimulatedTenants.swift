@@ -9,12 +9,13 @@ import SimulationKit
 /// Declares, edits and deletes EtcdUsers, and provides the Secrets with their passwords.
 final class SimulatedTenants {
     struct Declaration {
-        /// It may write the prefix with its name, and perhaps read this one.
+        /// An extra prefix that the user may read, besides the writable one with its name.
         var reads: String?
         var rotation = 0
-        /// Its password is in a Secret that comes late. Otherwise the operator generates it.
+        /// Whether the password comes from a Secret that is created late, instead of being
+        /// generated.
         var providesPassword = false
-        /// That of the EtcdUser.
+        /// The EtcdUser's UID.
         var uid = ""
         var generation: Int64 = 0
 
@@ -27,7 +28,7 @@ final class SimulatedTenants {
 
     private unowned let world: KubernetesWorld
     private(set) var declared: [String: Declaration] = [:]
-    /// Oldest first.
+    /// The passwords provided for each user, oldest first.
     private(set) var providedPasswords: [String: [String]] = [:]
     private var passwords = 0
 
@@ -63,7 +64,7 @@ final class SimulatedTenants {
         }
     }
 
-    /// A Secret is deleted with its owner, also one that was written just too late.
+    /// Deletes Secrets whose owner is gone, including those written just after its deletion.
     func collectGarbage() {
         for name in Self.names {
             guard let secret = world.store.get(.secrets, "\(name)-etcd"),

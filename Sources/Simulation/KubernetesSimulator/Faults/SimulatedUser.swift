@@ -6,8 +6,8 @@ import Planning
 import SeededRandom
 import SimulationKit
 
-/// Edits the EtcdCluster, and follows the manual where the operator needs help. It never declares
-/// anything that is false.
+/// A simulated user who edits the EtcdCluster and follows the manual when the operator needs help.
+/// Its declarations, such as lost members, are always true.
 final class SimulatedUser {
     static let lostMembersKey = "etcd-operator.dev/lost-members"
     /// The key of a Pod label, whose change recreates the Pods.
@@ -18,14 +18,14 @@ final class SimulatedUser {
 
     private unowned let world: KubernetesWorld
     var replicas: Int
-    /// A flag, whose change restarts the members in their Pods.
+    /// A member flag; changing it restarts the members within their Pods.
     var snapshotCount = 10_000
     var podRevision = 0
     var hasBadSidecar = false
-    /// The number of `spec.image`, and of the storage class. With 0, the spec has none.
+    /// The numeric suffixes of `spec.image` and the storage class; 0 omits the field.
     private var image = 0
     var storageClass = 0
-    /// The nodes that the spec selects; it has no selector until that is changed.
+    /// The node pool that the spec selects. There is no selector until this is first set.
     var pool = "a" { didSet { selectsPool = true } }
     private var selectsPool = false
     var action = ClusterSpec.Adoption.Action.proceed
@@ -83,8 +83,8 @@ final class SimulatedUser {
         world.store.put(.etcdClusters, object)
     }
 
-    /// The snapshot has only a key with the restore's ID, by which the checker knows it, and any
-    /// users that the cluster has ever had.
+    /// Requests a restore. Its snapshot holds a marker key with the restore's ID, for the checker,
+    /// and the users from a random point in the cluster's history.
     func requestRestore(_ generator: inout Generator) -> Bool {
         guard let record = world.record, record.phase == .bootstrapped, !record.isAdopting else {
             return false
@@ -115,7 +115,7 @@ final class SimulatedUser {
         }
     }
 
-    /// Called once a minute.
+    /// Performs the manual interventions. Called once a minute.
     func attend() {
         if world.isActive(.apiOutage) { return }
         if world.store.get(.configMaps, KubernetesWorld.recordName)?.isMarkedRolledBack == true {
@@ -126,7 +126,7 @@ final class SimulatedUser {
             process.kill("because the user restarts it")
         }
         finishDeletions()
-        // A record that was rolled back gives a seed the name of an earlier member.
+        // After a record rollback, a seed may reuse the name of an earlier member.
         for claim in world.store.all(.claims)
         where world.status?.plan?.reason.contains("delete PVC \(claim.name) if you") == true {
             world.note(.ask, "the user deletes the trashed PVC \(claim.name)")
@@ -140,7 +140,7 @@ final class SimulatedUser {
         }
         if record.rollout?.halted != nil {
             snapshotCount += 1
-            // The message has the cause, which may be a lack of nodes.
+            // The halt may be caused by a lack of nodes.
             if selectsPool { world.addNode(pool: pool) }
             correctSpec()
         } else {
@@ -166,7 +166,7 @@ final class SimulatedUser {
             guard let id = record.member(name)?.id else { return }
             world.stage.count(.stalledMemberReplaced)
             requestReplacement(of: id)
-        // `declareLostMembers` does so as soon as it is true.
+        // `declareLostMembers` handles lost members.
         case .declareLost, .asStated, .investigate: return
         }
     }
@@ -179,7 +179,8 @@ final class SimulatedUser {
         applySpec()
     }
 
-    /// A deleted PVC stays for as long as its Pod, which the operator keeps if it needs the data.
+    /// Deletes the Pods that block terminating PVCs. The operator keeps such a Pod if it needs the
+    /// data.
     private func finishDeletions() {
         for volume in world.volumes where !volume.isDestroyed {
             guard let time = volume.deletedAt, world.stage.now - time > 60_000_000 else { continue }
@@ -205,14 +206,14 @@ final class SimulatedUser {
         }
     }
 
-    /// A rolled-back record has given a new PVC to a member that had run on another.
+    /// Whether a rolled-back record gave a blank PVC to a member that had run on another one.
     private func isReportedBlank(_ volume: SimulatedVolume) -> Bool {
         let message = world.status?.members.first { $0.name == volume.member }?.message ?? ""
         return message.hasPrefix("its volume is blank") && volume.readLog() == nil
             && world.container(of: volume.member)?.memberProcess == nil
     }
 
-    /// Its member can never run again.
+    /// Whether the volume's member can never run again.
     private func isLost(_ volume: SimulatedVolume) -> Bool {
         if volume.isWiped { return true }
         guard world.container(of: volume.member) == nil else { return false }

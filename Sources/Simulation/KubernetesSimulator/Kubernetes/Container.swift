@@ -17,12 +17,12 @@ final class Container: ProcessHost, @unchecked Sendable {  // because one thread
     let startedAt: Int
     /// Nil once the container has stopped.
     var agent: MemberAgent?
-    /// Takes the place of `agent` in a work Pod.
+    /// Replaces `agent` in a work Pod.
     var work: SimulatedWork?
     private(set) var memberProcess: SimulatedProcess?
-    /// The kubelet has sent SIGTERM.
+    /// Whether the kubelet has sent SIGTERM.
     var isTerminating = false
-    /// Neither its member nor its agent responds or exits.
+    /// Whether the member and the agent hang, neither responding nor exiting.
     var isHung = false
     /// When its readiness probe last succeeded.
     var readyAt: Int?
@@ -39,11 +39,12 @@ final class Container: ProcessHost, @unchecked Sendable {  // because one thread
 
     var podIP: String { "10.0.0.1" }
 
-    /// It belongs to the adopted StatefulSet, and has a script instead of an agent.
+    /// Whether the container belongs to the adopted StatefulSet and runs a script instead of an
+    /// agent.
     var isOriginal: Bool { world.statefulSet?.podNames.contains(volume.member) == true }
 
-    /// Its agent reports no support for `Order.leaveService`, like that of an earlier release. Its
-    /// Pod is then ready when the member stops, and only the raised PDB holds evictions back.
+    /// Whether the agent lacks `Order.leaveService`, as in earlier releases. The Pod is then still
+    /// ready when the member stops, and only the raised PDB blocks evictions.
     var hasOldAgent: Bool {
         volume.member.hasSuffix("1") || world.options.bug == .skipsEvictionHold
     }
@@ -94,7 +95,7 @@ final class Container: ProcessHost, @unchecked Sendable {  // because one thread
         )
     }
 
-    /// What the agent's daemon does once a second.
+    /// Mirrors the agent daemon's once-a-second supervision.
     func superviseMember() {
         if isOriginal { world.statefulSet?.start(in: self) }
         guard memberProcess == nil, let agent else { return }

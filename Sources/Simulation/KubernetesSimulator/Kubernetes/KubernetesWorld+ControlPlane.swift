@@ -125,7 +125,8 @@ extension KubernetesWorld {
         store.edit(.pods, pod.name) { $0["spec", "nodeName"] = .string(chosen.name) }
     }
 
-    /// Such a node is avoided: a new Pod there would lock out the member whose volume it has.
+    /// Whether the node holds a live member's local volume. A new Pod there would lock that member
+    /// out.
     private func hasVolumeInUse(_ node: SimulatedNode) -> Bool {
         volumes.contains { (local: SimulatedVolume) -> Bool in
             guard local.node === node, !local.isDestroyed, !local.isWorkVolume else { return false }

@@ -15,7 +15,7 @@ extension Object {
 
     var phase: String { self["status", "phase"].stringValue ?? "" }
 
-    /// Of a Pod or a Node.
+    /// Whether a Pod or Node is Ready.
     var isReady: Bool { condition("Ready")["status"].stringValue == "True" }
 
     mutating func setReady(_ isReady: Bool) {
@@ -23,27 +23,26 @@ extension Object {
         self["status", "conditions"] = .list([ready])
     }
 
-    /// Of a Pod.
     var nodeName: String? { self["spec", "nodeName"].stringValue }
 
-    /// Of a Pod.
+    /// The image of a Pod's first container.
     var image: String { self["spec", "containers"].items.first?["image"].stringValue ?? "" }
 
-    /// Of a Pod. Every sidecar in this world exits at once.
+    /// Whether a Pod has a sidecar. Simulated sidecars always exit at once.
     var hasSidecar: Bool { self["spec", "containers"].items.count > 1 }
 
-    /// Of a Pod.
+    /// The name of a Pod's PVC.
     var claimName: String {
         let volume: Object = self["spec", "volumes"].items.first ?? .null
         return volume["persistentVolumeClaim", "claimName"].stringValue ?? ""
     }
 
-    /// Of the record's ConfigMap.
+    /// The cluster record in a ConfigMap.
     var clusterRecord: ClusterRecord? {
         guard let text = self["data", "cluster.json"].stringValue else { return nil }
         return try? StateFile.decode(ClusterRecord.self, from: Array(text.utf8))
     }
 
-    /// Of the record's ConfigMap: an operator has refused it as rolled back.
+    /// Whether an operator has marked the record's ConfigMap as rolled back.
     var isMarkedRolledBack: Bool { !self["data", "rolledBack"].isNull }
 }

@@ -4,7 +4,7 @@ import KubernetesAPI
 /// The state and the semantics of an API server with one namespace.
 final class ObjectStore {
     var now: () -> Timestamp = { Timestamp(seconds: 0) }
-    /// Takes nil for a deleted object.
+    /// Called on each change, with nil for a deleted object.
     var onChange: (APIResource, String, Object?) -> Void = { _, _, _ in }
 
     /// By kind and name.
@@ -46,7 +46,7 @@ final class ObjectStore {
         put(resource, object)
     }
 
-    /// A scheduled Pod then waits for its kubelet, and a PVC for its protection finalizer.
+    /// Deletes gracefully: a scheduled Pod waits for its kubelet, and a PVC for its finalizer.
     func delete(_ resource: APIResource, _ name: String) {
         guard let object = get(resource, name), !object.isTerminating else { return }
         guard resource == .claims || object.nodeName != nil else { return remove(resource, name) }

@@ -2,10 +2,10 @@
 final class SimulatedNode {
     enum State {
         case up
-        /// It runs, but reaches only the other partitioned nodes.
+        /// Running, but able to reach only other partitioned nodes.
         case partitioned
         case down
-        /// It never starts again.
+        /// Permanently down.
         case destroyed
     }
 
@@ -13,11 +13,11 @@ final class SimulatedNode {
     var state = State.up
     /// When its kubelet last reached the API server.
     var heardAt = 0
-    /// What its Node object says.
+    /// The state in the Node object.
     var isReady = true
     var isCordoned = false
     var isOutOfService = false
-    /// It has no Node object any more.
+    /// Whether the Node object was deleted.
     var isDeleted = false
     /// The value of its label `pool`.
     let pool: String

@@ -7,7 +7,7 @@ import SeededRandom
 import SimulationKit
 import StorageDoubles
 
-/// A chart's release of etcd, with the StatefulSet controller. It has the EtcdCluster's name. As in
+/// A Helm release of etcd, named like the EtcdCluster, and its StatefulSet controller. As in
 /// Bitnami's chart, a Pod whose member was removed wipes its data and adds itself again.
 final class SimulatedStatefulSet {
     static let name = KubernetesWorld.cluster.name
@@ -19,7 +19,7 @@ final class SimulatedStatefulSet {
 
     private unowned let world: KubernetesWorld
     let size: Int
-    /// The Pods that have founded the cluster.
+    /// The Pods that have bootstrapped.
     private var founders: Set<String> = []
 
     init(_ world: KubernetesWorld, size: Int) {
@@ -120,7 +120,7 @@ final class SimulatedStatefulSet {
             .compactMap { $0.replica.flatMap(self.world.leader(ofServingVoter:)) }.first
     }
 
-    /// As etcd requires before it changes its members.
+    /// Whether all voters are healthy and nothing is uncommitted, as membership changes require.
     private func isCalm(_ leader: Replica) -> Bool {
         guard leader.commit == leader.lastIndex else { return false }
         return leader.roster.voters.allSatisfy { voter in

@@ -12,15 +12,15 @@ final class SimulatedVolume {
     let claimUID: String
     /// The member's data directory.
     let data: String
-    /// Nil for a network volume.
+    /// The node of a local volume; nil for a network volume.
     let node: SimulatedNode?
     var disk = SimulatedVolume.blankDisk()
     /// When a user deleted its PVC.
     var deletedAt: Int?
-    /// It can never be mounted again. A force-deleted Pod may still be using it.
+    /// Whether the volume can never be mounted again. A force-deleted Pod may still be using it.
     var isDestroyed = false
     var isWiped = false
-    /// A user has declared its member lost.
+    /// Whether a user has declared the member lost.
     var isAbandoned = false
 
     init(member: String, claimName: String, claimUID: String, node: SimulatedNode?) {
@@ -43,13 +43,13 @@ final class SimulatedVolume {
 
     var isWorkVolume: Bool { member == KubernetesWorld.workPodName }
 
-    /// No fault or user has taken its data, or is about to.
+    /// Whether the data is intact and not about to be deleted.
     var isSound: Bool { deletedAt == nil && !isDestroyed && !isWiped && !isAbandoned }
 
-    /// Its member can run on it.
+    /// Whether the member can start from this volume.
     var hasData: Bool { isSound && readLog(in: data) != nil }
 
-    /// Nil if it has no WAL. A recovery moves the data that it retires to the volume's own trash.
+    /// The volume's WAL, if any. Falls back to the volume's trash, where a recovery moves old data.
     func readLog() -> Replica.Log? {
         if let log = readLog(in: data) { return log }
         let trash = "\(Self.membersPath)/trash"

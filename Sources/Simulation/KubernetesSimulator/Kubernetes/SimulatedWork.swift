@@ -10,13 +10,13 @@ import Planning
 import SimulationKit
 import StateFiles
 
-/// The real agent of a work Pod. Its only job, a fetch, is modeled: the agent would run it on a
-/// thread of its own.
+/// The real agent of a work Pod. Its only job, a fetch, is modeled, because the agent would run it
+/// on a separate thread.
 final class SimulatedWork: @unchecked Sendable {  // because one thread drives the world
     let agent: WorkAgent
     private unowned let world: KubernetesWorld
     private let directory: ClusterDirectory
-    /// Takes the place of the agent's random ID.
+    /// Replaces the agent's random ID.
     private let instance: String
     private var results: [WorkReport.JobResult] = []
 

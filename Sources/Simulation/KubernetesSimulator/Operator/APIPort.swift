@@ -3,7 +3,7 @@ import KubernetesRuntime
 import OperatorSimulator
 import SimulationKit
 
-/// The API server as one operator reaches it.
+/// One operator's connection to the API server.
 struct APIPort: APIServer {
     let process: OperatorProcess
 
@@ -25,7 +25,8 @@ struct APIPort: APIServer {
         }
         if request.resource == .events { return try record(event: request) }
         guard request.isWrite else { return try world.store.handle(request) }
-        // It would hide the new leader's status until that changes, which no checker is about.
+        // A deposed operator's status would hide the new leader's until its next change. No checker
+        // covers that.
         if request.isStatus, process.isDeposed { throw failure(request, "timed out") }
 
         let response = try write(request)

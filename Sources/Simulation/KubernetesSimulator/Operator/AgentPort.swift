@@ -7,7 +7,7 @@ import Planning
 import SeededRandom
 import SimulationKit
 
-/// The agent of one Pod as one operator reaches it.
+/// One operator's connection to a Pod's agent.
 struct AgentPort: AgentConnection {
     let process: OperatorProcess
     let recipient: AgentRequest.Recipient
@@ -22,7 +22,7 @@ struct AgentPort: AgentConnection {
         let container = try await connect()
         let request = AgentRequest.Observe(to: recipient, record: record, cursor: cursor)
         var report = try await agent(in: container).observe(request)
-        // The agent's daemon finds this out, and is not simulated.
+        // Normally set by the agent's daemon, which is not simulated.
         report.isNameResolved = world.stage.now - container.startedAt >= 1_000_000
         if container.hasOldAgent || world.options.bug == .staysInService {
             report.canLeaveService = nil
@@ -104,7 +104,7 @@ struct AgentPort: AgentConnection {
             guard container.agent != nil else { return }
             // A late stop is a fault rather than a voluntary disruption.
             self.world.checker.excuseDisruptions(for: 5_000_000)
-            // The trace has the failure, and no operator waits for it.
+            // The failure is traced, and no operator awaits the result.
             _ = try? await self.deliver(request, summary, to: container)
         }
     }

@@ -4,7 +4,7 @@ import OperatorSimulator
 import Planning
 import SimulationKit
 
-/// The members' etcd API as one operator reaches it.
+/// One operator's connection to the members' etcd API.
 struct MembersPort: Members {
     let process: OperatorProcess
 
@@ -152,7 +152,7 @@ struct MembersPort: Members {
     }
 }
 
-/// The operator is taken to be logged in, except where it tries a password.
+/// The operator is assumed to be logged in, except when it tests a password.
 extension MembersPort: UserRequests {
     private func users(at url: String) async throws(MemberError) -> AuthState {
         await process.delay()

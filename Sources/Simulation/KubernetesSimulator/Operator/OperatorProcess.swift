@@ -7,7 +7,7 @@ import SimulationKit
 
 /// One operator, from its election to its exit. Once it is dead, all its requests fail.
 final class OperatorProcess: @unchecked Sendable {  // because one thread drives the world
-    /// After the leader's last renewal, another operator can have the Lease.
+    /// How long after its last renewal the Lease expires.
     static let leaseDuration = 15_000_000
 
     unowned let world: KubernetesWorld
@@ -15,14 +15,14 @@ final class OperatorProcess: @unchecked Sendable {  // because one thread drives
     let cache: WatchCache
     let sleeper: Sleeper
     private(set) var isDead = false
-    /// It has lost the Lease, and has not exited yet.
+    /// Whether the operator has lost the Lease but not yet exited.
     private(set) var isDeposed = false
-    /// `operatorCrash` or `deposedLeader`, which strikes after so many more mutations.
+    /// An `operatorCrash` or `deposedLeader` fault that fires after `mutations` more mutations.
     var pendingFault: (fault: Fault, mutations: Int)?
-    /// The current worker's.
+    /// The current worker's record store.
     var records: ConfigMapRecords?
     var needsNewWorker = false
-    /// They are canceled when it dies.
+    /// The tasks to cancel when the operator dies.
     var tasks: [Task<Void, Never>] = []
     private var pausedUntil = 0
     private var lastSteps: [Step] = []

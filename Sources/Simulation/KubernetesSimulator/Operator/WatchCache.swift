@@ -12,7 +12,7 @@ final class WatchCache: @unchecked Sendable {  // because one thread drives the 
     /// By kind: no event arrives before this time.
     private var notBefore: [String: Int] = [:]
 
-    /// - Parameter sleeper: Is rung for the changes that trigger a reconcile.
+    /// - Parameter sleeper: Woken by changes that trigger a reconcile.
     init(_ world: KubernetesWorld, sleeper: Sleeper) {
         self.world = world
         self.sleeper = sleeper

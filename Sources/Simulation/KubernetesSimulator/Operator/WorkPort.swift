@@ -5,7 +5,7 @@ import OperatorSimulator
 import Planning
 import SimulationKit
 
-/// The agent of the work Pod as one operator reaches it.
+/// One operator's connection to the work Pod's agent.
 struct WorkPort: WorkConnection {
     let process: OperatorProcess
     let recipient: AgentRequest.Recipient
