@@ -1,7 +1,7 @@
 import Raft
 import SeededRandom
 
-/// How nodes of a world of bare consensus are set up, beyond what worlds have in common.
+/// Options specific to the Raft-only world.
 package struct CoreOptions: Sendable {
     package var asyncStorage = true
     package var preVote = true
@@ -14,7 +14,7 @@ package struct CoreOptions: Sendable {
     package var maxApplyingSize = 1 << 20
     /// How long applying a batch of entries takes, in milliseconds.
     package var applyDelay = 0...1
-    /// Machines that are not members at first.
+    /// The number of machines that start as non-members.
     package var spares = 0
     /// Entries that stay in the log when a snapshot is taken.
     package var entriesKept: UInt64 = 10

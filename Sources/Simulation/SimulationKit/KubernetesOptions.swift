@@ -12,15 +12,15 @@ package struct KubernetesOptions: Sendable, CustomStringConvertible {
     package var lag = 0.1
     /// The longest normal latency of a request, in microseconds.
     package var slowest = 20_000
-    /// A volume is bound to its first node, and is lost with it.
+    /// Whether a volume is bound to its first node and lost with it.
     package var hasLocalVolumes = true
-    /// Faults may destroy the data of the last voter that has any.
+    /// Whether faults may destroy the last intact voter's data.
     package var mayLoseAllData = false
     /// The size of a StatefulSet that the cluster adopts; 0 for none.
     package var originals = 0
-    /// Its Pods have a preStop hook that removes their member.
+    /// Whether the StatefulSet's Pods have a preStop hook that removes their member.
     package var removesMemberOnStop = false
-    /// The cluster requires authentication, and has EtcdUsers.
+    /// Whether the cluster requires authentication and has EtcdUsers.
     package var hasUsers = false
     package var bug: KubernetesBug?
 
@@ -61,9 +61,9 @@ package enum KubernetesBug: String, Sendable, CaseIterable {
     case missesSpecEdits
     /// The work Pod confirms a safety backup without keeping it.
     case losesSafetyBackup
-    /// A seed keeps the declared users as its snapshot has them.
+    /// A seed keeps its snapshot's versions of the declared users.
     case keepsOldUsers
-    /// The operator takes every Pod for ready.
+    /// The operator treats every Pod as ready.
     case ignoresReadiness
 
     /// The faults that expose the bug.
@@ -95,7 +95,7 @@ extension Options {
         kubernetes.hasLocalVolumes = generator.chance(0.5)
         kubernetes.mayLoseAllData = generator.chance(0.1)
         faults = FaultRates()
-        // From a generator of its own, so that the later draws stay as they were.
+        // A separate generator keeps the other draws of existing seeds unchanged.
         var requests = seed.generator(for: 8)
         if requests.chance(0.35) { faults[.replacement] = requests.pick([20_000, 60_000]) }
         let late: [Fault] = [.lateNode, .lateVolume]
@@ -107,7 +107,7 @@ extension Options {
             let interval = generator.pick([20_000, 60_000, 120_000])
             if isOn { faults[fault] = interval }
         }
-        // It needs an unreachable node, and so would hardly ever happen at its own rate.
+        // Force deletion needs an unreachable node, so it would be rare at the usual rate.
         if faults[.forceDeletion] > 0 {
             faults[.forceDeletion] = 20_000
             faults[.nodePartition] = 60_000
@@ -134,7 +134,7 @@ extension Options {
         for fault in Fault.ofSecondDay where generator.chance(0.3) { faults[fault] = 90_000 }
     }
 
-    /// Replaces the seed's faults with those that expose the bug, so that few seeds find it.
+    /// Replaces the seed's faults with those that expose the bug, so that it is found quickly.
     mutating func inject(_ bug: KubernetesBug) {
         kubernetes.bug = bug
         kubernetes.hasUsers = bug == .keepsOldUsers

@@ -1,74 +1,74 @@
-/// Mistakes that are planted to see that the checkers find them.
+/// Bugs injected into the operator to test the checkers.
 package enum OperatorMistake: String, Sendable, CaseIterable {
-    /// A member whose data is gone is started as if it were new.
+    /// A member whose data is lost is started as a new member.
     case startsAnew
-    /// A cluster is built anew as soon as one member has lost its data.
+    /// The cluster is rebuilt as soon as one member loses its data.
     case hastens
-    /// Two members are restarted where one hangs.
+    /// Two members are restarted when one hangs.
     case restartsTwo
-    /// While one member does not serve another is restarted.
+    /// A healthy member is restarted while another is unhealthy.
     case restartsAnother
-    /// The files of a member are put away while it belongs to the cluster.
+    /// A member's files are trashed while it still belongs to the cluster.
     case putsAwayEarly
-    /// `down` is forgotten when a member has ended.
+    /// `down` is forgotten once a member has exited.
     case forgetsDown
-    /// Without a record a cluster is new, and what lies about is moved out of its way.
+    /// A cluster without a record is treated as new, and its existing data is moved aside.
     case clearsLeftovers
-    /// Learners never get a vote.
+    /// Learners are never promoted.
     case neverPromotes
-    /// A recovery leaves out what the survivor did not know to be committed.
+    /// A recovery drops the entries that the survivor did not know to be committed.
     case dropsUndecided
-    /// A learner is added again when the answer to the first request was lost.
+    /// A learner is added again if the response to the first request was lost.
     case addsTwice
 
-    /// `spec.paused` is not looked at.
+    /// `spec.paused` is ignored.
     case ignoresPause
-    /// Nor is `spec.healing.quorumLoss.policy`.
+    /// `spec.healing.quorumLoss.policy` is ignored.
     case ignoresPolicy
-    /// A member of a cluster that hibernates is started.
+    /// A member of a hibernated cluster is started.
     case wakesHibernated
-    /// A cluster whose spec is gone goes too.
+    /// A cluster is deleted as soon as its spec is missing.
     case deletesVanished
 
-    /// What one member does not come up with is brought to the next.
+    /// A configuration that one member failed to start with is rolled out to the next.
     case ignoresFailures
-    /// Two members are launched anew at once.
+    /// Two members are updated at once.
     case relaunchesTwo
-    /// Heartbeats and timeouts are changed at once, whatever the others have.
+    /// Heartbeat interval and election timeout change in one step instead of in safe stages.
     case leaps
-    /// The other engine is launched on a member's data.
+    /// A member's data is opened with the other engine.
     case swapsEngine
     /// A CA rotation does not wait for clients.
     case dropsCAEarly
 
-    /// Whatever is in the trash goes as soon as space is short.
+    /// Anything in the trash is purged as soon as space is short.
     case purgesAnything
-    /// The alarm CORRUPT is taken back because the data was equal before it.
+    /// The CORRUPT alarm is disarmed based on a hash check from before the alarm.
     case trustsOldHashes
 
-    // Below the planner.
+    // Bugs outside the planner.
 
-    /// What goes to the trash is deleted.
+    /// Data is deleted instead of being moved to the trash.
     case deletesTrash
-    /// The lock of a data directory is not looked at.
+    /// Data directory locks are ignored.
     case ignoresLocks
-    /// The lock of the state directory is not looked at.
+    /// The state directory lock is ignored.
     case sharesDirectory
-    /// Every program is taken for the version that the spec says.
+    /// Every binary is assumed to have the version in the spec.
     case trustsPrograms
     /// The record is saved without a sync.
     case forgetsSync
-    /// The last write of a snapshot does not get into the seed of the new cluster.
+    /// The seed of a rebuilt cluster lacks the snapshot's last write.
     case losesLastWrite
     /// The client port of a removed member is never used again.
     case abandonsPorts
 
-    /// What a restore has put the cluster back to once, it does again.
+    /// A completed restore runs again.
     case repeatsRestore
-    /// A restore brings less than the snapshot holds.
+    /// A restore omits part of the snapshot.
     case bringsLess
-    /// What a restore takes the place of is not kept.
+    /// A restore does not save the data that it replaces.
     case dropsSafetyBackup
-    /// A cluster that is built anew goes on from the revision that the snapshot ends with.
+    /// A rebuilt cluster continues from the snapshot's revision without a bump.
     case reusesRevisions
 }

@@ -1,25 +1,25 @@
 import SeededRandom
 
-/// How a world of the operator behaves.
+/// Options of the operator world.
 package struct OperatorOptions: Sendable {
-    /// Members that are wanted at first.
+    /// The initial `spec.replicas`.
     package var replicas = 3
     /// Seconds, as in the spec's `healing`.
     package var unhealthyAfter = 20
     package var replaceAfter = 60
     package var learnerTimeout = 600
     package var quorumLossAfter = 30
-    /// Seconds between two comparisons of the members' data.
+    /// Seconds between hash checks.
     package var hashCheck = 60
-    /// The part of rounds in which a follower takes nothing.
+    /// The share of rounds in which a follower accepts no entries.
     package var lag = 0.1
-    /// Microseconds that an answer takes at most.
+    /// The longest normal response latency, in microseconds.
     package var slowest = 20_000
-    /// Members of a cluster that somebody else has started, and that is taken over; 0: none is.
+    /// The size of an existing cluster to adopt; 0 for none.
     package var guests = 0
-    /// `quorumLoss.policy` is `Manual`.
+    /// Whether `quorumLoss.policy` is `Manual`.
     package var asksForConsent = false
-    /// What is done wrong on purpose.
+    /// The bug to inject.
     package var mistake: OperatorMistake?
 
     static func swarm(_ generator: inout Generator) -> OperatorOptions {
@@ -32,7 +32,7 @@ package struct OperatorOptions: Sendable {
         options.hashCheck = generator.pick([60, 600])
         options.lag = generator.pick([0, 0.1, 0.4])
         options.slowest = generator.pick([5_000, 50_000, 900_000])
-        // Another generator, so that all else stays as it is.
+        // A separate generator keeps the other draws unchanged.
         var other = generator
         if other.below(8) == 0 { options.guests = other.pick([1, 3]) }
         options.asksForConsent = other.below(4) == 0

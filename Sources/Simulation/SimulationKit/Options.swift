@@ -1,18 +1,19 @@
 package import SeededRandom
 
-/// Everything that a seed decides before a run begins.
+/// The parameters of a run, all derived from its seed.
 package struct Options: Sendable {
-    /// Which world.
+    /// The world to simulate.
     package enum Kind: String, Sendable, CaseIterable {
-        /// Whole members: consensus, log, keyspace, membership.
+        /// Full members: Raft, WAL, keyspace and membership.
         case members
-        /// Consensus alone, with all that members do not use: joint changes, snapshots, leases.
+        /// Raft alone, including features that members do not use: joint consensus, Raft snapshots
+        /// and lease-based reads.
         case core
-        /// The operator, with simulated members. Only when it is asked for.
+        /// The operator with simulated members. Runs only on request.
         case operators
-        /// The operator and its agents on a simulated Kubernetes. Only when it is asked for.
+        /// The operator and its agents on a simulated Kubernetes. Runs only on request.
         case kubernetes
-        /// Operators that share backup stores, with standbys and users. Only when it is asked for.
+        /// Operators that share backup stores, with standbys and users. Runs only on request.
         case sites
 
         package var runsOperator: Bool { self != .members && self != .core }
@@ -41,18 +42,18 @@ package struct Options: Sendable {
     package var kind: Kind
     package var clients: Int
     package var keys: Int
-    /// Clients that watch.
+    /// The number of watch clients.
     package var observers = 0
-    /// Clients that hold leases.
+    /// The number of lease clients.
     package var holders = 0
     /// The longest pause of a client between two operations, in milliseconds.
     package var thinking: Int
     /// How long faults are injected, in milliseconds.
     package var duration: Int
     package var faults = FaultRates()
-    /// How long an ended process stays down, in milliseconds.
+    /// How long a terminated process stays down, in milliseconds.
     package var downtime = 100...3_000
-    /// Checkers that are not listened to, so that another one can be seen to find the same.
+    /// Checkers to ignore, for example to verify that another one finds the same bug.
     package var ignored: [String] = []
     package var world = WorldOptions()
     package var core = CoreOptions()
@@ -63,7 +64,8 @@ package struct Options: Sendable {
 
 // MARK: - Swarm
 extension Options {
-    /// What this seed chooses: even how often a fault happens, and whether it does at all.
+    /// Derives the options from a seed, including which faults are enabled and how often they
+    /// occur.
     package static func swarm(_ seed: Seed, kind: Kind? = nil) -> Options {
         var generator = seed.generator(for: 0)
         let drawn: Kind = generator.chance(0.4) ? .core : .members
@@ -77,7 +79,7 @@ extension Options {
         options.downtime = generator.pick([
             1...30, 20...500, 100...3_000, 1_000...10_000,
         ])
-        // Else a cluster that is well does little but this, at length.
+        // Limit the client load, which would otherwise dominate the run time.
         options.thinking = max(options.thinking, 3 * options.clients)
         options.drawFaults(&generator)
         options.drawWorld(&generator)
@@ -97,7 +99,7 @@ extension Options {
         }
     }
 
-    /// Those that need others to come to anything are tried more often.
+    /// Faults that matter only in combination with others are enabled more often.
     private static func chance(of fault: Fault) -> Double {
         switch fault {
         case .snapshotCrash: 0.7
@@ -106,7 +108,7 @@ extension Options {
         }
     }
 
-    /// By a generator of their own: what else a seed means stays as it was.
+    /// Uses a separate generator to keep the other draws of existing seeds unchanged.
     private mutating func drawWatchesAndLeases(_ seed: Seed) {
         var generator = seed.generator(for: 5)
         observers = generator.pick([0, 1, 2, 4])
@@ -123,7 +125,7 @@ extension Options {
         operators = OperatorOptions.swarm(&generator)
         faults = FaultRates()
         for fault in Fault.ofOperators {
-            // What these leave behind keeps others from happening.
+            // The aftermath of these faults blocks other faults.
             let isRare = [.outsideAddition, .corruptAlarm, .lostStamp, .tls].contains(fault)
             let isOn = generator.chance(isRare ? 0.15 : 0.35)
             let interval = generator.pick([20_000, 90_000, 400_000])
@@ -160,7 +162,7 @@ extension Options {
 }
 
 // MARK: - Overrides
-/// What a person or the shrinker wants to be otherwise than the seed chose.
+/// Changes to a seed's options, made by the user or the shrinker.
 package struct Overrides: Hashable, Sendable {
     package var kind: Options.Kind?
     package var members: Int?
@@ -197,7 +199,7 @@ package struct Overrides: Hashable, Sendable {
         return options
     }
 
-    /// The arguments of `simulate` that give these.
+    /// The equivalent arguments of `simulate`.
     package var arguments: [String] {
         var words: [String] = []
         if let kind { words += ["--world", kind.rawValue] }
@@ -217,7 +219,7 @@ package struct Overrides: Hashable, Sendable {
 }
 
 extension Options: CustomStringConvertible {
-    /// All of it, for a person who looks into a violation.
+    /// All options, for debugging a violation.
     package var description: String {
         if kind.runsOperator {
             var setup: String = kind == .kubernetes ? "\(kubernetes)" : "\(operators)"

@@ -9,9 +9,9 @@ package struct PlantedBugs: OptionSet, Hashable, Sendable {
 
     // Bugs in consensus; see `CoreWorld+Bugs`.
 
-    /// An append is taken although the entry before it has another term here.
+    /// An append is accepted although the previous entry's term does not match.
     package static let ignoresAppendTerm = PlantedBugs(rawValue: 1 << 0)
-    /// A leader commits entries of former terms by counting who has them.
+    /// A leader commits entries of earlier terms by counting replicas.
     package static let commitsOldTerms = PlantedBugs(rawValue: 1 << 1)
     /// A learner's acknowledgement counts as a voter's.
     package static let countsLearners = PlantedBugs(rawValue: 1 << 2)
@@ -20,36 +20,35 @@ package struct PlantedBugs: OptionSet, Hashable, Sendable {
 
     // Bugs in storage, reads, watches and leases.
 
-    /// The vote does not get into the log.
+    /// The vote is not persisted.
     package static let forgetsVote = PlantedBugs(rawValue: 1 << 8)
     /// A write counts as durable before it is synced.
     package static let answersBeforeSync = PlantedBugs(rawValue: 1 << 9)
-    /// A leader answers reads without asking whether it still leads.
+    /// A leader serves reads without confirming its leadership.
     package static let readsWithoutQuorum = PlantedBugs(rawValue: 1 << 10)
-    /// A member that starts does not know how far it had applied the log.
+    /// A restarted member forgets its applied index.
     package static let appliesTwice = PlantedBugs(rawValue: 1 << 11)
-    /// A snapshot does not tell who belongs to the group.
+    /// A snapshot lacks the membership.
     package static let forgetsConfState = PlantedBugs(rawValue: 1 << 12)
 
-    /// What those who watch are not quick to take is thrown away.
+    /// Events for slow watchers are dropped.
     package static let dropsForSlowWatchers = PlantedBugs(rawValue: 1 << 13)
-    /// The last reply of a slice of history is lost when another slice follows.
+    /// The last response of a watch catch-up batch is lost if another batch follows.
     package static let losesEndOfSlice = PlantedBugs(rawValue: 1 << 14)
-    /// A member that was opened anew begins its watches as they were asked for.
+    /// A reopened member restarts its watches from their original revisions.
     package static let beginsWatchesAnew = PlantedBugs(rawValue: 1 << 15)
-    /// A report of progress is sent before events that were told earlier.
+    /// A progress notification overtakes earlier events.
     package static let progressOvertakes = PlantedBugs(rawValue: 1 << 16)
-    /// A new leader counts the time before its election as leases' time.
+    /// A new leader counts the time before its election against lease TTLs.
     package static let countsTimeBeforeElection = PlantedBugs(rawValue: 1 << 17)
-    /// A member that starts knows the keys of leases, but not the leases.
+    /// A restarted member loses its leases but keeps their keys.
     package static let forgetsLeases = PlantedBugs(rawValue: 1 << 18)
-    /// A follower answers a renewal without asking the leader.
+    /// A follower renews a lease without asking the leader.
     package static let renewsAsFollower = PlantedBugs(rawValue: 1 << 19)
 
-    /// A member is told again and again that many ticks are late.
+    /// A member is repeatedly told that many ticks are overdue.
     package static let alwaysLate = PlantedBugs(rawValue: 1 << 20)
 
-    /// Every bug with its name.
     package static let all: [(name: String, bug: PlantedBugs)] = [
         ("ignoresAppendTerm", .ignoresAppendTerm),
         ("commitsOldTerms", .commitsOldTerms),

@@ -1,6 +1,6 @@
-// A report on its way from a process that runs seeds to the one that counts them.
+// The format in which a worker process sends a report to its parent.
 extension Report {
-    /// One line: numbers, and after tabs the checker and its text.
+    /// Space-separated numbers, followed by the violation's checker and text after tabs.
     package var line: String {
         let numbers =
             "\(seed) \(digest) \(events) \(virtualMicros) \(operations)"

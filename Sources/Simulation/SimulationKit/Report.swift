@@ -1,12 +1,12 @@
 import SeededRandom
 
-/// What came of a run.
+/// The result of a run.
 package struct Report: Hashable, Sendable {
     package let seed: UInt64
-    /// Of everything that happened, in its order.
+    /// The hash of the event trace.
     package let digest: UInt64
     package let events: Int
-    /// How much time passed in the world, in microseconds.
+    /// The simulated time, in microseconds.
     package let virtualMicros: Int
     package let operations: Int
     package let faults: FaultCounts

@@ -1,18 +1,19 @@
 package import SeededRandom
 
-/// Looks for a smaller run that violates the same: fewer kinds of faults, members, clients, time.
+/// Searches for a smaller run that fails the same checker: fewer fault types, members and clients,
+/// and less time.
 ///
-/// Each kind of fault has a generator of its own, so that leaving one out changes the others as
-/// little as possible. How a run is tried is the caller's business: it may end the process.
+/// Each fault type has its own generator, so omitting one barely affects the others. The caller
+/// decides how to execute a run, since a run may crash its process.
 package struct Shrinker {
     private let checker: String
     private let run: (Overrides) -> Violation?
     private var runsLeft: Int
 
     /// - Parameters:
-    ///   - violation: what has to be found again, by the same checker.
-    ///   - runs: how many runs may be tried.
-    ///   - run: tries a run.
+    ///   - violation: The violation to reproduce, matched by checker.
+    ///   - runs: The maximum number of runs to try.
+    ///   - run: Executes one run.
     package init(
         _ violation: Violation,
         runs: Int,
@@ -23,7 +24,7 @@ package struct Shrinker {
         self.run = run
     }
 
-    /// The smallest that was found.
+    /// Returns the overrides of the smallest failing run found.
     package mutating func shrink(_ seed: Seed, _ overrides: Overrides) -> Overrides {
         var best = overrides
         var hasShrunk = true
@@ -41,7 +42,7 @@ package struct Shrinker {
         return best
     }
 
-    /// Smaller runs, those first that make it smaller by most.
+    /// Smaller variants of a run, largest reduction first.
     private func candidates(_ seed: Seed, _ overrides: Overrides) -> [Overrides] {
         let options = overrides.applied(to: seed)
         var candidates: [Overrides] = []

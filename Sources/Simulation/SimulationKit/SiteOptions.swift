@@ -1,11 +1,11 @@
 import SeededRandom
 
-/// What a seed chooses for the world of sites.
+/// Options of the sites world.
 package struct SiteOptions: Hashable, Sendable, CustomStringConvertible {
     package var isContinuous = true
     package var hasSecondStore = false
     package var hasStandby = false
-    /// A promoted standby writes its backups to its source's store, under the same name.
+    /// Whether a promoted standby writes its backups to its source's store, under the same name.
     package var sharesStore = false
     package var hasAuthentication = false
     package var isEncrypted = false
@@ -33,19 +33,19 @@ package enum SiteBug: String, Sendable, CaseIterable {
     case keepsPermissions
     /// A restore turns authentication off.
     case opensRestoredData
-    /// A rebuild leaves the declared users as its data has them.
+    /// A rebuild keeps its data's versions of the declared users.
     case restoresOldUsers
     /// A rebuild keeps the users that the operator has deleted.
     case restoresDeletedUsers
-    /// The status is not written any more once it says that the backups are healthy.
+    /// The status stops updating once it reports healthy backups.
     case freezesStatus
     /// A restore ignores the request to revoke leases.
     case keepsLeases
-    /// A standby's status is not written any more once it is Ready.
+    /// A standby's status stops updating once it is Ready.
     case freezesStandby
-    /// Listings leave out what a promoted cluster has stored, except for that cluster.
+    /// Listings hide a promoted cluster's objects from other sites.
     case hidesSuccessor
-    /// A reverted machine's listings leave out what it has forgotten.
+    /// A reverted machine's listings omit the objects stored in the reverted period.
     case hidesForgotten
     /// A cluster that is being stopped acknowledges writes without applying them.
     case dropsLastWrites
@@ -101,7 +101,7 @@ extension Options {
         }
     }
 
-    /// Replaces the seed's faults with those that expose the bug, so that few seeds find it.
+    /// Replaces the seed's faults with those that expose the bug, so that it is found quickly.
     mutating func inject(_ bug: SiteBug) {
         sites = SiteOptions(hasAuthentication: true, bug: bug)
         (sites.hasStandby, sites.sharesStore) = (bug.needsStandby, bug.needsStandby)

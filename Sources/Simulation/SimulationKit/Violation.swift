@@ -1,9 +1,8 @@
-/// Something that must never happen, found by a checker.
+/// A broken invariant, reported by a checker.
 package struct Violation: Error, Hashable, Sendable, CustomStringConvertible {
-    /// The checker's name, such as `one leader per term`. A shrunk run counts as the same find when
-    /// this is the same.
+    /// The checker's name, such as `one leader per term`. The shrinker matches violations by it.
     package let checker: String
-    /// What was seen, in one line or several.
+    /// The details, in one or more lines.
     package let text: String
 
     package init(_ checker: String, _ text: String) {

@@ -1,11 +1,11 @@
 import SeededRandom
 
-/// How a world of members behaves. Times are in milliseconds of the world; inside it draws in
-/// microseconds.
+/// Options of the members world. Times are in simulated milliseconds; the world draws them at
+/// microsecond resolution.
 package struct WorldOptions: Sendable {
     package var members = 3
     package var tick = 100
-    /// By machine: the length of its second in thousandths; 1000 where there is none.
+    /// The length of each machine's second in true milliseconds; 1000 if absent.
     package var clocks: [Int] = []
     package var network = Network.Options()
     package var syncDelay = 1...8
@@ -16,7 +16,7 @@ package struct WorldOptions: Sendable {
     package var catchUpEntries: UInt64 = 5_000
     package var catchUpBytes = 64 << 20
     package var laggardBytes = 256 << 20
-    /// So much of a snapshot goes over the network at once.
+    /// The size of a snapshot chunk.
     package var pieceBytes = 128 << 10
     package var entriesPerTurn = 1_000
     package var pendingBytes = 64 << 20
@@ -24,13 +24,13 @@ package struct WorldOptions: Sendable {
     package var preVote = true
     package var strictReconfigCheck = true
     package var requestTimeoutTicks = 30
-    /// What may wait for one client that watches, in bytes.
+    /// The buffer size of one watch client, in bytes.
     package var watchBytes = 1 << 20
-    /// Rows of a slice of history.
+    /// The number of rows in a watch catch-up batch.
     package var watchRows = 1_000
-    /// Between two reports of progress to those who want them.
+    /// The interval between watch progress notifications.
     package var watchReport = 10_000
-    /// Between two notes of how much is left of a lease; nil: none are made.
+    /// The interval between lease checkpoints; nil disables them.
     package var checkpointSeconds: Int64?
     package var bugs: PlantedBugs = []
 

@@ -1,4 +1,4 @@
-/// How often each of several kinds happened.
+/// One counter for each case of `Kind`.
 package struct Counts<Kind: CaseIterable & Equatable>: Hashable, Sendable {
     private var counts = Array(repeating: 0, count: Kind.allCases.count)
 
@@ -24,7 +24,7 @@ package struct Counts<Kind: CaseIterable & Equatable>: Hashable, Sendable {
 }
 
 extension Counts {
-    /// As part of a line: `3,0,17`.
+    /// The comma-separated counts, such as `3,0,17`.
     var text: String {
         counts.map(String.init).joined(separator: ",")
     }

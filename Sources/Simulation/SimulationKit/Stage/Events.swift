@@ -1,4 +1,4 @@
-/// What is going to happen, in order of time; what is planned first comes first at equal times.
+/// A queue of future events ordered by time, and by insertion order at equal times.
 struct Events<Event> {
     private struct Item {
         let time: Int
@@ -28,7 +28,7 @@ struct Events<Event> {
         }
     }
 
-    /// The next event; time goes on to it.
+    /// Removes the next event and advances `now` to its time.
     mutating func next() -> Event? {
         guard let first = items.first else { return nil }
         let last = items.removeLast()

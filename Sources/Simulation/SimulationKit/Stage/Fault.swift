@@ -1,51 +1,51 @@
-/// What a world does to its machines: faults, and other disturbances that are nobody's fault.
+/// The failures, user actions and other disturbances that a world can inject.
 package enum Fault: String, CaseIterable, Sendable {
-    /// A process is killed; what it had written stays.
+    /// A process is killed; its written data survives.
     case kill
-    /// A machine loses power; of what was not synced any part may survive.
+    /// A machine loses power; any part of the unsynced data may survive.
     case powerLoss
     /// All machines lose power at once.
     case blackout
     /// The power fails inside one of the next syncs.
     case powerLossInSync
-    /// A process stands still for a while and goes on as if nothing had been.
+    /// A process is paused for a while and then resumes.
     case pause
-    /// The machines are split into two sides that do not hear each other.
+    /// The machines are split into two sides that cannot reach each other.
     case partition
-    /// One side does not hear the other, which hears it well.
+    /// Messages between two sides are lost in one direction only.
     case oneWayPartition
     /// The leader alone is cut off, in both directions or in one.
     case isolation
-    /// Much of what a machine says is lost.
+    /// Many of a machine's outgoing messages are lost.
     case flakyLink
     /// A disk takes many times as long as usual, or stalls.
     case slowDisk
-    /// A sync fails; the process must end, and must not trust what it wrote.
+    /// A sync fails; the process must exit, and must not trust what it wrote.
     case failedSync
-    /// A disk takes nothing more for a while; the process must end.
+    /// A disk is full for a while; the process must exit.
     case fullDisk
-    /// The backend fails to commit; the process must end.
+    /// The backend fails to commit; the process must exit.
     case failedCommit
     /// A bit of the synced log is flipped while the machine is down: the member must not start, or
     /// start with the right data.
     case bitRot
-    /// Leadership is handed over.
+    /// Leadership is transferred.
     case transfer
-    /// A follower is told to look for another leader.
+    /// A follower is told to forget its leader.
     case forgetLeader
     /// A member is added, promoted or removed.
     case reconfiguration
     /// Old revisions of the keyspace are compacted.
     case compaction
-    /// At some moment of a snapshot's way the machine that has it loses its process, its power, or
-    /// what its disk promised.
+    /// At some step of a snapshot transfer, the machine holding the snapshot suffers a kill, a
+    /// power loss or a disk failure.
     case snapshotCrash
 
-    // What happens to the operator's world.
+    // Faults of the operator world.
 
     /// The operator is killed.
     case operatorKill
-    /// It dies at one of its next changes of the disk.
+    /// The operator crashes during one of its next disk writes.
     case operatorCrash
     /// The whole machine loses power.
     case machinePowerLoss
@@ -54,62 +54,62 @@ package enum Fault: String, CaseIterable, Sendable {
     /// The record, its previous version, the status or the journal are lost.
     case lostFiles
     case memberKill
-    /// A member is sent SIGSTOP; it may never go on.
+    /// A member is sent SIGSTOP and may never resume.
     case memberStop
-    /// The data of a member is removed, or all of it that the operator keeps.
+    /// A member's WAL, data directory or whole directory is removed.
     case wipe
-    /// A bit of a member's log is flipped.
+    /// A bit of a member's WAL is flipped.
     case damage
-    /// A member's database comes to differ from its log.
+    /// A member's database diverges from its log.
     case rot
     /// The file system with the members' directories is not mounted.
     case lostMount
-    /// A directory answers with an input/output error.
+    /// Access to a directory fails with an I/O error.
     case unreadable
     case fullVolume
-    /// Members do not answer the operator.
+    /// The operator cannot reach some members.
     case operatorCutOff
-    /// A member does not hear the others.
+    /// A member cannot reach its peers.
     case memberCutOff
-    /// A member says that it serves when it does not, or the other way round.
+    /// A member reports the opposite of its real health.
     case wrongHealth
-    /// A question to the members is lost, or the answer to it.
+    /// A request to the members, or its response, is lost.
     case lostAnswer
     case slowAnswer
-    /// The wall clock is put forward or back.
+    /// The wall clock jumps forward or back.
     case clockJump
-    /// Somebody starts a member on data that were put away.
+    /// A user starts a member on trashed or idle data.
     case ghost
-    /// A member's port is taken by somebody else.
+    /// Another process takes a member's port.
     case strangerPort
-    /// Somebody removes a member with `etcdctl`.
+    /// A user removes a member with `etcdctl`.
     case outsideRemoval
     /// The spec changes, breaks or vanishes.
     case edit
-    /// `down` or `up` is asked for.
+    /// A user runs `down` or `up`.
     case order
-    /// A member is out of space and raises the alarm.
+    /// A member exceeds its quota and raises NOSPACE.
     case fullStore
-    /// Two members' directories are in each other's places.
+    /// Two members' directories are swapped.
     case swap
-    /// The spec is taken away, and the cluster's deletion is asked for.
+    /// The spec is removed and the cluster's deletion is requested.
     case deletion
-    /// What members are launched with changes in the spec, maybe to what none comes up with.
+    /// The member settings change, possibly to ones that no member can start with.
     case settings
-    /// The cluster is to go back to a snapshot, or not any more.
+    /// A restore is requested or withdrawn.
     case restore
-    /// Somebody adds a voter with `etcdctl`, and may never start it.
+    /// A user adds a voter with `etcdctl`, and may never start it.
     case outsideAddition
-    /// The alarm CORRUPT is raised, with or without cause, and names anybody.
+    /// A CORRUPT alarm is raised for an arbitrary member, with or without cause.
     case corruptAlarm
-    /// The sentinel is lost, or a member's identity, or its copy of the record.
+    /// The sentinel file, a member's identity file or its copy of the record is lost.
     case lostStamp
     /// The database of a running member is deleted.
     case lostDatabase
     /// TLS is turned on or off, the CAs change, or the certificates are unusable for a while.
     case tls
 
-    // What happens only on Kubernetes.
+    // Faults of the Kubernetes world only.
 
     /// One of the operator's watches delivers nothing for a while.
     case staleCache
@@ -119,7 +119,7 @@ package enum Fault: String, CaseIterable, Sendable {
     case apiOutage
     /// Orders reach the agents after the operator has stopped waiting for them.
     case delayedOrder
-    /// The operator is paused until another has the Lease, and then goes on for a while.
+    /// The operator is paused until another has the Lease, and then keeps running for a while.
     case deposedLeader
     /// Several Pods are evicted at once, or one just as the operator stops another member.
     case eviction
@@ -143,12 +143,12 @@ package enum Fault: String, CaseIterable, Sendable {
     /// New Pods wait for their volumes to be detached from a vanished node.
     case lateVolume
 
-    // What happens in both worlds of the operator.
+    // Faults of both the operator and Kubernetes worlds.
 
     /// A user asks the operator to replace a member.
     case replacement
 
-    // What happens to sites that share backup stores.
+    // Faults of the sites world.
 
     /// A backup store fails every request for a while.
     case storeOutage
@@ -164,7 +164,7 @@ package enum Fault: String, CaseIterable, Sendable {
     case users
     /// An administrator changes a declared user by hand.
     case userDrift
-    /// One user's keys are put back.
+    /// One user's keys are restored to an earlier revision.
     case rewind
     /// The next restored or promoted cluster loses all data within seconds.
     case earlyLoss
@@ -183,16 +183,16 @@ package enum Fault: String, CaseIterable, Sendable {
     /// Saving users' credentials, and on Kubernetes reading them, fails for a while.
     case credentialsOutage
 
-    // What happens in all three worlds.
+    // Faults of the operator, Kubernetes and sites worlds.
 
-    /// Of the next members that are built side by side, one fails or is lost within seconds.
+    /// One of the next seeds built in parallel fails or is lost within seconds.
     case lostSeed
 
-    // What makes it hard for sites to tell which data is the newest.
+    // Faults that obscure which site has the newest data.
 
-    /// The clocks of sites and stores are hours apart from the start, and a store's steps.
+    /// The clocks of sites and stores start hours apart, and a store's clock jumps.
     case clockSkew
-    /// A machine goes back to an old copy of its disk, perhaps from before a restore.
+    /// A machine reverts to an old copy of its disk, perhaps from before a restore.
     case revert
     /// A primary that was lost in a failover boots again, with or without its members' data.
     case oldPrimary
@@ -203,13 +203,13 @@ package enum Fault: String, CaseIterable, Sendable {
     /// The primary is scaled to 0 while clients write, and then up again.
     case hibernation
 
-    // The second day on Kubernetes.
+    // Day-2 operations on Kubernetes.
 
     /// The user adds a sidecar that exits at once.
     case badSidecar
     /// The members' image can no longer be pulled, and one Pod is deleted.
     case lostImage
-    /// The user names the other pool of nodes, which may have too few of them.
+    /// The user selects the other node pool, which may be too small.
     case nodePool
     case storageClass
     /// A machine is destroyed, and its Node deleted.
@@ -219,7 +219,7 @@ package enum Fault: String, CaseIterable, Sendable {
     /// An admission webhook fails every creation of a Pod for a while.
     case webhookOutage
 
-    /// Those of the worlds of members.
+    /// The faults of the members and core worlds.
     package static let ofMembers = Array(allCases.prefix { $0 != .operatorKill })
     package static let ofOperators: [Fault] = {
         let own = Fault.allCases.dropFirst(Fault.ofMembers.count).prefix { $0 != .staleCache }
@@ -253,7 +253,7 @@ package enum Fault: String, CaseIterable, Sendable {
     }
 }
 
-/// How often each kind happens: the mean time between two, in milliseconds; 0 is never.
+/// The mean interval of each fault, in milliseconds; 0 disables it.
 package struct FaultRates: Hashable, Sendable {
     private var intervals = Array(repeating: 0, count: Fault.allCases.count)
 
@@ -264,7 +264,7 @@ package struct FaultRates: Hashable, Sendable {
         set { intervals[fault.position] = newValue }
     }
 
-    /// The kinds that happen.
+    /// The enabled faults.
     package var active: [Fault] {
         Fault.allCases.filter { self[$0] > 0 }
     }

@@ -1,7 +1,7 @@
 package import SeededRandom
 
-/// Lets faults happen at the rates that it is given, each kind by its own generator: so leaving one
-/// out leaves the others as they were, which is what makes a run shrink.
+/// Injects faults at the given rates. Each type has its own generator, so that the shrinker can
+/// omit one without changing the others.
 package final class FaultSchedule {
     private unowned let stage: Stage
     private let rates: FaultRates
@@ -9,7 +9,7 @@ package final class FaultSchedule {
     private let inject: (Fault, inout Generator) -> Bool
     package private(set) var isStopped = false
 
-    /// - Parameter inject: Brings a fault about; false when it cannot be now.
+    /// - Parameter inject: Injects a fault; returns false if it does not apply now.
     package init(
         _ stage: Stage,
         _ rates: FaultRates,
@@ -25,7 +25,6 @@ package final class FaultSchedule {
         for fault in rates.active { plan(fault) }
     }
 
-    /// Nothing happens any more.
     package func stop() {
         isStopped = true
     }

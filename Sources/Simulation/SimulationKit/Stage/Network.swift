@@ -1,17 +1,17 @@
 import SeededRandom
 
-/// Who hears whom, how late, how often.
+/// A simulated network with partitions, delays, loss and duplication.
 package struct Network {
     /// Times are in microseconds.
     package struct Options: Sendable {
         package var delay = 1_000...5_000
-        /// The part of messages that is lost, that arrives twice, and that comes very late.
+        /// The probabilities that a message is lost, duplicated or very late.
         package var loss = 0.0
         package var duplication = 0.0
         package var lateness = 0.0
-        /// The delay of those that come very late.
+        /// The delay of very late messages.
         package var lateDelay = 50_000...500_000
-        /// Messages of one machine to another may overtake each other.
+        /// Whether messages between two machines may be reordered.
         package var reorders = true
 
         package init() {}
@@ -19,10 +19,10 @@ package struct Network {
 
     package var options: Options
     private var generator: Generator
-    /// How many faults at present keep the second machine from hearing the first.
+    /// The number of active faults that block each link, indexed by sender and receiver.
     private var cuts: [[Int]] = []
     private var lastArrival: [[Int]] = []
-    /// Additional loss of everything that a machine says, while it has a bad connection.
+    /// The additional loss probability of each machine's outgoing messages.
     private var flakiness: [Double] = []
 
     init(_ options: Options, _ generator: Generator) {
@@ -46,12 +46,12 @@ package struct Network {
         cuts[from][to] > 0
     }
 
-    /// Whether neither hears the other.
+    /// Whether messages pass in both directions.
     package func areConnected(_ left: Int, _ right: Int) -> Bool {
         cuts[left][right] == 0 && cuts[right][left] == 0
     }
 
-    /// Keeps one machine from hearing another until `join` undoes it.
+    /// Blocks messages in one direction until `join` is called.
     package mutating func cut(_ from: Int, _ to: Int) {
         cuts[from][to] += 1
     }
@@ -70,7 +70,7 @@ package struct Network {
         flakiness[machine] = loss
     }
 
-    /// From now on nothing is lost, doubled or late but by cuts.
+    /// Stops random loss, duplication and lateness. Cut links stay cut.
     package mutating func calm() {
         options.loss = 0
         options.duplication = 0
@@ -78,13 +78,13 @@ package struct Network {
         for machine in flakiness.indices { flakiness[machine] = 0 }
     }
 
-    /// When the copies of a message arrive, in microseconds from now; none when it is lost.
+    /// The delays of a message and its duplicate, in microseconds; nil for a copy that does not
+    /// arrive.
     ///
-    /// - Parameter isOnce: a message that must not be doubled: peers are connected by streams,
-    ///   which lose what they carry when they break but never repeat it, and a proposal that came
-    ///   twice would be carried out twice.
+    /// - Parameter isOnce: Whether the message must not be duplicated. Peer streams can lose
+    ///   messages but never repeat them, and a duplicated proposal would be applied twice.
     package mutating func arrivals(from: Int, to: Int, isOnce: Bool, now: Int) -> (Int?, Int?) {
-        // Drawn whether it is needed or not, so that a cut does not change everything after it.
+        // Always drawn, so that a cut link does not shift later draws.
         let isLost = generator.chance(options.loss) || generator.chance(flakiness[from])
         let isDoubled = generator.chance(options.duplication)
         if isCut(from, to) || isLost { return (nil, nil) }

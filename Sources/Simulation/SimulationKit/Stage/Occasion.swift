@@ -1,55 +1,53 @@
-/// What comes about in a run without being injected. Its counts show what runs get to; nothing
-/// depends on them.
+/// Coverage counters: events that occur in a run without being injected. They do not affect the
+/// run.
 package enum Occasion: String, CaseIterable, Sendable {
-    /// A process has started.
     case start
     /// A machine's clock is too fast or too slow.
     case wrongClock
-    /// A node has begun to lead.
+    /// A node became leader.
     case leader
-    /// A log was cut off.
+    /// A log was truncated.
     case logCut
-    /// A damaged log was noticed; its member is lost.
+    /// A corrupt WAL was detected, so its member is lost.
     case lostMember
     case memberAdded
     case memberPromoted
     case memberRemoved
     /// A follower needs a snapshot.
     case snapshotOrdered
-    /// Its file is written, and begins to be sent.
+    /// A snapshot file was written and its transfer began.
     case snapshotSent
-    /// The connection broke before all of it had arrived.
+    /// The connection broke during a snapshot transfer.
     case snapshotCutOff
-    /// It was refused, or could not be written down.
+    /// A snapshot was rejected or could not be persisted.
     case snapshotRefused
-    /// It came too late to be of use.
+    /// A snapshot arrived too late to be useful.
     case snapshotUnwanted
-    /// Raft has taken it.
+    /// Raft accepted a snapshot.
     case snapshotTaken
-    /// A running member was opened anew with it.
+    /// A running member was reopened from a snapshot.
     case snapshotOpened
-    /// A process started with a snapshot that was taken before its end.
+    /// A process started from a snapshot that it had accepted before exiting.
     case snapshotRecovered
-    /// A watch was begun.
     case watchBegun
-    /// It goes on with another connection, or another member.
+    /// A watch resumed on another connection or member.
     case watchResumed
-    /// What it would be told next was compacted.
+    /// A watch's next revision was compacted.
     case watchCompacted
     case watchEvent
-    /// It was told how far it has come.
+    /// A watch received a progress notification.
     case watchProgress
-    /// A client did not take what was sent, so that its stream was full.
+    /// A client stopped reading, so its watch stream filled up.
     case watchStalled
-    /// A slice of history was read for those who were behind.
+    /// A batch of history was read for lagging watchers.
     case watchSlice
     case leaseGranted
     case leaseRenewed
-    /// By a leader that had been replaced and did not know it.
+    /// A deposed leader renewed a lease before it learned of its successor.
     case leaseRenewedInVain
     case leaseRevoked
     case leaseExpired
-    /// What was left of leases was noted in the log.
+    /// The remaining TTLs of leases were written to the log.
     case leaseCheckpoint
     /// A follower kept proposals in its queue because its leader seemed to be down.
     case proposalHeld
@@ -57,27 +55,27 @@ package enum Occasion: String, CaseIterable, Sendable {
     case proposalStranded
     /// A member applied an entry that only other members had synced.
     case appliedBeforeSync
-    /// A leader handed over because of its disk.
+    /// A leader transferred leadership because of its slow disk.
     case slowLeaderMoved
     /// A member with a stalled disk fell behind the others.
     case clientsSentAway
 
-    // What comes about in the operator's world. A step is named after the event by which the
-    // operator tells that it has made it.
+    // Counters of the operator world. A step's counter is named after the event that reports the
+    // step.
 
     case stepBootstrapped
-    /// The record was put together from the members' copies.
+    /// The record was rebuilt from the members' copies.
     case stepRecordRebuilt
     case stepStartWithdrawn
     case stepMemberRestarted
-    /// One that hangs, so that it is started again.
+    /// A hung member was stopped for a restart.
     case stepMemberStopping
     case stepMembersStopping
     case stepMemberGivenUp
     case stepMemberKept
     case stepMemberRemoved
     case stepMemberDiscarded
-    /// What somebody had left behind went from a full disk.
+    /// Trash was purged from a full disk.
     case stepTrashPurged
     case stepMemberPlanned
     case stepLearnerAdded
@@ -99,34 +97,34 @@ package enum Occasion: String, CaseIterable, Sendable {
     case stepRolledBack
     case stepRolloutHalted
     case stepRolledOut
-    /// As many members vote as are declared.
+    /// The number of voters reached `spec.replicas`.
     case stepScaled
-    /// An order was written down.
+    /// A user's command was persisted.
     case stepOrdered
-    /// Deletion, because the spec was gone for long.
+    /// The cluster was marked for deletion because its spec was missing for long.
     case stepLatched
     case stepDiscarded
-    /// Passes in which the spec said so.
+    /// Reconciles of a paused cluster.
     case passPaused
     case passHibernated
-    /// An order to stop was answered as done.
+    /// A `down` command was confirmed.
     case keptDown
-    /// A write was lost with all that knew of it.
+    /// A write was lost together with every member that had it.
     case writeForgiven
-    /// Somebody has agreed to a recovery.
+    /// A user approved a recovery.
     case consented
     case stepRestoreBegun
-    /// A cluster that goes back to a snapshot has taken the place of the one before.
+    /// A restored cluster replaced the previous one.
     case restored
-    /// A member was built beside others; it was lost before it ran; a rebuild fell back to one.
+    /// A seed was built as one of several.
     case seedBuiltTogether
     case seedLost
     case oneSeedKept
-    /// The gate allowed a user's request to replace a member.
+    /// The operator accepted a user's request to replace a member.
     case replacementGranted
     case replacementRefused
 
-    // What comes about only on Kubernetes.
+    // Counters of the Kubernetes world only.
 
     case podEvicted
     case evictionRefused
@@ -146,7 +144,7 @@ package enum Occasion: String, CaseIterable, Sendable {
     case writeBehindPartition
     case memberDeclaredLost
     case nodeOutOfService
-    /// Stopped members gave up their Pods for a seed.
+    /// The Pods of stopped members were deleted to make room for a seed.
     case roomMade
     /// Seeds took an edited image or Pod settings during a switch.
     case seedsCorrected
@@ -154,7 +152,7 @@ package enum Occasion: String, CaseIterable, Sendable {
     case userLockedOut
     /// A rollout turned to replacing members, because their volumes could not follow.
     case movedByReplacement
-    /// The user followed this remedy of a stalled cluster.
+    /// The user corrected the spec, as a stalled cluster's status advised.
     case specCorrected
     case capacityAdded
     case stalledMemberReplaced
@@ -165,7 +163,7 @@ package enum Occasion: String, CaseIterable, Sendable {
     /// The run ended with a cluster that cannot be healed, and a status that says why.
     case endedBlocked
 
-    // In the world of sites.
+    // Counters of the sites world.
 
     case stepBackupTaken
     case stepStandbyLoaded
@@ -197,7 +195,7 @@ package enum Occasion: String, CaseIterable, Sendable {
     case deletedUserLeftOut
     /// A rebuilt cluster had a declared user that its data lacked, or had with other access.
     case declaredUserWritten
-    /// The operator changed a user that a switch had brought as declared.
+    /// The operator changed a user that had matched its declaration at the last rebuild.
     case accessCheckedAfterSwitch
     /// The delta log copied users and roles that had changed.
     case usersLogged
@@ -206,7 +204,7 @@ package enum Occasion: String, CaseIterable, Sendable {
     case leasesRevoked
     /// A promotion said that nothing was lost.
     case lossRuledOut
-    /// A replaced cluster said so.
+    /// A superseded cluster reported its state.
     case supersededReported
     case nameTakenOver
     /// A user gave a standby the stores that its source had moved to.
@@ -220,7 +218,7 @@ package enum Occasion: String, CaseIterable, Sendable {
     /// The operator deleted a cluster that had the primary's name.
     case rivalDeleted
 
-    /// Those of the worlds of members.
+    /// The counters of the members and core worlds.
     package static let ofMembers = Array(allCases.prefix { $0 != .stepBootstrapped })
     package static let ofOperators = Array(
         allCases.dropFirst(ofMembers.count).prefix { $0 != .podEvicted }

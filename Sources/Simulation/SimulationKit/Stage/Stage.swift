@@ -1,16 +1,15 @@
 package import SeededRandom
 
-/// What every world stands on: time, machines that run, stop and pause, a network between them,
-/// checkers that look on, and the record of what happened.
+/// The discrete-event scheduler under every world. It owns the virtual time, the machines'
+/// processes, the network, the violations and the trace.
 ///
-/// Nothing here depends on anything but the seed: no clock, no order of a set or dictionary, no
-/// thread. A world plans what is to happen as closures, each for a run of a machine: what was
-/// planned for a run that has ended does not happen, and what is due while its machine is paused
-/// happens late.
+/// A run depends only on its seed: never on a real clock, set or dictionary order, or threads. A
+/// world schedules closures, usually for one run of a machine's process. They are dropped if that
+/// run has ended, and deferred while the machine is paused.
 package final class Stage {
     private struct Occurrence {
         let machine: Int
-        /// Of which run it is; negative: of whichever run is on when it happens.
+        /// The process run that the event belongs to; negative for any run.
         let run: Int
         let isTick: Bool
         let action: () -> Void
@@ -19,14 +18,14 @@ package final class Stage {
     private struct Process {
         var run = 0
         var pausedUntil = 0
-        /// What became due while it was paused.
+        /// The events that became due while the process was paused.
         var waiting: [Occurrence] = []
-        /// The length of this machine's second, in thousandths of a true one.
+        /// The length of this machine's second, in true milliseconds.
         var clock = 1_000
-        /// Disk accesses take so many times as long until then.
+        /// The slowdown of disk accesses until `slowUntil`.
         var diskFactor = 1
         var slowUntil = 0
-        /// No disk access finishes before then.
+        /// No disk access completes before this time.
         var stalledUntil = 0
     }
 
@@ -35,7 +34,7 @@ package final class Stage {
     package var trace: Trace
     package var faultCounts = FaultCounts()
     package private(set) var occasions = Counts<Occasion>()
-    /// The names of checkers that are not listened to.
+    /// The names of the checkers to ignore.
     package var ignored: [String] = []
     package var generator: Generator
 
@@ -89,13 +88,13 @@ package final class Stage {
 
 // MARK: - Time
 extension Stage {
-    /// Plans something that belongs to no machine.
+    /// Schedules an action that belongs to no machine.
     package func plan(in delay: Int, _ action: @escaping () -> Void) {
         let occurrence = Occurrence(machine: -1, run: -1, isTick: false, action: action)
         events.plan(occurrence, at: now + delay)
     }
 
-    /// Plans something in the present run of a machine's process.
+    /// Schedules an action for the current run of a machine's process.
     package func plan(
         for machine: Int,
         in delay: Int,
@@ -107,13 +106,13 @@ extension Stage {
         events.plan(occurrence, at: now + delay)
     }
 
-    /// Plans something for a machine, whatever run of its process is on by then.
+    /// Schedules an action for a machine, even if its process restarts in the meantime.
     package func planArrival(at machine: Int, in delay: Int, _ action: @escaping () -> Void) {
         let occurrence = Occurrence(machine: machine, run: -1, isTick: false, action: action)
         events.plan(occurrence, at: now + delay)
     }
 
-    /// Lets the next thing happen; false when there is none.
+    /// Runs the next event; returns false if there is none.
     package func step() -> Bool {
         guard let next = events.next() else { return false }
         if next.machine >= 0 {
@@ -127,7 +126,7 @@ extension Stage {
         return true
     }
 
-    /// Lets time pass until the condition holds; false when it did not in time.
+    /// Advances time until the condition holds; returns false on timeout.
     package func run(atMost micros: Int, until condition: () -> Bool) -> Bool {
         var isOver = false
         plan(in: micros) { isOver = true }
@@ -145,7 +144,7 @@ extension Stage {
         processes[machine].run
     }
 
-    /// A process begins or ends: what an earlier run had planned will not happen.
+    /// Marks a process start or exit, which cancels the previous run's scheduled actions.
     package func nextRun(of machine: Int) {
         processes[machine].run += 1
         resume(machine)
@@ -155,7 +154,7 @@ extension Stage {
         processes[machine].pausedUntil > now
     }
 
-    /// The process does nothing for a while, and then goes on as if nothing had been.
+    /// Pauses a machine's process, deferring its events.
     package func pause(_ machine: Int, for micros: Int) {
         processes[machine].pausedUntil = max(processes[machine].pausedUntil, now + micros)
         plan(in: processes[machine].pausedUntil - now) { [unowned self] in
@@ -163,8 +162,7 @@ extension Stage {
         }
     }
 
-    /// The process goes on, and finds what has come in the meantime. What waits in its sockets is
-    /// read before the clock is looked at.
+    /// Resumes a paused process. Its deferred messages are delivered before its deferred ticks.
     package func resume(_ machine: Int) {
         processes[machine].pausedUntil = 0
         let waiting = processes[machine].waiting
@@ -174,12 +172,12 @@ extension Stage {
         }
     }
 
-    /// The length of this machine's second, in thousandths of a true one.
+    /// The length of this machine's second, in true milliseconds.
     package func clock(of machine: Int) -> Int {
         processes[machine].clock
     }
 
-    /// How long a time by this machine's clock truly takes.
+    /// Converts a duration on this machine's clock to true time.
     package func duration(_ micros: Int, on machine: Int) -> Int {
         micros * processes[machine].clock / 1_000
     }
@@ -200,7 +198,7 @@ extension Stage {
         processes[machine].slowUntil = 0
     }
 
-    /// How long an access of a machine's disk takes.
+    /// A random latency for one disk access of this machine.
     package func diskDelay(_ range: ClosedRange<Int>, on machine: Int) -> Int {
         let delay = generator.within(range)
         return processes[machine].slowUntil > now

@@ -1,8 +1,8 @@
-/// What happened in a world: a digest of everything, and lines for people if they are wanted.
+/// The events of a run, as a digest and optionally as text.
 ///
-/// Two runs of one seed have the same digest, on every machine and in whatever order seeds run.
+/// A seed always yields the same digest, on any machine and in any order of seeds.
 package struct Trace {
-    /// What an event is; the raw value is part of the digest.
+    /// The event type. Its raw value is part of the digest.
     package enum Kind: UInt8, Sendable {
         case start = 1
         case end
@@ -22,7 +22,7 @@ package struct Trace {
         case watch
         case lease
 
-        /// Whether it belongs to the short story of a run.
+        /// Whether the event appears in the abridged trace.
         var isHighlight: Bool {
             switch self {
             case .start, .end, .lead, .fault, .phase, .violation, .ask, .answer, .snapshot,
@@ -33,7 +33,7 @@ package struct Trace {
         }
     }
 
-    /// How much is told as text.
+    /// Which events are emitted as text.
     package enum Detail: Sendable {
         case nothing
         case highlights
@@ -51,7 +51,7 @@ package struct Trace {
         self.sink = sink
     }
 
-    /// Notes an event of a machine (-1: of none) with the numbers that tell it from others.
+    /// Records an event of a machine (-1 for none) with the numbers that identify it.
     mutating func note(
         _ kind: Kind,
         at time: Int,
