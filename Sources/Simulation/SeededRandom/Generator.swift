@@ -7,7 +7,6 @@ package struct Generator: Sendable {
         state = seed
     }
 
-    /// 64 uniform bits.
     package mutating func next() -> UInt64 {
         state &+= 0x9E37_79B9_7F4A_7C15
         var mixed = state
@@ -38,12 +37,11 @@ package struct Generator: Sendable {
         items[below(items.count)]
     }
 
-    /// `count` random bytes.
     package mutating func bytes(_ count: Int) -> [UInt8] {
         (0..<count).map { _ in UInt8(truncatingIfNeeded: next()) }
     }
 
-    /// Puts `items` into a random order (Fisher and Yates).
+    /// A Fisher-Yates shuffle.
     package mutating func shuffle<Item>(_ items: inout [Item]) {
         for index in items.indices.dropFirst().reversed() {
             items.swapAt(index, below(index + 1))
