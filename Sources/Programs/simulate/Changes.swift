@@ -11,7 +11,7 @@ private let operatorBugNames: String = {
     return "\(local); \(world): \(kubernetes); with --world sites, likewise: \(sites)"
 }()
 
-/// What a person wants to be otherwise than a seed chooses.
+/// The command-line options that override a seed's choices.
 struct Changes: ParsableArguments {
     @Option(
         help: """

@@ -8,14 +8,14 @@ struct Crew {
         var first: UInt64
         var count: UInt64
         var jobs: Int
-        /// No seeds are begun after so many seconds.
+        /// No seed is started after this many seconds.
         var seconds: Double?
         var stopsAtViolation: Bool
     }
 
     private let plan: Plan
     private let overrides: Overrides
-    /// So many seeds are run by a process before it ends.
+    /// The number of seeds that one worker process runs.
     private static let portion: UInt64 = 20
 
     init(_ plan: Plan, _ overrides: Overrides) {
@@ -23,14 +23,14 @@ struct Crew {
         self.overrides = overrides
     }
 
-    /// Runs all seeds; `body` is given each report, in the order in which they come.
+    /// Runs all seeds and passes each report to `body` in completion order.
     func run(_ body: (Report) -> Void) {
         let start = ContinuousClock.now
         var next = plan.first
         var left = plan.count
         var workers: [WorkerProcess] = []
         var mayBegin = true
-        /// What is left of a process that died.
+        /// The unfinished seeds of workers that died.
         var remains: [(first: UInt64, count: UInt64)] = []
         defer { for worker in workers { worker.end() } }
         while true {

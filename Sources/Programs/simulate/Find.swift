@@ -1,7 +1,7 @@
 import SeededRandom
 import SimulationKit
 
-/// A violation, the smallest run in which it was found again, and the end of that run's story.
+/// A violation, the smallest run that reproduces it, and that run's abridged trace.
 struct Find {
     let report: Report
     let violation: Violation
@@ -29,7 +29,7 @@ struct Find {
         story = last.story
     }
 
-    /// The command that shows it again.
+    /// The command that reproduces the violation.
     var command: String {
         let words = ["swift run -c release simulate --seed \(report.seed)"] + overrides.arguments
         return words.joined(separator: " ")

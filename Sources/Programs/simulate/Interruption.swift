@@ -1,22 +1,22 @@
 import Glibc
 import Synchronization
 
-/// Ctrl-C and SIGTERM end a run of many seeds early, with the summary of those that were run; a
-/// second one ends the program at once.
+/// Handles SIGINT and SIGTERM. The first signal stops the run early and prints the summary so far;
+/// a second terminates the program at once.
 enum Interruption {
     private static let number = Atomic<Int32>(0)
 
-    /// The signal that has come; nil: none.
+    /// The signal received, if any.
     static var signal: Int32? {
         let signal = number.load(ordering: .relaxed)
         return signal == 0 ? nil : signal
     }
 
-    /// From here on the first signal only leaves word.
+    /// Installs handlers that only record the first signal.
     static func watch() {
-        // Not for the first time in a signal handler.
+        // Initialize the lazy static now, rather than in a signal handler.
         number.store(0, ordering: .relaxed)
-        // Who starts a program from a thread that takes no signals hands that on to it.
+        // Unblock the signals: the mask is inherited from the thread that spawned this process.
         var taken = sigset_t()
         unsafe sigemptyset(&taken)
         for signal in [SIGINT, SIGTERM] {
@@ -25,7 +25,7 @@ enum Interruption {
                 Interruption.number.store(signal, ordering: .relaxed)
                 _ = Glibc.signal(signal, SIG_DFL)
             }
-            // What the program was started to ignore stays ignored.
+            // A signal that was ignored at startup stays ignored.
             if unsafe unsafeBitCast(previous, to: Int.self) == 1 {
                 _ = Glibc.signal(signal, SIG_IGN)
             }
@@ -33,7 +33,8 @@ enum Interruption {
         unsafe pthread_sigmask(SIG_UNBLOCK, &taken, nil)
     }
 
-    /// A terminal tells the whole group; whose child this is ends it.
+    /// Ignores SIGINT in a worker. The terminal signals the whole process group, and the parent
+    /// terminates its workers.
     static func leaveToParent() {
         _ = Glibc.signal(SIGINT, SIG_IGN)
     }

@@ -1,7 +1,7 @@
 import Foundation
 import Glibc
 
-/// A line on the terminal that changes while seeds run; nothing when there is no terminal.
+/// A progress line that updates in place, shown only on a terminal.
 final class ProgressLine {
     private let total: UInt64
     private let isShown: Bool
@@ -18,7 +18,7 @@ final class ProgressLine {
         write("\r\u{1B}[K" + summary.progress(of: total))
     }
 
-    /// A line that stays, on the standard error.
+    /// Prints a permanent line to standard error.
     func tell(_ line: String) {
         clear()
         write(line + "\n")

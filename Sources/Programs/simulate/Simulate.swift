@@ -4,8 +4,8 @@ import SeededRandom
 import SimulationKit
 import Simulator
 
-/// The command line of the simulator. Seeds are run by child processes, so that one which stops at
-/// a broken invariant is a find and not the end.
+/// The simulator's command line. Seeds run in child processes, so that a crash is reported as a
+/// violation instead of ending the whole run.
 @main
 struct Simulate: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -67,9 +67,9 @@ struct Simulate: ParsableCommand {
     var role: Role
 
     struct Role: ParsableArguments {
-        /// Run seeds and tell of each in a line.
+        /// Run seeds as a worker, printing one report line for each.
         @Flag var worker = false
-        /// As a worker, tell the short story of the run too.
+        /// As a worker, also print the abridged trace.
         @Flag var story = false
     }
 

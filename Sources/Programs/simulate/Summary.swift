@@ -1,7 +1,7 @@
 import Foundation
 import SimulationKit
 
-/// What came of all seeds.
+/// The aggregated results of all seeds.
 struct Summary {
     private let start = ContinuousClock.now
     private let first: UInt64
@@ -14,7 +14,7 @@ struct Summary {
     var finds: [Find] = []
     private var seconds = 0.0
 
-    /// The faults that there are in the world, and what can come about in it.
+    /// The faults and coverage counters of the selected world.
     private let kinds: [Fault]
     private let chances: [Occasion]
 
@@ -33,7 +33,7 @@ struct Summary {
         if report.violation != nil { violated.append(report) }
     }
 
-    /// All seeds have been run.
+    /// Records the total elapsed time.
     mutating func end() {
         seconds = elapsed
     }
@@ -45,7 +45,7 @@ struct Summary {
 
     private var virtualHours: Double { Double(virtualMicros) / 3.6e9 }
 
-    /// One short line, while seeds run.
+    /// The text of the progress line.
     func progress(of total: UInt64) -> String {
         let count = total == .max ? "\(seeds)" : "\(seeds) of \(total)"
         let rate = Double(seeds) / max(0.001, elapsed)

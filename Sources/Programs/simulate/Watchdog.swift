@@ -1,6 +1,6 @@
 import Glibc
 
-/// Tells a process that is stuck from one that a busy machine slows down.
+/// Distinguishes a stuck process from one that a busy machine slows down.
 package struct Watchdog {
     private let pid: Int32
     private let cpuLimit: Duration

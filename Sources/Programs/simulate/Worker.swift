@@ -3,11 +3,11 @@ import SeededRandom
 import SimulationKit
 import Simulator
 
-/// Runs seeds one after the other and tells of each on standard output:
+/// Runs seeds sequentially and reports on standard output:
 ///
-///     begin 12            a seed begins; if nothing follows, it ended the process
-///     story   0.1  n1 ... a line of its short story, if that is wanted
-///     end 12 8846 ...     its report, see `Report.line`
+/// - `begin SEED`: a seed starts. If nothing follows, it crashed the process.
+/// - `story LINE`: a line of the abridged trace, if requested.
+/// - `end REPORT`: the seed's result; see `Report.line`.
 struct Worker {
     private let overrides: Overrides
     private let tellsStory: Bool

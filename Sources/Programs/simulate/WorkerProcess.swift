@@ -2,14 +2,14 @@ import Foundation
 import Glibc
 import SimulationKit
 
-/// A child process that runs seeds, as its parent sees it.
+/// The parent's handle on a child process that runs seeds.
 final class WorkerProcess {
     private let process = Process()
     private let output = Pipe()
     private let errors = Pipe()
     private var unread: [UInt8] = []
     private var complaint: [UInt8] = []
-    /// Starts again whenever the process prints.
+    /// Reset whenever the process prints.
     private var watchdog: Watchdog
     private var timeout: Violation?
     /// The seed that it is running.
@@ -34,7 +34,7 @@ final class WorkerProcess {
         watchdog = Watchdog(pid: process.processIdentifier)
     }
 
-    /// Arguments are written for a shell, which is not asked here.
+    /// Strips shell quoting, since no shell is involved here.
     private static func unquoted(_ word: String) -> String {
         word.hasPrefix("'") ? String(word.dropFirst().dropLast()) : word
     }
@@ -42,8 +42,8 @@ final class WorkerProcess {
     var outputDescriptor: Int32 { output.fileHandleForReading.fileDescriptor }
     var errorDescriptor: Int32 { errors.fileHandleForReading.fileDescriptor }
 
-    /// Reads what has come; gives the reports in it. At its end it says so by `hasEnded`, and a
-    /// seed during which the process died is reported as a violation.
+    /// Returns the reports received so far. Sets `hasEnded` at end of file, and reports a seed that
+    /// crashed the process as a violation.
     func read() -> [Report] {
         complaint += Self.available(errorDescriptor) ?? []
         if complaint.count > 1 << 16 { complaint.removeFirst(complaint.count - (1 << 16)) }
@@ -100,7 +100,7 @@ final class WorkerProcess {
         ]
     }
 
-    /// What the process said when it stopped.
+    /// The process's fatal error message or last line of standard error, else its exit status.
     private var reason: String {
         let lines = String(decoding: complaint, as: UTF8.self).split(separator: "\n")
         let fatal = lines.last { $0.contains("Fatal error") } ?? lines.last
@@ -113,7 +113,7 @@ final class WorkerProcess {
         process.waitUntilExit()
     }
 
-    /// What can be read now: nothing yet is empty, the end is nil.
+    /// The bytes readable without blocking; nil at end of file.
     private static func available(_ descriptor: Int32) -> [UInt8]? {
         var state = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
         var bytes: [UInt8] = []
