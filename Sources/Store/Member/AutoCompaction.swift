@@ -1,15 +1,13 @@
-/// When history is compacted without anybody asking for it.
+/// Schedules automatic compaction of the key history.
 ///
-/// *Periodic* keeps about a period of history. Every tenth of the period (of an hour, when it is
-/// longer) the revision is written down, and what is older than the period is what goes:
+/// *Periodic* keeps about one period of history. It samples the revision every tenth of the period
+/// (at least every 6 minutes) and compacts to the sample from one period ago. With a period of 24
+/// h, it waits 24 h and then compacts each hour to the revision of a day ago.
 ///
-///     period 1 h:  note each 6 min, compact each hour to the revision of an hour ago
-///     period 24 h: note each 6 min, wait 24 h, then compact each hour to that of a day ago
+/// *Revision* keeps a number of revisions and checks every five minutes.
 ///
-/// *Revision* keeps a number of revisions, looking every five minutes.
-///
-/// Every member notes, and the leader compacts; so a new leader goes on where the old one was.
-/// Times are ticks, and a compaction that fails is tried again at the next look.
+/// Every member samples but only the leader compacts, so a new leader continues the schedule. Times
+/// are in ticks. A failed compaction is retried at the next check.
 package struct AutoCompaction {
     package enum Policy: Hashable, Sendable {
         case periodic(milliseconds: Int64)
@@ -17,15 +15,15 @@ package struct AutoCompaction {
     }
 
     private let policy: Policy
-    /// Between two looks.
+    /// The time between two checks.
     private let interval: Tick
     private var nextLook: Tick
     private var isUnderWay = false
-    /// To which the last compaction that succeeded went.
+    /// The target revision of the last successful compaction.
     private var lastRevision: Int64 = 0
 
     // Periodic only.
-    /// Revisions at the looks of the last period, the oldest first.
+    /// The revisions sampled during the last period, oldest first.
     private var noted: [Int64] = []
     private var notedMost = 0
     private var lastSuccess: Tick
@@ -59,9 +57,9 @@ package struct AutoCompaction {
         nextLook = now + interval
     }
 
-    /// To be asked at every tick, with the keyspace's present revision: to where to compact now.
+    /// Returns the revision to compact to, if a compaction is due. Call at every tick.
     package mutating func revisionToCompact(at now: Int, current: Int64, isLeader: Bool) -> Int64? {
-        // The first revision is noted at the start, without a look.
+        // The first sample is taken at startup, before the first check.
         if noted.isEmpty, notedMost > 0 { noted.append(current) }
         guard now >= nextLook else { return nil }
         nextLook = now + interval
@@ -80,7 +78,7 @@ package struct AutoCompaction {
         return target
     }
 
-    /// How the compaction that was asked for went; that somebody else was faster is as good.
+    /// Records a compaction's result. A revision that was already compacted counts as success.
     package mutating func finished(_ revision: Int64, succeeded: Bool, at now: Int) {
         isUnderWay = false
         guard succeeded else { return }

@@ -1,17 +1,15 @@
 package import EtcdProto
 package import Keyspace
 
-/// What differences between members' checksums mean.
+/// Compares members' keyspace hashes to detect corruption.
 ///
-/// Two checksums can be compared when they are of one revision and were made below one compacted
-/// revision: then equal histories give equal sums.
+/// Two hashes are comparable only if they have the same revision and the same compact revision.
 package enum CorruptionCheck {
-    /// Whose data cannot be right, as the leader finds when it looks by the way.
+    /// Returns the member that the leader's periodic check finds corrupt, if any.
     ///
-    /// - Parameters:
-    ///   - first: its own checksum, before it asked the others for theirs of that revision.
-    ///   - second: its own of the then present revision, after a quorum had confirmed it.
-    ///   - peers: the answers there were.
+    /// - Parameter first: The leader's hash, taken before it asked the peers for that revision.
+    /// - Parameter second: The leader's hash at the current revision, after a linearizable read.
+    /// - Parameter peers: The responses received.
     package static func suspect(
         leader: MemberID,
         _ first: KeyspaceHash,
@@ -23,7 +21,7 @@ package enum CorruptionCheck {
             && first.compactRevision == second.compactRevision
         if isSame && first.hash != second.hash { return leader }
         return peers.first { _, answer in
-            // Nobody can be ahead of a leader that is one.
+            // No member can be ahead of a confirmed leader.
             answer.revision > second.hashedRevision
                 || answer.hash.compactRevision > second.compactRevision
                 || answer.hash.compactRevision == first.compactRevision
@@ -41,16 +39,16 @@ package enum CorruptionCheck {
         }.map(\.id)
     }
 
-    /// What the checksums at a compaction say.
+    /// The result of comparing the members' hashes at a compaction.
     package struct Verdict: Hashable, Sendable {
-        /// Whose alarm is to be raised; 0 stands for the cluster, when nobody can say who is right.
+        /// The members to raise an alarm for. ID 0 means the whole cluster: no hash has a majority.
         package let suspects: [MemberID]
-        /// Whether every member has been compared, so that older compactions need no look.
+        /// Whether every member was compared, so that older compactions need not be checked.
         package let isComplete: Bool
     }
 
-    /// Compares what members had at one compaction. Those who do not answer, or had compacted
-    /// otherwise before, are left out; what a majority of all members has is right.
+    /// Compares the members' hashes at one compaction. Skips members that did not respond or whose
+    /// previous compaction differs. The hash held by a majority of all members is taken as correct.
     package static func atCompaction(
         leader: MemberID,
         _ own: KeyspaceHash,

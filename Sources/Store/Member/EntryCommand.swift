@@ -2,20 +2,19 @@ import EtcdProto
 import ProtobufWire
 import SwiftProtobuf
 
-/// What a normal entry asks for.
+/// The decoded payload of a normal Raft entry.
 ///
-/// Members of 3.5 and before write some requests in the form of the old v2 store, either in place
-/// of an `InternalRaftRequest` or inside one; those that matter to us mean the same as newer
-/// requests.
+/// etcd 3.5 and earlier write some requests in the v2 store's format, either in place of an
+/// `InternalRaftRequest` or inside one. The relevant ones map to their v3 equivalents.
 enum EntryCommand {
-    /// A leader's first entry, or what takes the place of a conf change that came too early.
+    /// A leader's first entry, or the replacement for a conf change proposed while one was pending.
     case empty
     case request(InternalRaftRequest)
     case setAttributes(MemberAttributes, of: MemberID, id: UInt64)
     case setClusterVersion(ServerVersion, id: UInt64)
     /// A v2 request that changes nothing.
     case nothing(id: UInt64)
-    /// What no member that we can share a log with writes.
+    /// An entry that no compatible member writes.
     case unknown(String, id: UInt64)
 
     init(decoding data: [UInt8]) {
@@ -62,8 +61,8 @@ enum EntryCommand {
         }
     }
 
-    /// The version that an entry's bytes give to the cluster, of which nothing else is decoded; nil
-    /// when they are about something else. The request is field 1300, its version field 1.
+    /// Returns the cluster version that an encoded entry sets, if any, without decoding the rest.
+    /// The request is field 1300, its version field 1.
     static func clusterVersion(in data: [UInt8]) -> ServerVersion? {
         guard case .bytes(let request)? = find(tag: 1300 << 3 | 2, in: data, data.indices),
             case .bytes(let version)? = find(tag: 1 << 3 | 2, in: data, request)

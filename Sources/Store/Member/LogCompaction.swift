@@ -1,29 +1,30 @@
 import Raft
 
-/// What is known about where the log may begin.
+/// The bookkeeping that decides how far the Raft log may be compacted.
 ///
 /// Entries leave the log when their effect is durable in the backend and no follower is likely to
 /// need them. The last `catchUpBytes` stay. Beyond that, a leader keeps what a follower has not
 /// acknowledged, and other members keep `catchUpEntries`, both up to `laggardBytes`. A follower
 /// that is still further behind needs a snapshot.
 ///
-/// Sizes are summed up as entries are applied, with a mark every so often, so that asking for the
-/// size of the log's end costs nothing.
+/// Entry sizes are summed as entries are applied, with periodic marks, so that the size of a log
+/// suffix is cheap to compute.
 struct LogCompaction {
-    /// Nothing before this is cut off: of it the group at the time is not known.
+    /// The applied index at startup. The conf state before it is unknown, so no compaction ends
+    /// there.
     let startedAt: LogIndex
-    /// When the last cut was considered.
+    /// The index at which a compaction was last considered.
     private(set) var consideredAt: LogIndex
-    /// Of entries applied since then.
+    /// The size of the entries applied since `consideredAt`.
     var bytesSinceConsidered: Int { bytes - bytesWhenConsidered }
     private var bytesWhenConsidered = 0
-    /// Who took part from an index on, ascending; the first is as of the start.
+    /// Each conf state with the index at which it took effect, ascending, starting at `startedAt`.
     private var confStates: [(index: LogIndex, state: ConfState)]
     /// The bytes of all entries up to an index, ascending.
     private var marks: [(index: LogIndex, bytes: Int)] = []
     private var bytes = 0
 
-    /// The last entry that nobody may be sent any more, whatever he has; 0 when there is none.
+    /// Entries up to this index must never be sent to a follower; 0 if there are none.
     private(set) var barrier = LogIndex.zero
 
     /// A compaction that frees this much does not wait for `snapshotCount` entries.
@@ -32,11 +33,11 @@ struct LogCompaction {
     private let entriesPerMark: UInt64
     private static let entriesPerMarkMax: UInt64 = 100
     private static let bytesPerMark = 1 << 20
-    /// About what an entry takes in memory besides its data.
+    /// The approximate memory overhead of an entry, excluding its data.
     private static let overheadBytes = 96
 
-    /// `log` holds the entries of before the start that are still there. Cuts are `interval`
-    /// entries apart, so marks are no further.
+    /// `log` holds the entries retained from before startup. Compactions are `interval` entries
+    /// apart, so marks are at most that far apart.
     init(log: MemoryLog, startedAt: LogIndex, confState: ConfState, interval: UInt64) {
         self.startedAt = startedAt
         entriesPerMark = max(1, min(interval, LogCompaction.entriesPerMarkMax))
@@ -51,7 +52,7 @@ struct LogCompaction {
         }
     }
 
-    /// Counts an entry that is applied.
+    /// Counts an applied entry.
     mutating func note(_ entry: Entry) {
         bytes += entry.data.count + LogCompaction.overheadBytes
         let isFar = bytes - (marks.last?.bytes ?? 0) >= LogCompaction.bytesPerMark
@@ -60,7 +61,7 @@ struct LogCompaction {
         }
     }
 
-    /// Whoever is behind `index` needs a snapshot.
+    /// Forces a snapshot for every follower that is behind `index`.
     mutating func raiseBarrier(to index: LogIndex) {
         barrier = max(barrier, index)
     }
@@ -74,13 +75,11 @@ struct LogCompaction {
         confStates.append((index, state))
     }
 
-    /// Who took part when this index was applied.
     func confState(at index: LogIndex) -> ConfState {
         confStates.last { $0.index <= index }?.state ?? confStates[0].state
     }
 
-    /// The index up to which entries must go so that the rest takes up about this many bytes; 0
-    /// when all of it is less.
+    /// The index to compact to so that about `limit` bytes remain; 0 if the log is already smaller.
     func cut(leaving limit: Int) -> LogIndex {
         marks.last { bytes - $0.bytes > limit }?.index ?? .zero
     }
@@ -93,7 +92,7 @@ struct LogCompaction {
         return last.bytes - first.bytes
     }
 
-    /// The log begins after `index`.
+    /// Drops the bookkeeping for entries compacted up to `index`.
     mutating func forget(to index: LogIndex) {
         confStates.removeFirst(confStates.lastIndex { $0.index <= index } ?? 0)
         marks.removeFirst(marks.prefix { $0.index <= index }.count)

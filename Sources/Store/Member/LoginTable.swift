@@ -7,7 +7,7 @@ package struct LoginTable: Hashable, Sendable {
     package struct Login: Hashable, Sendable {
         package let digest: String
         package let user: String
-        /// Of the Authenticate entry.
+        /// The index of the Authenticate entry.
         package let index: UInt64
         package let millisecondsLeft: Int
 
@@ -36,7 +36,7 @@ package struct LoginTable: Hashable, Sendable {
 }
 
 extension Member {
-    /// It has applied every entry from before its start.
+    /// Whether the member has applied every entry committed before it started.
     package var hasCaughtUp: Bool { upkeep.publication == .done }
 
     package var loginTable: LoginTable {

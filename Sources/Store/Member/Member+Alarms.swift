@@ -4,8 +4,8 @@ import Logging
 
 /// Alarms that a member raises by itself.
 extension Member {
-    /// Raises an alarm through the log: of this or another member, or with id 0 of nobody in
-    /// particular. The reply comes when it is raised here, or when that could not be found out.
+    /// Proposes an alarm for member `id`, or for the whole cluster if `id` is 0. Replies once the
+    /// alarm is applied locally or the proposal fails.
     package func raise(
         _ alarm: AlarmType,
         of id: MemberID,
@@ -25,21 +25,22 @@ extension Member {
         }
     }
 
-    /// Bytes of the backend's files once everything applied is in them: until a commit they grow
-    /// only by what free pages cannot take.
+    /// The backend's size once all applied entries are committed. Its files grow only by the
+    /// pending bytes that do not fit into free pages.
     var spaceTaken: Int64 {
         max(backend.sizeOnDisk, backend.sizeInUse + Int64(keyspace.pendingBytes))
     }
 
-    /// A write was applied here beyond the quota, or refused as too large for what is left: every
-    /// member looks at its own size, leader or not, and says so of itself. While the alarm of any
-    /// member is raised the cluster takes no writes, and one more would change nothing.
+    /// Whether `result` is a quota failure that calls for a NOSPACE alarm. Each member, leader or
+    /// not, checks its own size. Any member's alarm blocks all writes, so a second one is not
+    /// needed.
     func needsSpaceAlarm(after result: Result<ApplyResponse, EtcdError>) -> Bool {
         guard case .failure(.noSpace) = result else { return false }
         return !keyspace.isRaised(.nospace)
     }
 
-    /// Raises this member's alarm, unless it is raised or on its way, and then replies.
+    /// Raises this member's NOSPACE alarm, unless it is already raised or proposed, and then
+    /// replies.
     func raiseSpaceAlarm(_ reply: @escaping () -> Void) {
         let isRaised = keyspace.alarms.contains { alarm in
             alarm.alarm == .nospace && alarm.memberID == configuration.memberID.rawValue

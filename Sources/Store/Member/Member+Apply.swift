@@ -43,7 +43,7 @@ extension Member {
     }
 
     private func applyCommand(_ entry: Entry, _ budget: inout Budget) {
-        // An own proposal is at hand in its decoded form.
+        // A local proposal is already decoded.
         if let id = EntryCommand.requestID(in: entry.data),
             let waiter = waiters.take(id, data: entry.data), let request = waiter.request
         {
@@ -144,12 +144,12 @@ extension Member {
             let isReplayed = !hasCaughtUp && command.waiter == nil
             tokens.applied(command.request, index: command.index.rawValue, isReplayed: isReplayed)
         }
-        // The write stands, since others may have room for it; its client learns that there is
-        // none left here.
+        // The write stays applied, since other members may have space for it, but its client gets a
+        // NOSPACE error.
         return command.fitsQuota ? outcome.result : .failure(.noSpace)
     }
 
-    /// Applies a request about members or versions; false if it is another.
+    /// Applies a request about member attributes or versions. Returns false for any other request.
     private func applyToCluster(_ request: InternalRaftRequest, at entry: Entry) -> Bool {
         if request.hasClusterMemberAttrSet {
             let change = request.clusterMemberAttrSet

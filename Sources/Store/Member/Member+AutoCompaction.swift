@@ -3,7 +3,7 @@ import Keyspace
 import Logging
 
 extension Member {
-    /// Asks for a compaction through the log when it is time and this member leads.
+    /// Proposes an automatic compaction if one is due and this member leads.
     func compactByItself() {
         guard
             let revision = autoCompaction?.revisionToCompact(

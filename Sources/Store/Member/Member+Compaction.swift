@@ -4,7 +4,7 @@ import Raft
 import Storage
 
 extension Member {
-    /// The backend has this batch and all before it.
+    /// Call when backend batch `number` and all earlier ones are durable.
     package func committed(_ number: UInt64) {
         keyspace.committed(number)
         guard let batch = backendBatch, batch.number <= number else { return }
@@ -24,9 +24,8 @@ extension Member {
         logCompaction.byteCount(upTo: compactionTarget) >= LogCompaction.surplusBytes
     }
 
-    /// Cuts off what is not needed any more, every `snapshotCount` entries, and also when they have
-    /// become too large to be kept that long: a marker in the log
-    /// says where it begins from now on, then whole segments before it can go.
+    /// Compacts the Raft log every `snapshotCount` entries, or sooner if the entries are large. A
+    /// WAL marker records the new start, after which earlier segments can be released.
     private func compactLog() {
         let due = logCompaction.consideredAt + configuration.snapshotCount
         let isLarge = logCompaction.bytesSinceConsidered > configuration.laggardBytes / 4
@@ -55,9 +54,9 @@ extension Member {
         )
     }
 
-    /// The last index to be cut off; 0 when none is.
+    /// The index to compact to; 0 if nothing can be compacted.
     private var compactionTarget: LogIndex {
-        // Memory is bounded before anything else.
+        // The memory limit takes priority over slow followers.
         let forced = min(
             durableAppliedIndex,
             logCompaction.cut(leaving: configuration.laggardBytes)

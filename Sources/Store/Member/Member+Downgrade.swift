@@ -2,8 +2,8 @@ import EtcdProto
 package import Keyspace
 import Logging
 
-/// Lowering the cluster's version by one minor number, so that members of the version before can
-/// take over one by one.
+/// Downgrades the cluster version by one minor version, so that members can be replaced one by one
+/// with the previous release.
 extension Member {
     package typealias DowngradeReply = (EtcdError?) -> Void
 
@@ -19,7 +19,7 @@ extension Member {
         }
     }
 
-    /// Tells all members that the cluster is being downgraded; the leader lowers its version.
+    /// Starts a downgrade through the log. The leader then lowers the cluster version.
     package func enableDowngrade(to version: String, _ reply: @escaping DowngradeReply) {
         guard let target = Self.clusterVersion(version) else {
             return reply(.wrongDowngradeVersionFormat)
@@ -31,7 +31,7 @@ extension Member {
         }
     }
 
-    /// Ends a downgrade that is under way; the version rises again with the members'.
+    /// Cancels a downgrade in progress. The cluster version follows the members' versions again.
     package func cancelDowngrade(_ reply: @escaping DowngradeReply) {
         read { [weak self] error in
             guard let self else { return reply(.stopped) }
@@ -56,8 +56,8 @@ extension Member {
         }
     }
 
-    /// The version that a downgrade under way asks for, if the cluster and all members may have
-    /// it: the present one or the one before.
+    /// The target of the downgrade in progress, if it equals or is one minor version below both the
+    /// cluster version and the lowest member version.
     func downgradeTarget(lowest: ServerVersion) -> ServerVersion? {
         guard let downgrade = membership.downgrade, downgrade.isEnabled,
             let target = ServerVersion(downgrade.target), let current = membership.clusterVersion,
@@ -66,7 +66,7 @@ extension Member {
         return target
     }
 
-    /// As leader, ends a downgrade when every member has the version that it asked for.
+    /// On the leader, completes a downgrade once every member runs the target version.
     func finishDowngrade(lowest: ServerVersion, highest: ServerVersion) {
         guard let downgrade = membership.downgrade, downgrade.isEnabled,
             let target = ServerVersion(downgrade.target), lowest == target, highest == target
@@ -78,7 +78,7 @@ extension Member {
         }
     }
 
-    /// `3.5`, `3.5.0` or `3.5.7`, of which the patch does not count.
+    /// Parses `3.5`, `3.5.0` or `3.5.7`, ignoring the patch number.
     private static func clusterVersion(_ text: String) -> ServerVersion? {
         (ServerVersion(text) ?? ServerVersion(text + ".0"))?.withoutPatch
     }

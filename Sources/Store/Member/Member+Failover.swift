@@ -2,7 +2,7 @@ import EtcdProto
 import Keyspace
 package import Raft
 
-/// What a member knows about its leader's health, and what still waits for a former leader.
+/// The leader's observed health, and the proposals that still wait for a former leader.
 struct Failover {
     /// Proposals that were given to Raft before the current term, and are not applied yet.
     struct Stranded {
@@ -37,8 +37,8 @@ extension Member {
         failover.silentTicks > configuration.electionTicks / 2
     }
 
-    /// For a leader that is too busy to take a turn; empty on any other member. They commit and
-    /// confirm nothing, so to Raft they are like delayed copies of its own heartbeats.
+    /// Heartbeats to send while the leader is too busy to take a turn; empty on other members. They
+    /// commit and confirm nothing, so Raft treats them like delayed copies of its own.
     package var extraHeartbeats: [Message] {
         guard isLeader else { return [] }
         return raft.status.progress.filter { $0.id != raft.id }.map {

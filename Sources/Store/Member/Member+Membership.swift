@@ -3,12 +3,12 @@ package import Keyspace
 import Logging
 import Raft
 
-// Changes asked for by clients.
+// Membership changes requested by clients.
 extension Member {
     package typealias MembersReply = (Result<[MemberInfo], EtcdError>) -> Void
 
-    /// Adds a member; `unixSeconds` makes its id another one than that of a member with the same
-    /// URLs that was removed before.
+    /// Adds a member. `unixSeconds` makes its ID differ from that of a removed member with the same
+    /// URLs.
     package func addMember(
         peerURLs: [String],
         isLearner: Bool,
@@ -37,8 +37,8 @@ extension Member {
         change(.remove(id), timeoutTicks, reply)
     }
 
-    /// Makes a voter of a learner that has nearly caught up. Only the leader knows whether it has:
-    /// others answer `.notLeader`, and the shell passes the request on.
+    /// Promotes a learner that has nearly caught up. Only the leader knows the learner's progress:
+    /// other members reply `.notLeader`, and the shell forwards the request.
     package func promoteMember(
         _ id: MemberID,
         timeoutTicks: Int? = nil,
@@ -81,8 +81,8 @@ extension Member {
         propose(.change(proposal), id: id, waiter, timeoutTicks)
     }
 
-    /// Why the change could cost the cluster its quorum. Only asked where it is proposed: what is
-    /// in the log is applied.
+    /// Returns an error if the change could cost the cluster its quorum. Checked only before
+    /// proposing, never when applying.
     private func risk(of change: MembershipChange) -> EtcdError? {
         if case .promote(let id) = change {
             guard isCaughtUp(id) else { return .learnerNotReady }
@@ -101,7 +101,7 @@ extension Member {
         case .remove(let id):
             guard membership.member(id)?.isLearner == false else { return nil }
             if !membership.canRemoveVoter(id) { return .memberNotEnoughStarted }
-            // A voter that is down does not count among those whose majority must stay.
+            // Removing a voter that is down cannot reduce the number of active voters.
             if id != configuration.memberID && connections[id] == nil { return nil }
             return active - 1 < 1 + (voters.count - 1) / 2 ? .unhealthy : nil
         case .promote, .update:
@@ -119,14 +119,14 @@ extension Member {
     }
 }
 
-// Changes of the log.
+// Applying committed membership changes.
 extension Member {
     func applyChange(_ entry: Entry) {
         let proposed: ConfChange
         do {
             proposed = try ConfChange(decoding: entry.data)
         } catch {
-            // Upstream dies of this; to be left out of the group by it would help nobody.
+            // etcd panics here. Skip the entry rather than lose the member.
             logUnreadable(entry, error)
             return refuse(ConfChange(kind: .addNode, node: .none), at: entry)
         }
@@ -144,7 +144,8 @@ extension Member {
         if let waiter { appliedChanges.append { waiter.reply(result) } }
     }
 
-    /// Makes the change, here and in Raft; or says why not, and tells Raft of a change of nobody.
+    /// Applies the change to the membership and to Raft. If it is invalid, applies a no-op change
+    /// to Raft and returns the error.
     private func applyIfPossible(_ proposed: ConfChange, at entry: Entry) -> EtcdError? {
         let change: MembershipChange
         do {
@@ -222,14 +223,14 @@ extension Member {
                 metadata: ["own": "\(configuration.serverVersion)", "cluster": "\(version)"]
             )
         }
-        // A member of the lower version that joins later would meet the higher one in the log, and
-        // end (real etcd does).
+        // A lower-version member that joins later would find the higher version in the log, which
+        // makes real etcd exit.
         if let former = membership.clusterVersion, version < former {
             logCompaction.raiseBarrier(to: entry.index)
         }
         membership.setClusterVersion(version)
         if let downgrade = membership.downgrade, downgrade.isEnabled {
-            // Words that those who downgrade wait for.
+            // Downgrade tooling waits for this exact message.
             logger.info(
                 "The server is ready to downgrade",
                 metadata: [

@@ -5,15 +5,13 @@ import Raft
 import SwiftProtobuf
 
 extension Member {
-    /// Replicates a command. `reply` is called once: with what applying it here gave, or with the
-    /// error that etcd's clients know. After a timeout the command may still be applied later.
+    /// Replicates a command and calls `reply` once, with the local apply result or an etcd error.
+    /// After a timeout the command may still be applied.
     ///
-    /// - Parameters:
-    ///   - request: one operation; a header without an id is given one.
-    ///   - timeoutTicks: how long to wait; nil means etcd's request timeout.
-    ///   - asLeader: the proposal is a leader's decision: it is withdrawn when this member is
-    ///     deposed, for its successor may know better.
-    ///   - author: for the write log; evaluated only if that is on.
+    /// - Parameter request: One operation. A header without an ID is assigned one.
+    /// - Parameter timeoutTicks: Nil means etcd's request timeout.
+    /// - Parameter asLeader: Whether to withdraw the proposal if this member loses leadership.
+    /// - Parameter author: For the write log; evaluated only if that is enabled.
     package func propose(
         _ request: consuming InternalRaftRequest,
         timeoutTicks: Int? = nil,
@@ -29,7 +27,7 @@ extension Member {
         }
         var request = request
         if request.header.id == 0 { request.header.id = requestIDs.next() }
-        // All members must grant the same number, so it is drawn here; never a negative one.
+        // Choose the lease ID before proposing, so that all members agree. It is never negative.
         if request.hasLeaseGrant, request.leaseGrant.id == 0 {
             request.leaseGrant.id = Int64(requestIDs.next() & UInt64(Int64.max))
         }
@@ -56,21 +54,20 @@ extension Member {
         hasNewWork = true
     }
 
-    /// The request's bytes; nil when they are more than a request may have.
+    /// Returns nil if the encoded request exceeds `maxRequestBytes`.
     private func encode(_ request: InternalRaftRequest) -> [UInt8]? {
         let bytes: [UInt8]
         do {
             bytes = try PutEntry.encode(request) ?? request.serializedBytes()
         } catch {
-            // Encoding fails for messages of 2 GiB, and for required fields, of which there are
-            // none.
+            // Only a message of 2 GiB fails to encode, since there are no required fields.
             return nil
         }
         return bytes.count <= configuration.maxRequestBytes ? bytes : nil
     }
 
-    /// Why nothing more is taken at present: what is committed waits to be applied, or what is
-    /// pending fills the memory meant for it.
+    /// Returns `tooManyRequests` if too many committed entries are unapplied, or if pending writes
+    /// exceed their memory limit.
     private func overload(isRevocation: Bool) -> EtcdError? {
         let unapplied = raftStatus.commit.rawValue - appliedIndex.rawValue
         let factor: UInt64 = isRevocation && configuration.limits.prioritizesRevocations ? 2 : 1
@@ -79,7 +76,7 @@ extension Member {
         return pending > configuration.limits.pendingBytes ? .tooManyRequests : nil
     }
 
-    /// Offers what waits to Raft. Without a leader nothing is offered: it would be dropped.
+    /// Offers the queued proposals to Raft, unless there is no leader and Raft would drop them.
     func flushProposals() {
         guard !proposals.isEmpty, raftStatus.leader != .none else { return }
         var queue = proposals
@@ -93,8 +90,8 @@ extension Member {
         proposals = queue
     }
 
-    /// A proposal that Raft drops (leadership is being handed over, too much is not applied) did
-    /// not get into any log, so it may be offered again.
+    /// Whether Raft accepted the proposal. A dropped one (leadership transfer, too many uncommitted
+    /// bytes) entered no log, so it can be offered again.
     private func isTaken(_ offer: () throws(ProposalDropped) -> Void) -> Bool {
         do {
             try offer()
@@ -110,7 +107,7 @@ extension Member {
         for waiter in waiters.takeLeaders() { fail(waiter, with: .leaderChanged) }
     }
 
-    /// Ends the waiting of those whose time is up.
+    /// Fails the proposals and reads whose deadline has passed.
     func expireRequests() {
         for waiter in waiters.takeExpired(at: now) {
             fail(waiter, with: timeoutError(since: waiter.since))
@@ -118,7 +115,7 @@ extension Member {
         for reader in reads.takeExpired(at: now) { fail(reader, with: .timeout) }
     }
 
-    /// The error of etcd for a proposal that waited in vain: it says why, where that is known.
+    /// etcd's error for a proposal that timed out, naming the cause if it is known.
     private func timeoutError(since start: Tick) -> EtcdError {
         let formerLeaderLost = leaderSince - 2 * configuration.electionTicks
         if start > formerLeaderLost && start < leaderSince { return .timeoutDueToLeaderFail }
@@ -132,7 +129,7 @@ extension Member {
         }
     }
 
-    /// Whether a quorum of voters, this member counted in, has been heard from without a break.
+    /// Whether a quorum of voters, including this member, has stayed connected since `start`.
     func isConnectedToQuorum(since start: Tick) -> Bool {
         let voters = membership.voters
         return connectedCount(voters, since: start) >= voters.count / 2 + 1

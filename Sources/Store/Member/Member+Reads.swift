@@ -2,8 +2,7 @@ package import Keyspace
 import Raft
 
 extension Member {
-    /// Calls back when a read of this member's state sees all that was acknowledged to anybody
-    /// before this call; with an error when that could not be found out in time.
+    /// Calls back once a read of the local state is linearizable, or with an error on timeout.
     package func read(
         timeoutTicks: Int? = nil,
         _ reply: @escaping (EtcdError?) -> Void
@@ -20,7 +19,7 @@ extension Member {
         hasNewWork = true
     }
 
-    /// Asks the leader on behalf of all who wait, once the question of before is answered.
+    /// Starts a ReadIndex round for all waiting readers, unless one is in progress.
     func beginReadRound() {
         guard reads.isDue, canAskForReadIndex else { return }
         var context: [UInt8] = []
@@ -29,9 +28,9 @@ extension Member {
         raft.readIndex(context: context)
     }
 
-    /// Without a leader the question would be dropped. A leader does not know what is committed
-    /// before an entry of its own term is: with one voter Raft would answer all the same, and what
-    /// a crash took from the commit index on disk would be missing from the answer.
+    /// Without a leader, Raft drops the request. A leader knows the commit index only once an entry
+    /// of its own term is committed. With a single voter Raft would respond anyway, possibly with a
+    /// stale commit index read from disk after a crash.
     private var canAskForReadIndex: Bool {
         let status = raftStatus
         if status.leader == .none { return false }
@@ -39,7 +38,7 @@ extension Member {
         return (try? log.term(at: status.commit)) == status.term
     }
 
-    /// Asks again after half a second: the question or the answer may have been lost.
+    /// Resends the ReadIndex request after half a second, in case it or its response was lost.
     func repeatReadRound() {
         let patience = configuration.ticks(milliseconds: 500)
         guard let context = reads.takeRepeat(at: now, after: patience) else { return }
@@ -47,7 +46,7 @@ extension Member {
         raft.readIndex(context: context)
     }
 
-    /// Asks again because a new leader, which did not answer before, can do so now.
+    /// Resends the ReadIndex request now that the new leader can respond.
     func repeatReadRoundForNewTerm() {
         if let context = reads.question { raft.readIndex(context: context) }
     }

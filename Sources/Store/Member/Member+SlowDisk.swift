@@ -2,7 +2,7 @@ import Keyspace
 import Logging
 import Raft
 
-/// What a member knows about the delays of its own disk.
+/// The observed latency of the member's own disk.
 struct SlowDisk {
     /// When the backend got the batch that it is committing.
     var backendSince: Tick?
@@ -18,13 +18,13 @@ struct SlowDisk {
     var isBehind = false
     /// The last leader that transferred its leadership to this member, and that leader's term.
     var transfer: (from: NodeID, term: Term)?
-    /// The last term in which it handed over because of its backend. A timely commit clears it.
+    /// The last term in which a stalled backend caused a transfer. A timely commit clears it.
     var handedOverIn: Term?
 }
 
-/// Rides out a slow or stalled disk. The member goes on applying what a quorum has made durable,
-/// within a bound on memory. A leader hands over, and a follower that stays behind sends its
-/// clients to the others. It acknowledges and votes only once its disk has caught up.
+/// Tolerates a slow or stalled disk. The member keeps applying entries that are durable on a
+/// quorum, within a memory limit. A leader transfers leadership, and a follower that stays behind
+/// sends its clients to other members. It acknowledges and votes only once its disk has caught up.
 extension Member {
     /// The age of the oldest write to the WAL or the backend that has not finished.
     package var pendingSyncMilliseconds: Int {
@@ -34,7 +34,8 @@ extension Member {
     /// Set while a sync is so late that the member is not ready.
     package var diskStall: String? { slowDisk.stall }
 
-    /// Its disk is stalled while the other members go on, so clients are better served by those.
+    /// Whether this member's disk is stalled while the others make progress, so clients should
+    /// move.
     package var isBehind: Bool { slowDisk.isBehind }
 
     /// A defragmentation holds the backend's commits back, which says nothing about the disk.
@@ -61,7 +62,7 @@ extension Member {
 
     // MARK: - Bounds on memory
 
-    /// The next entry has to wait for one of the disks.
+    /// Whether the next entry has to wait for the WAL or the backend.
     var isApplyBlocked: Bool {
         guard unfinishedCommand == nil, let entry = applyQueue.first else { return false }
         let limit = configuration.limits.pendingBytes
@@ -112,7 +113,7 @@ extension Member {
         } else if isBackendStalled, let since = slowDisk.backendSince, now - leaderSince >= timeout,
             slowDisk.commit.at > since + timeout, backendTicks.isMultiple(of: 2 * timeout)
         {
-            // The others still write.
+            // The commit index still advances, so the other members' disks work.
             handOverForStalledBackend()
         }
     }

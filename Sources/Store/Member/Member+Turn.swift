@@ -4,9 +4,8 @@ import Raft
 import Storage
 
 extension Member {
-    /// Does what has become possible since the last turn, within the bound of one turn's work, and
-    /// gives what is left to the shell. `backendDue` says that the pending writes have waited long
-    /// enough for a commit.
+    /// Does the pending work, within one turn's budget, and returns the I/O for the shell.
+    /// `backendDue` means that the backend's commit interval has elapsed.
     package func turn(backendDue: Bool = false) -> Turn {
         if installation.isDurable {
             output.mustReopen = true
@@ -41,7 +40,7 @@ extension Member {
         return output
     }
 
-    /// Takes over everything Raft has decided.
+    /// Drains Raft's `Ready` output.
     private func settle() {
         while let ready = raft.ready() {
             if let softState = ready.softState { noteLeader(softState) }
@@ -53,7 +52,7 @@ extension Member {
     private func dispatch(_ message: Message) {
         switch message.to {
         case .localAppendThread:
-            // Handed to the log, and at the same time to Raft's own view of it.
+            // Append to Raft's in-memory log and stage the WAL write.
             if let snapshot = message.snapshot { replaceLog(by: snapshot) }
             log.append(message.entries)
             deliver(logWrites.stage(message))
@@ -90,8 +89,8 @@ extension Member {
         )
     }
 
-    /// Sends the pending writes on to the backend, one batch at a time, when it is time or there
-    /// are many of them.
+    /// Seals the pending writes into a backend batch when a commit is due or the batch is large.
+    /// Only one batch is in flight at a time.
     private func sealBackendBatch(isDue: Bool) {
         let isLarge =
             keyspace.pendingOperations >= configuration.limits.operationsPerBatch
@@ -113,7 +112,7 @@ extension Member {
     }
 }
 
-/// What one turn may still apply.
+/// The work that one turn may still do.
 struct Budget {
     private var entries: Int
     private var bytes: Int
@@ -129,7 +128,7 @@ struct Budget {
         entries <= 0 || bytes <= 0 || keys <= 0
     }
 
-    /// Going round costs, too: an answer may make its receiver ask again at once.
+    /// Each loop iteration costs budget, because a reply can trigger a new request at once.
     mutating func spendRound() {
         entries -= 1
     }

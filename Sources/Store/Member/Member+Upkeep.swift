@@ -2,7 +2,7 @@ import EtcdProto
 import Logging
 import Raft
 
-/// What a member has yet to do of its own accord.
+/// The state of a member's background tasks.
 struct Upkeep {
     enum Publication {
         case needed
@@ -10,20 +10,20 @@ struct Upkeep {
         case done
     }
 
-    /// Own name and client URLs, to be put into the log once after each start.
+    /// The member's name and client URLs are published through the log once after each start.
     var publication = Publication.needed
     var versionIsUnderWay = false
     /// When the members' versions are compared next.
     var versionCheckDue: Tick = 0
 
-    /// A new leader has the versions compared at once.
+    /// Makes a new leader compare the versions at once.
     mutating func leaderChanged() {
         versionCheckDue = 0
     }
 }
 
 extension Member {
-    /// Looked at in every turn; nothing of it is worth a timer of its own.
+    /// Runs the background tasks. Called in every turn, so they need no timers.
     func tendUpkeep() {
         campaignIfAlone()
         guard knownLeader != .none else { return }
@@ -31,8 +31,8 @@ extension Member {
         decideClusterVersion()
     }
 
-    /// The only voter need not wait for an election timeout: there is nobody to hear from. What is
-    /// committed must be applied first, for it may add others.
+    /// The only voter campaigns without waiting for an election timeout. Committed entries must be
+    /// applied first, because they may add voters.
     private func campaignIfAlone() {
         let status = raftStatus
         guard status.role == .follower, status.leader == .none, applyQueue.isEmpty,
@@ -41,8 +41,8 @@ extension Member {
         raft.campaign()
     }
 
-    /// Tells the cluster this member's name and client URLs. The member serves from when that has
-    /// come back through the log: it has then caught up and can write.
+    /// Publishes this member's name and client URLs. The member serves once the entry is applied,
+    /// which shows that it has caught up and can write.
     private func publish() {
         guard upkeep.publication == .needed,
             membership.member(configuration.memberID) != nil
@@ -63,8 +63,8 @@ extension Member {
         }
     }
 
-    /// As leader, raises the cluster's version to the lowest of its members'. Before the first
-    /// decision a member that does not answer holds the version at etcd's lowest, 3.0.0.
+    /// On the leader, raises the cluster version to the lowest member version. If no version is set
+    /// yet and a member does not respond, uses etcd's minimum, 3.0.0.
     private func decideClusterVersion() {
         guard isLeader, !upkeep.versionIsUnderWay, now >= upkeep.versionCheckDue else { return }
         upkeep.versionCheckDue = now + configuration.ticks(milliseconds: 500)
@@ -92,7 +92,7 @@ extension Member {
         return lowest > current && lowest.major == current.major ? lowest : nil
     }
 
-    /// The members' lowest and highest version; nil when one's is not known.
+    /// The lowest and highest member version; nil if any member's version is unknown.
     private var versions: (lowest: ServerVersion, highest: ServerVersion)? {
         var lowest = configuration.serverVersion
         var highest = lowest

@@ -4,22 +4,18 @@ package import Logging
 package import Raft
 package import Storage
 
-/// One member of an etcd cluster, without its sockets, threads and clock: consensus, log and
-/// keyspace as one synchronous object. The shell that owns it gives it everything that happens
-/// (ticks, messages, requests, disks that are done) and then takes one `turn()`, in which the
-/// member does all the work that has become possible and says what the shell has to do.
+/// One etcd member as a synchronous state machine: Raft, log and keyspace, without sockets, threads
+/// or a clock. The shell (the I/O layer that owns it) feeds it events through `tick`, `receive`,
+/// `propose`, `read`, `logged` and `committed`, and then calls `turn()`, which does the pending
+/// work and returns the I/O to perform.
 ///
-///     tick, receive, propose, read, logged, committed  ->  Member  ->  turn(): Turn, replies
+/// An entry's path: propose -> `Turn.log` -> (durable on a quorum) -> commit -> applied to the
+/// keyspace -> reply -> (durable here) -> `Turn.backend` -> `committed`. The in-memory keyspace may
+/// be ahead of this member's WAL; the backend never is.
 ///
-/// An entry's way: propose -> `Turn.log` -> (durable on a quorum) -> commit -> applied to the
-/// keyspace -> reply -> (durable here) -> `Turn.backend` -> `committed`. The keyspace in memory may
-/// be ahead of this member's log, and the backend never is.
+/// Replies run inside `turn` and `tick`. They may call only `propose` and `read`.
 ///
-/// Replies are called inside `turn` and `tick`; they may call `propose` and `read`, nothing else.
-///
-/// Where to read on: `Member+Turn` (the loop), `+Proposals`, `+Reads`, `+Apply`, `+Membership`,
-/// `+Upkeep` (what a member does of its own accord), `LeaseManager`, `+Compaction`, `+Snapshots`,
-/// `+Failover`, `+SlowDisk`, `Startup` (what is true at start).
+/// Start reading at `Member+Turn` (the loop) and `Startup` (recovery).
 package final class Member {
     package let configuration: MemberConfiguration
     package let keyspace: Keyspace
@@ -29,16 +25,16 @@ package final class Member {
     var raft: RaftNode
     let log: MemoryLog
     var logWrites: LogWrites
-    /// A commit index held back has waited for a tick: it goes to the log in the next turn.
+    /// An unwritten commit index has waited a tick and goes to the WAL in the next turn.
     var commitWaited = false
     var applyQueue = ApplyQueue()
-    /// The entry after `appliedIndex`, if it is too large for one turn and has been begun.
+    /// The entry after `appliedIndex`, if it is too large for one turn and is partly applied.
     var unfinishedCommand: Command?
     package var applyObserver: (any ApplyObserver)?
     /// The last entry applied to the keyspace.
     package internal(set) var appliedIndex: LogIndex
     package internal(set) var membership: Membership
-    /// Raft's group, as of the same entry.
+    /// Raft's configuration as of `appliedIndex`.
     package internal(set) var confState: ConfState
 
     // Requests.
@@ -49,14 +45,13 @@ package final class Member {
     var failover = Failover()
     var tokens: SimpleTokens
     var writeLog: WriteLog
-    /// Something has come up that going round once more can act on: a request, a new leader, a
-    /// change of the group.
+    /// Set when another loop iteration has work: a request, a new leader or a membership change.
     var hasNewWork = false
-    /// Changes that are applied, whose proposers are answered when Raft knows of it too: only then
-    /// the next change can be proposed.
+    /// Replies to applied membership changes. They wait until Raft knows that the change is
+    /// applied, because only then can the next one be proposed.
     var appliedChanges: [() -> Void] = []
 
-    // Time, and what depends on it.
+    // Time and timers.
     var now: Tick = 0
     /// As of the last turn.
     var knownLeader = NodeID.none
@@ -65,14 +60,14 @@ package final class Member {
     private var hasHastenedElection = false
     var peerVersions: [MemberID: ServerVersion] = [:]
     var upkeep = Upkeep()
-    /// Nil when nothing is compacted without being asked for.
+    /// Nil if automatic compaction is disabled.
     var autoCompaction: AutoCompaction?
     private(set) lazy var leases = LeaseManager(member: self)
 
     // Disks.
     let backend: any Backend
     let quota: Quota
-    /// Those who wait for this member's alarm that it has no space left.
+    /// Replies that wait for this member's NOSPACE alarm to be applied.
     var spaceAlarmWaiters: [() -> Void] = []
     var logCompaction: LogCompaction
     var installation = SnapshotInstallation()
@@ -87,11 +82,11 @@ package final class Member {
 
     package internal(set) var counters = MemberCounters()
 
-    /// What the next turn gives to the shell.
+    /// The output of the next turn.
     var output = Turn()
 
-    /// A member that goes on from what its log and its keyspace hold. `contents` is what
-    /// `Startup.openLog` read, bootstrap entries included; `backend` is the keyspace's.
+    /// Recovers a member from its WAL and keyspace. `contents` is the result of `Startup.openLog`,
+    /// including any bootstrap entries. `backend` must be the keyspace's backend.
     package init(
         configuration: MemberConfiguration,
         keyspace: Keyspace,
@@ -167,11 +162,10 @@ package final class Member {
     }
 }
 
-// MARK: - What goes on outside
+// MARK: - Events from the shell
 extension Member {
-    /// One unit of time has passed. After a stall messages that wait are to be given first, and
-    /// ticks that were missed are not made up for: only leases, which clients count on in seconds,
-    /// are told of them.
+    /// Advances time by one tick. After a stall, deliver the queued messages first. Missed ticks
+    /// count only for leases and tokens, whose TTLs are in real seconds.
     package func tick(missed: Int = 0) {
         now += 1
         countLeaderSilence()
@@ -186,8 +180,8 @@ extension Member {
         commitWaited = true
     }
 
-    /// A message from a peer, which the transport has checked: the cluster's id is right and the
-    /// sender is not removed. What no correct peer sends is dropped.
+    /// Handles a peer's message. The transport has already checked the cluster ID and that the
+    /// sender is not removed. Drops messages that no correct peer sends.
     package func receive(_ message: Message) {
         if let reason = message.reasonToRefuse {
             logger.warning(
@@ -198,7 +192,7 @@ extension Member {
             )
             return
         }
-        // A heartbeat commits no more than its receiver has acknowledged.
+        // A heartbeat never commits past the acknowledged index, so this member has lost entries.
         if message.kind == .heartbeat, message.commit > raft.lastLogIndex,
             message.term >= raftStatus.term
         {
@@ -210,26 +204,24 @@ extension Member {
         noteContact(message)
     }
 
-    /// The log's batches up to this number are durable.
+    /// Call when the WAL batches up to `number` are durable.
     package func logged(_ number: UInt64) {
         deliver(logWrites.logged(number))
         installation.logged(number)
     }
 
-    /// Messages to this peer do not arrive.
     package func reportUnreachable(_ id: MemberID) {
         raft.reportUnreachable(id.node)
         noteBrokenLink(to: id)
     }
 
-    /// The peer has been heard from since now.
     package func peerConnected(_ id: MemberID) {
         if connections[id] == nil { connections[id] = now }
         hastenFirstElection()
     }
 
-    /// Who hears from two others and from no leader after a start need not wait as long as it takes
-    /// to notice that a leader has gone. etcd does this within 5 s, too.
+    /// Shortens the first election timeout once two peers are connected. As in etcd, this applies
+    /// only within 5 s of startup.
     private func hastenFirstElection() {
         guard configuration.hastensFirstElection, !hasHastenedElection, connections.count > 1,
             now <= configuration.ticks(milliseconds: 5_000)
@@ -243,12 +235,12 @@ extension Member {
         noteBrokenLink(to: id)
     }
 
-    /// What a peer says its version is; nil when it does not answer any more.
+    /// Records a peer's version; nil if the peer no longer responds.
     package func reportVersion(_ version: ServerVersion?, of id: MemberID) {
         peerVersions[id] = version
     }
 
-    /// The other voter that has been connected longest; nil when none is.
+    /// The preferred leadership transferee: the other voter that has been connected longest.
     package var heir: MemberID? {
         membership.voters
             .filter { $0.id != configuration.memberID && connections[$0.id] != nil }
@@ -256,7 +248,6 @@ extension Member {
             .id
     }
 
-    /// Gives leadership to another voter, if it is up to date soon.
     package func transferLeadership(to id: MemberID) {
         raft.transferLeadership(to: id.node)
     }
@@ -273,7 +264,7 @@ extension Member {
         }
     }
 
-    /// Messages that may leave now: to peers, or back into Raft.
+    /// Routes messages to peers, or back into Raft if they are addressed to this member.
     func deliver(_ messages: [Message]) {
         for message in messages {
             if message.to == raft.id { step(message) } else { output.messages.append(message) }

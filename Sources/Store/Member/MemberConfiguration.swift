@@ -1,7 +1,7 @@
 package import EtcdProto
 import Keyspace
 
-/// What a member is told about itself when its process starts. Times are counted in ticks.
+/// A member's startup configuration.
 package struct MemberConfiguration: Sendable {
     package var name: String
     package var memberID: MemberID
@@ -13,7 +13,6 @@ package struct MemberConfiguration: Sendable {
     /// The version announced to peers; the leader takes the lowest of all members' versions.
     package var serverVersion = ServerVersion(major: 3, minor: 6, patch: 0)
 
-    /// The length of one tick; everything else here that is a time counts ticks.
     package var tickMilliseconds = 100
     package var electionTicks = 10
     package var heartbeatTicks = 1
@@ -36,26 +35,26 @@ package struct MemberConfiguration: Sendable {
     /// The backend size above which writes are refused; 0 means etcd's default of 2 GiB, negative
     /// means none.
     package var quotaBackendBytes: Int64 = 0
-    /// Nil: history is kept until somebody asks for a compaction.
+    /// Nil disables automatic compaction.
     package var autoCompaction: AutoCompaction.Policy?
-    /// Keys and rows that one step of a compaction looks at.
+    /// The number of keys and rows that one compaction step examines.
     package var compactionBatchLimit = 1_000
     /// Whether the shell makes a checksum at each compaction.
     package var hashesCompactions = false
     package var strictReconfigCheck = true
     package var maxLearners = 1
 
-    /// Whether the leader notes now and then in the log how much time is left of leases.
+    /// Whether the leader periodically checkpoints the leases' remaining TTLs through the log.
     package var leaseCheckpoint = false
     package var leaseCheckpointSeconds: Int64 = 300
-    /// Whether such notes outlive the process also below cluster version 3.6.
+    /// Whether lease checkpoints are persisted even below cluster version 3.6.
     package var leaseCheckpointPersist = false
     /// A simple token expires after it has been unused for this long.
     package var simpleTokenSeconds = 300
     /// Writes to keys with one of these prefixes appear in `Turn.loggedWrites`.
     package var writeLogPrefixes: [[UInt8]] = []
 
-    /// How much unfinished work is taken before clients are told `too many requests`.
+    /// Backlog limits, beyond which clients get `too many requests`.
     package var limits = Limits()
 
     /// Feeds the randomised election timeout; members of one cluster should differ.
@@ -81,7 +80,7 @@ package struct MemberConfiguration: Sendable {
         self.startMilliseconds = startMilliseconds
     }
 
-    /// Bounds on what waits inside the member.
+    /// Limits on the member's backlog and on the work of one turn.
     package struct Limits: Sendable {
         /// Entries committed and not yet applied.
         package var unappliedEntries: UInt64 = 5_000
@@ -95,18 +94,18 @@ package struct MemberConfiguration: Sendable {
         package var bytesPerTurn = 4 << 20
         /// Keys that entries may compare, read or delete in one turn; one entry gets as many.
         package var keysPerTurn = 2_000
-        /// Operations after which a batch goes to the backend before its time.
+        /// The number of operations that triggers an early backend commit.
         package var operationsPerBatch = 10_000
 
         package init() {}
     }
 
-    /// How long etcd lets a request wait: 5 s plus two election timeouts.
+    /// etcd's request timeout: 5 s plus two election timeouts.
     package var requestTimeoutTicks: Int {
         ticks(milliseconds: 5_000) + 2 * electionTicks
     }
 
-    /// How long without a tick a leader may trust that it still leads.
+    /// After a stall of this many ticks, a leader must confirm that it still leads.
     package static let trustedTicks = 3
 
     var lessorRules: Lessor.Rules {

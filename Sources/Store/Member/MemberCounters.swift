@@ -1,11 +1,11 @@
 import Keyspace
 
-/// Events in a member's life, for metrics.
+/// Event counts for metrics.
 package struct MemberCounters: Sendable {
     package internal(set) var leaderChanges = 0
     /// Proposals that timed out or were withdrawn.
     package internal(set) var failedProposals = 0
-    /// Of those, the ones that failed early because their leader was replaced.
+    /// Failed proposals that failed early because their leader was replaced.
     package internal(set) var strandedProposals = 0
     /// How often queued proposals were not forwarded because the leader seemed to be down.
     package internal(set) var proposalHolds = 0

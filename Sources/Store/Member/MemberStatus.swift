@@ -17,7 +17,7 @@ package struct MemberStatus: Hashable, Sendable {
     package let backendBytes: Int64
     package let backendBytesInUse: Int64
     package let quotaBytes: Int64?
-    /// The version of the store's schema; nil as long as nothing is stored.
+    /// The backend's schema version; nil while the backend is empty.
     package let storageVersion: ServerVersion?
     /// What etcd's `Status.errors` would list.
     package let errors: [String]
@@ -32,7 +32,7 @@ extension Member {
             leader: raft.leader.member,
             term: raft.term,
             role: raft.role,
-            // Who joins does not find itself there before it has got that far, and has no vote yet.
+            // A joining member is not in the membership until it catches up, and cannot vote yet.
             isLearner: isLearner || membership.member(configuration.memberID) == nil,
             committedIndex: raft.commit,
             appliedIndex: appliedIndex,
@@ -46,8 +46,8 @@ extension Member {
         )
     }
 
-    /// What the record says. A store without it is of 3.5, which has introduced the term of the
-    /// last entry.
+    /// The stored schema version. A backend without that record is 3.5 if it stores the last
+    /// entry's term, which 3.5 introduced.
     package var storageVersion: ServerVersion? {
         if let record = keyspace.bucketValue(.meta, MetaKey.storageVersion) {
             return ServerVersion(String(decoding: record, as: UTF8.self))
@@ -70,19 +70,18 @@ extension Member {
     package var term: Term { raftStatus.term }
     package var committedIndex: LogIndex { raftStatus.commit }
 
-    /// The entries applied after an index, for who checks them; none when they are cut off.
+    /// The applied entries after `index`, for checkers; empty if they were compacted.
     package func appliedEntries(after index: LogIndex) -> [Entry] {
         (try? log.entries(from: index + 1, to: appliedIndex + 1)) ?? []
     }
 
-    /// The end of the log as Raft sees it, durable or not, and the term at an index of it.
+    /// The last index of the Raft log, durable or not.
     package var lastLogIndex: LogIndex { log.lastIndex }
 
     package func logTerm(at index: LogIndex) -> Term? {
         try? log.term(at: index)
     }
 
-    /// Whether this member takes part without a vote.
     package var isLearner: Bool {
         membership.member(configuration.memberID)?.isLearner ?? false
     }

@@ -1,8 +1,8 @@
 import Raft
 
 extension Message {
-    /// Why a message from a peer is not given to Raft; nil when it is. Raft itself refuses what
-    /// is malformed.
+    /// The reason to drop this peer message before it reaches Raft, if any. Raft itself rejects
+    /// malformed messages.
     var reasonToRefuse: String? {
         switch kind {
         case .storageAppend, .storageAppendResponse, .storageApply, .storageApplyResponse,
@@ -15,7 +15,7 @@ extension Message {
         }
         if from >= .localApplyThread || from == .none { return "no sender" }
         if !responses.isEmpty { return "message carries local responses" }
-        // Joint consensus never reaches an etcd log: other members would die of it.
+        // etcd never uses joint consensus, and such an entry would crash other members.
         if entries.contains(where: { $0.kind == .confChangeV2 }) {
             return "message contains a ConfChangeV2 entry"
         }
@@ -24,12 +24,12 @@ extension Message {
 }
 
 extension Message {
-    /// The message as this member takes it.
+    /// The message as it should be passed to Raft.
     ///
-    /// A follower also answers what is of an older term, so that its sender learns of the term:
-    /// with an acceptance of index 0. A leader of the new term takes that for the answer to its
-    /// first probe, goes back to the log's beginning, and sends a whole snapshot to a follower that
-    /// lacks nothing. It says only that the follower is there, as the answer to a heartbeat does.
+    /// A follower answers a message from an older term with an append response for index 0, to tell
+    /// the sender the new term. The new term's leader would mistake that for the response to its
+    /// first probe and send a needless snapshot. It only shows that the follower is alive, so it is
+    /// converted to a heartbeat response.
     var asTaken: Message {
         guard kind == .appendResponse, index == .zero, !reject else { return self }
         var message = self

@@ -10,7 +10,7 @@ package struct PeerHash: Hashable, Sendable {
     package let hash: KeyspaceHash
     package let clusterID: ClusterID
     package let memberID: MemberID
-    /// The member's present revision.
+    /// The member's current revision.
     package let revision: Int64
     package let term: UInt64
 
@@ -42,7 +42,7 @@ package struct PeerHash: Hashable, Sendable {
         return writer.finished()
     }
 
-    /// Members of 3.5.1 leave out whose hash it is, and of which revision.
+    /// etcd 3.5.1 omits the member ID and the hashed revision.
     package init(json bytes: [UInt8]) throws(JSONError) {
         let value = try JSONValue(parsingObject: bytes)
         let header = value["header"] ?? .object([])
@@ -61,7 +61,7 @@ package struct PeerHash: Hashable, Sendable {
     }
 }
 
-/// What is asked there: `{"revision":9}`, 0 (or nothing) for the present one.
+/// The request body: `{"revision":9}`, where 0 or no field means the current revision.
 extension PeerHash {
     package static func question(_ revision: Int64) -> [UInt8] {
         var writer = JSONWriter()

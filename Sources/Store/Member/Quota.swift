@@ -1,33 +1,31 @@
 import EtcdProto
 
-/// How large the backend may grow. Local sizes differ between members, so this never decides about
-/// what is applied: it refuses new requests, and tells the own client of one that was applied.
+/// The backend size limit. Sizes differ between members, so the quota never affects what is
+/// applied. It only rejects new requests and reports NOSPACE to the local client of an applied one.
 package struct Quota: Sendable {
-    /// What the user has set; nil is no bound.
+    /// Nil means unlimited.
     let limitBytes: Int64?
 
-    /// The backend's files are mapped whole, and this is the most that they may be: nobody gets
-    /// beyond it, whatever the quota.
+    /// The maximum size of the backend's memory map, which caps its files whatever the quota.
     private static let mapBytesMax: Int64 = 1 << 40
-    /// Of the map, what is kept free for what is on its way: pending writes, and old pages that
-    /// somebody still reads.
+    /// Map space reserved for pending writes and for old pages that readers still hold.
     private static let slackBytes: Int64 = 256 << 20
 
-    /// etcd's reading of `--quota-backend-bytes`: 0 is its default of 2 GiB, less is no bound.
+    /// Interprets `--quota-backend-bytes` as etcd does: 0 means 2 GiB, negative means unlimited.
     init(configured: Int64) {
         limitBytes = configured < 0 ? nil : configured == 0 ? 2 << 30 : configured
     }
 
-    /// The size of the backend's map under this quota, in bytes: room for twice the quota, because
-    /// LMDB keeps old pages while somebody reads them, and for what there was before a quota was
-    /// lowered. It costs addresses and no memory.
+    /// The backend's map size in bytes: at least twice the quota, because LMDB keeps old pages
+    /// while they are read and the quota may have been lowered. It uses address space, not memory.
     package static func mapSize(configured: Int64) -> Int {
         let limit = Quota(configured: configured).limitBytes ?? mapBytesMax
         let wanted = limit >= mapBytesMax / 2 ? mapBytesMax : max(2 * limit, 64 << 30) + slackBytes
         return Int(wanted)
     }
 
-    /// Whether the request fits beside what the backend holds. One that puts nothing always does.
+    /// Whether the request fits into a backend of `size` bytes. A request that adds no data always
+    /// does.
     func allows(_ request: InternalRaftRequest, size: Int64) -> Bool {
         let limitBytes = min(limitBytes ?? .max, Quota.mapBytesMax - Quota.slackBytes)
         let cost = Quota.cost(of: request)
@@ -44,7 +42,7 @@ package struct Quota: Sendable {
         overheadBytes + Int64(put.key.count + put.value.count)
     }
 
-    /// Of the dearer branch.
+    /// The cost of the more expensive branch.
     private static func cost(of txn: TxnRequest) -> Int64 {
         max(cost(of: txn.success), cost(of: txn.failure))
     }
@@ -59,7 +57,7 @@ package struct Quota: Sendable {
         }
     }
 
-    /// What etcd counts for a key and its place in the tree.
+    /// etcd's estimate of the storage overhead per key.
     private static let overheadBytes: Int64 = 256
     private static let leaseBytes: Int64 = 64
 }

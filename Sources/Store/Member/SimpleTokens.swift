@@ -8,17 +8,17 @@ import PlainText
 struct SimpleTokens {
     private struct Session {
         let user: String
-        /// Of the Authenticate entry.
+        /// The index of the Authenticate entry.
         let index: UInt64
-        /// The last tick at which it is valid.
+        /// The last tick at which the token is valid.
         var expiry: Tick
-        /// The expiry that follows from a known use. Only this one is passed on, since an entry
-        /// can be applied long after its login.
+        /// The expiry based on a known use. Only this one is shared with peers, since an entry can
+        /// be applied long after its login.
         var sharedExpiry: Tick = 0
     }
 
     private let ttl: Int
-    /// By the digest of the secret.
+    /// Keyed by the digest of the secret.
     private var sessions: [String: Session] = [:]
     /// The digests of valid secrets, so that a request costs no hash.
     private var digests: [String: String] = [:]
@@ -39,15 +39,16 @@ struct SimpleTokens {
         digests = [:]
     }
 
-    /// Follows an auth command that succeeded.
+    /// Updates the tokens after an auth command succeeded.
     ///
-    /// - Parameter isReplayed: The entry may be from before this member started.
+    /// - Parameter isReplayed: Whether the entry may predate this member's start.
     mutating func applied(_ request: InternalRaftRequest, index: UInt64, isReplayed: Bool) {
         // A member that issues JWTs logs no secret, and the index alone could be guessed.
         if request.hasAuthenticate, !request.authenticate.simpleToken.isEmpty {
             let logged = request.authenticate.simpleToken
             let isDigest = logged.hasPrefix(SimpleToken.digestPrefix)
-            // It may have expired. If not, it is in a `LoginTable`, which etcd's tokens are not.
+            // A replayed token may have expired. If not, a `LoginTable` has it, unless etcd issued
+            // it.
             if isDigest, isReplayed { return }
             let digest = isDigest ? logged : SimpleToken.digest(of: logged)
             guard sessions[digest] == nil else { return }
@@ -83,7 +84,7 @@ struct SimpleTokens {
         return session.user
     }
 
-    /// The most recently used first.
+    /// The valid tokens, most recently used first.
     func logins(tickMilliseconds: Int) -> [LoginTable.Login] {
         let logins = sessions.compactMap { digest, session -> LoginTable.Login? in
             // Part of this tick has passed. Rounding up would let members keep a token alive.
@@ -130,11 +131,11 @@ package struct SimpleToken {
         self.index = index
     }
 
-    /// A member that takes a digest for a secret still accepts no token made from it: like etcd, it
-    /// refuses a token with two dots.
+    /// Contains a dot so that a digest cannot be used as a secret: members, like etcd, reject a
+    /// token with two dots.
     fileprivate static let digestPrefix = "sha256."
 
-    /// What is logged and stored in place of a secret.
+    /// The digest that is logged and stored in place of a secret.
     package static func digest(of secret: String) -> String {
         digestPrefix + hexadecimal(SHA256.hash(data: Array(secret.utf8)))
     }

@@ -2,7 +2,7 @@ import EtcdProto
 import FoundationEssentials
 import Keyspace
 
-/// Who asked for a write.
+/// The originator of a write.
 package enum WriteAuthor: Hashable, Sendable {
     case client(user: String, address: String)
     /// The leader, for a lease that has expired.
@@ -14,9 +14,9 @@ package struct LoggedWrite: Hashable, Sendable {
     package enum Operation: Hashable, Sendable {
         case put
         case delete
-        /// `count` keys under the prefixes were deleted, of which `keys` has the first.
+        /// `count` keys under the prefixes were deleted; `keys` lists the first `maxListedKeys`.
         case deleteRange(end: [UInt8], count: Int, keys: [[UInt8]])
-        /// The key went with its lease.
+        /// The key was deleted because its lease was revoked.
         case leaseEnd(Int64)
     }
 
@@ -26,10 +26,10 @@ package struct LoggedWrite: Hashable, Sendable {
     package let revision: Int64
 }
 
-/// Finds the writes that this member logs: those that it proposed. Only it knows their authors, and
-/// so no write is logged twice, whatever the other members run.
+/// Selects the writes that this member logs: those that it proposed. Only the proposer knows a
+/// write's author, and no write is logged twice, whatever version the other members run.
 struct WriteLog {
-    /// Sorted, and none begins with another.
+    /// Sorted. None is a prefix of another.
     private var prefixes: [[UInt8]] = []
     /// By request ID. An author outlasts its request's timeout, since the write may still commit.
     private var authors: [UInt64: WriteAuthor] = [:]

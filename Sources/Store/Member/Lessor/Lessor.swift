@@ -1,31 +1,29 @@
 package import Keyspace
 
-/// When leases end: the leader's business, counted in ticks.
+/// Tracks lease deadlines on the leader, in ticks.
 ///
-/// While its member leads it is the primary and knows a deadline for every lease; otherwise it
-/// knows none, and no lease ends. It only says what is due: the member proposes that, and hears of
-/// the outcome from the log.
+/// The lessor is primary while its member leads; otherwise it holds no deadlines and no lease
+/// expires. It only reports due revocations and checkpoints. The member proposes them and passes
+/// back the applied results.
 ///
-/// A deadline is never early. A tick may pass just after a lease was granted, so one is added.
-/// Ticks that are due and come late, after what waited in sockets meanwhile, are counted in
-/// beforehand. And a new primary gives each lease its whole time anew (what a checkpoint left of
-/// it, if there is one) and an election timeout on top, for the time in which nobody led.
+/// A lease never expires early. One tick is added because a tick may follow right after a grant.
+/// Overdue ticks, which are delivered after the requests that queued up meanwhile, are counted in
+/// advance. A new primary restarts each lease at its full (or checkpointed) TTL plus an election
+/// timeout, to cover the time without a leader.
 ///
-/// Renewing is by far what happens most, so it only notes the new deadline: the heap keeps the old
-/// one, and when that comes up the lease goes back in with the new.
+/// Renewal is by far the most frequent operation, so it only records the new deadline. The heap
+/// keeps the old one, and the lease is reinserted when that is reached.
 ///
-/// Revocations have a rate limit. Expired leases wait for it in groups that take turns, so that one
-/// client's flood does not keep another's lock held.
+/// Revocations are rate-limited. Expired leases are queued fairly by client, so that one client's
+/// flood does not keep another's lock held.
 package struct Lessor {
     package struct Rules: Hashable, Sendable {
         package var tickMilliseconds: Int
-        /// Between two checkpoints of a lease, in seconds; nil: none are made.
+        /// The interval between checkpoints of a lease. Nil disables checkpoints.
         package var checkpointSeconds: Int64?
-        /// So many leases end in a second at most.
         package var revokesPerSecond = 1_000
-        /// What was due and did not happen is tried again after so many milliseconds.
+        /// The delay before retrying the revocation of an expired lease.
         package var retryMilliseconds = 3_000
-        /// The most that one proposal covers.
         package var checkpointsPerBatch = 1_000
 
         package init(tickMilliseconds: Int, checkpointSeconds: Int64? = nil) {
@@ -44,9 +42,9 @@ package struct Lessor {
     private struct Entry {
         let group: Group
         var deadline: Int
-        /// Of its one item in the heap that counts; nil while it waits among the expired.
+        /// The tick of the lease's valid item in `due`; nil while the lease is queued in `expired`.
         var dueAt: Int?
-        /// The same of checkpoints; nil for none.
+        /// The tick of the lease's valid item in `checkpoints`, if it has one.
         var checkpointAt: Int?
         /// When its last checkpoint was proposed, unless a renewal has cleared that.
         var pendingCheckpoint: Int?
@@ -56,7 +54,7 @@ package struct Lessor {
 
     private let rules: Rules
     private var now: Int = 0
-    /// Ticks that are due and were not told yet.
+    /// Overdue ticks that `advance` has not received yet.
     private var late: Int = 0
     private var entries: [LeaseID: Entry] = [:]
     private var due = TickHeap()
@@ -68,23 +66,22 @@ package struct Lessor {
         self.rules = rules
     }
 
-    /// Time has passed.
     package mutating func advance(by ticks: Int) {
         now += ticks
         late = 0
     }
 
-    /// More time has passed than was told, by up to so many ticks: these will come.
+    /// Records that up to `ticks` ticks are overdue and will be delivered later.
     package mutating func noticeLateness(ticks: Int) {
         late = max(late, ticks)
     }
 
-    /// The present, or a little later.
+    /// An upper bound on the current tick.
     private var present: Int { now + late }
 
     // MARK: Leadership
 
-    /// Its member leads, and all that earlier leaders did is applied.
+    /// Call when the member leads and has applied all entries of earlier terms.
     package mutating func promote(_ leases: [Lease], electionTicks: Int) {
         demote()
         isPrimary = true
@@ -104,9 +101,9 @@ package struct Lessor {
         }
     }
 
-    /// Leases that were granted over a long time now end together. Those that are too many for
-    /// their moment get a later one, so that they can still be renewed until they end. Only leases
-    /// with the same TTL put each other off.
+    /// Postpones deadlines that would exceed the revocation rate, since leases granted at different
+    /// times all expire together after a promotion. They stay renewable until they can be revoked.
+    /// Only leases with the same TTL delay each other.
     private func spread(_ deadlines: inout [(lease: Lease, at: Int)]) {
         let most = max(1, perTick * 3 / 4)
         var tick = 0
@@ -126,7 +123,6 @@ package struct Lessor {
         }
     }
 
-    /// Somebody else decides from now on.
     package mutating func demote() {
         isPrimary = false
         entries = [:]
@@ -135,7 +131,7 @@ package struct Lessor {
         checkpoints = TickHeap()
     }
 
-    // MARK: What the log brings
+    // MARK: Applied entries
 
     package mutating func granted(_ lease: Lease, to user: String = "") {
         guard isPrimary else { return }
@@ -148,7 +144,7 @@ package struct Lessor {
 
     package mutating func revoked(_ id: LeaseID) {
         entries[id] = nil
-        // What the heaps hold of leases that are gone must not outgrow the rest.
+        // Keep stale heap items from outnumbering the live ones.
         if due.count > 2 * entries.count + 64 {
             due.removeAll { entries[$0.lease]?.dueAt != $0.tick }
         }
@@ -161,55 +157,55 @@ package struct Lessor {
         scheduleCheckpoint(of: lease)
     }
 
-    /// An entry that was proposed after this checkpoint has cleared it. A later checkpoint may
-    /// still be on its way through the log.
+    /// Records that an entry proposed after `checkpoint` has cleared it. A later checkpoint may
+    /// still be in flight.
     package mutating func cleared(_ id: LeaseID, ofCheckpoint checkpoint: Int) {
         if entries[id]?.pendingCheckpoint == checkpoint { entries[id]?.pendingCheckpoint = nil }
     }
 
     // MARK: Clients
 
-    /// Gives a lease its whole time anew.
+    /// Resets a lease to its full TTL.
     package mutating func renew(_ id: LeaseID) {
         guard var entry = entries[id] else { return }
         entry.deadline = present + ticks(entry.ttl)
         if entry.deadline < entry.dueAt ?? .max {
-            // It was longer before: a new primary is generous.
+            // The old deadline was later because a promotion extended it.
             entry.dueAt = entry.deadline
             due.push(TickHeap.Item(tick: entry.deadline, lease: id))
         }
         entries[id] = entry
     }
 
-    /// Its time is over, though it may still be in the table.
+    /// Whether the lease's deadline has passed. It may not be revoked yet.
     package func isExpired(_ id: LeaseID) -> Bool {
         entries[id].map { $0.deadline <= now } ?? false
     }
 
-    /// A renewal must first see to it that no checkpoint shortens the lease afterwards.
+    /// The tick of a proposed checkpoint that a renewal must clear, or it would shorten the lease.
     package func pendingCheckpoint(of id: LeaseID) -> Int? {
         entries[id]?.pendingCheckpoint
     }
 
-    /// The whole seconds that are certainly left; nil for who does not decide.
+    /// The remaining TTL in seconds, rounded down; nil if the lease is unknown or this is not
+    /// primary.
     package func remainingSeconds(_ id: LeaseID) -> Int64? {
         guard let entry = entries[id] else { return nil }
         let milliseconds = Int64(entry.deadline - present - 1) * Int64(rules.tickMilliseconds) - 1
         return max(0, milliseconds / 1_000)
     }
 
-    /// All leases, the first to end first.
     package var idsByDeadline: [LeaseID] {
         entries.sorted { ($0.value.deadline, $0.key) < ($1.value.deadline, $1.key) }.map(\.key)
     }
 
-    /// How many things are planned, among them such as have become void.
+    /// The number of scheduled items, including stale ones.
     package var scheduledCount: Int { due.count + expired.count + checkpoints.count }
 
-    // MARK: What is due
+    // MARK: Expiry and checkpoints
 
-    /// Leases whose time is over, at most so many, and no more than one tick may end. What is not
-    /// revoked then comes again.
+    /// Returns up to `limit` expired leases, within the per-tick rate limit. A lease that is not
+    /// revoked is returned again after `retryMilliseconds`.
     package mutating func takeExpired(atMost limit: Int) -> [LeaseID] {
         while let item = due.first, item.tick <= now {
             due.popFirst()
@@ -235,8 +231,8 @@ package struct Lessor {
         due.push(TickHeap.Item(tick: tick, lease: id))
     }
 
-    /// What is left of leases that have not been checkpointed for an interval; in seconds, rounded
-    /// up, as much as one batch may hold.
+    /// Returns one batch of leases that are due for a checkpoint, with their remaining TTLs in
+    /// seconds, rounded up.
     package mutating func takeCheckpoints() -> [(lease: LeaseID, remaining: Int64)] {
         var points: [(lease: LeaseID, remaining: Int64)] = []
         guard let interval = rules.checkpointSeconds else { return points }
@@ -277,7 +273,7 @@ package struct Lessor {
 
     // MARK: Ticks
 
-    /// Ticks after which so many seconds have certainly passed.
+    /// The number of ticks after which at least `seconds` have passed.
     private func ticks(_ seconds: Int64) -> Int {
         let bounded = min(max(seconds, 0), LeaseRules.maximumTTL)
         let length = Int64(rules.tickMilliseconds)

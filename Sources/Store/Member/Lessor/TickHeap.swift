@@ -1,7 +1,7 @@
 import Keyspace
 
-/// Leases by the tick at which something is due, the earliest first; of equal ticks the smallest
-/// number, so that the order never depends on how it came about.
+/// A min-heap of leases by due tick. Ties are broken by lease ID, so the order does not depend on
+/// insertion order.
 struct TickHeap {
     struct Item: Hashable, Comparable {
         let tick: Tick

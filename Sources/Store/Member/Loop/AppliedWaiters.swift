@@ -1,7 +1,7 @@
 import Keyspace
 import Raft
 
-/// Those that wait until this member has applied what it knew to be committed when they came.
+/// Requests that wait for this member to apply the commit index it knew when they arrived.
 struct AppliedWaiters {
     private struct Waiter {
         let index: LogIndex
@@ -9,7 +9,7 @@ struct AppliedWaiters {
         let reply: (EtcdError?) -> Void
     }
 
-    /// In the order of their indexes: what is committed only grows.
+    /// Ordered by index, because the commit index only grows.
     private var waiters: [Waiter] = []
 
     mutating func add(

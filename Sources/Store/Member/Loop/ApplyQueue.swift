@@ -1,7 +1,7 @@
 import Raft
 
-/// Committed entries waiting to be applied, in the portions in which Raft handed them over: when a
-/// portion is through, Raft is told so by the portion's responses.
+/// Committed entries waiting to be applied, in the batches (portions) that Raft handed over. Each
+/// batch's responses tell Raft that it has been applied.
 struct ApplyQueue {
     private var portions: [Message] = []
     private var position = 0
@@ -16,12 +16,11 @@ struct ApplyQueue {
         portions.isEmpty
     }
 
-    /// What `next` would return.
     var first: Entry? {
         portions.first.flatMap { position < $0.entries.count ? $0.entries[position] : nil }
     }
 
-    /// The next entry; nil at the end of a portion (and of all).
+    /// Returns the next entry, or nil at the end of a batch.
     mutating func next() -> Entry? {
         guard let portion = portions.first, position < portion.entries.count else { return nil }
         defer { position += 1 }
@@ -34,7 +33,7 @@ struct ApplyQueue {
         portions.first.map { position == $0.entries.count } ?? false
     }
 
-    /// Ends the portion whose entries have all been taken, and gives its responses.
+    /// Removes the first batch, whose entries must all have been taken, and returns its responses.
     mutating func finishPortion() -> [Message] {
         invariant(isAtEndOfPortion, "apply batch finished with entries left")
         position = 0

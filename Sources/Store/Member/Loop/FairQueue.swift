@@ -20,7 +20,7 @@ package struct FairQueue<Owner: Hashable, Job> {
     }
 
     private var items = Heap<Item>()
-    /// Only those with a job in the queue.
+    /// Holds only the owners that have a queued job.
     private var owners: [Owner: (jobs: Int, end: Double)] = [:]
     /// Virtual time: the service that a continuously queued owner has received.
     private var now = 0.0

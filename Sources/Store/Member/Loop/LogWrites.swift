@@ -1,16 +1,15 @@
 import Raft
 import Storage
 
-/// What Raft wants written to the log, on its way to the disk and back.
+/// Tracks Raft's WAL writes and the responses that wait for them.
 ///
-/// Raft hands over entries and hard states together with responses that may go only once these are
-/// durable. A batch for the log's thread collects them; several may be under way.
+/// Raft hands over entries and hard states with responses that may be sent only once these are
+/// durable. They are collected into batches for the WAL thread; several may be in flight.
 ///
-///     stage -> staged -> take -> in flight 7, 8, 9 -> logged(8) -> responses of 7 and 8
+/// For example, `logged(8)` with batches 7, 8 and 9 in flight releases the responses of 7 and 8.
 ///
-/// A hard state in which only the commit index moved is not worth a sync: it is held back for the
-/// next batch, or for the next tick. Losing it costs a restarted member nothing but the news, and
-/// no response depends on it.
+/// A hard state that changes only the commit index is not worth a sync and waits for the next batch
+/// or tick. No response depends on it, and a restarted member relearns it from the leader.
 struct LogWrites {
     private struct Write {
         let number: UInt64
@@ -36,20 +35,18 @@ struct LogWrites {
         durableState = hardState
     }
 
-    /// Keeps a request for a vote until the term and the own vote, which Raft hands over next, are
-    /// durable.
+    /// Holds a vote request until the candidate's term and own vote, which Raft hands over next,
+    /// are durable.
     ///
-    /// Raft lets it go at once, since the own vote counts only when it is on disk. But the others'
-    /// votes may be enough. A candidate that won by them, and lost power before its disk had the
-    /// term, could be elected again in that term, by the same votes, and fill it with other
-    /// entries: where a follower has some of the former ones, the logs differ without anybody
-    /// noticing.
+    /// Raft sends it at once, since the own vote counts only when it is on disk. But the other
+    /// votes may be a quorum. A candidate that won with them and lost power before persisting the
+    /// term could win the same term again and append different entries. A follower holding the
+    /// earlier ones would then diverge undetected.
     mutating func hold(_ message: Message) {
         held.append(message)
     }
 
-    /// Takes over what a `.storageAppend` message asks for. Gives back the responses that need not
-    /// wait for any write.
+    /// Stages a `.storageAppend` message. Returns the responses that need not wait for a write.
     mutating func stage(_ message: Message) -> [Message] {
         let following = held + message.responses
         held = []
@@ -62,8 +59,8 @@ struct LogWrites {
             }
         }
         if let first = message.entries.first {
-            // What is staged leaves with the turn, and only messages, which come between turns,
-            // can replace the end of the log.
+            // Staged entries are taken at the end of each turn, and only messages, which arrive
+            // between turns, can overwrite the end of the log.
             invariant(
                 entries.last.map { first.index == $0.index + 1 } ?? true,
                 "entry \(first.index) does not follow the staged entries"
@@ -74,7 +71,7 @@ struct LogWrites {
         if mustSync {
             responses.append(contentsOf: following)
         } else if !inFlight.isEmpty {
-            // They may speak of entries that are still being written.
+            // The responses may acknowledge entries that are still being written.
             inFlight[inFlight.count - 1].responses.append(contentsOf: following)
         } else {
             return following
@@ -82,7 +79,7 @@ struct LogWrites {
         return []
     }
 
-    /// Gives the number of the batch that it will be in.
+    /// Stages a snapshot marker and returns the number of the batch that will hold it.
     @discardableResult
     mutating func stage(_ marker: WAL.Marker) -> UInt64 {
         invariant(
@@ -135,7 +132,7 @@ struct LogWrites {
     /// When the oldest batch that is not durable yet was taken.
     var oldest: Tick? { inFlight.first?.since }
 
-    /// All batches up to this number are durable: gives the responses that may go now, in order.
+    /// Marks the batches up to `number` durable and returns their responses, in order.
     mutating func logged(_ number: UInt64) -> [Message] {
         invariant(number < nextNumber, "WAL batch \(number) was never submitted")
         let done = inFlight.prefix { $0.number <= number }

@@ -1,7 +1,7 @@
 import Raft
 
-/// Proposals on their way into Raft. They wait here while there is no leader to take them, as they
-/// would at the door of etcd's node; who proposed them gives up by its own time.
+/// Proposals waiting to enter Raft. As in etcd, they wait while there is no leader, until the
+/// proposer's own timeout.
 struct ProposalQueue {
     enum Proposal {
         case command([UInt8])
@@ -16,9 +16,9 @@ struct ProposalQueue {
 
     private var items: [Item] = []
     private(set) var byteCount = 0
-    /// So much goes into one message to the leader.
+    /// The size limit of one proposal message to the leader.
     private static let batchBytes = 1 << 20
-    /// About what a proposal and its waiter take besides the command.
+    /// The approximate memory overhead of a proposal and its waiter.
     private static let overheadBytes = 256
 
     var isEmpty: Bool {
@@ -39,8 +39,8 @@ struct ProposalQueue {
         byteCount += size
     }
 
-    /// Offers the proposals in order, commands that follow each other together, until one is not
-    /// taken: that one and the rest stay. Those that nobody waits for any more are dropped.
+    /// Offers the proposals in order, batching consecutive commands, and stops at the first that is
+    /// refused. Drops proposals whose waiter is gone.
     mutating func drain(
         isWanted: (UInt64) -> Bool,
         commands: ([[UInt8]]) -> Bool,

@@ -1,19 +1,17 @@
 import Keyspace
 import Raft
 
-/// Those that wait until a read of the local state is linearizable.
+/// Batches linearizable reads into ReadIndex rounds.
 ///
-/// A round asks the leader for its commit index and whether it still leads; one round serves all
-/// who came before it was asked. Its answer is an index: once that is applied here, they may read.
+/// A round asks the leader for its confirmed commit index and serves all readers that arrived
+/// before it began. They may read once that index is applied locally.
 ///
-///     next -> (begin) -> round -> (confirm: index) -> confirmed -> (applied >= index) -> read
-///
-/// Who comes while a round is under way waits for the next: the index asked for by the present one
-/// may be older than a write that the newcomer has seen.
+/// A reader that arrives during a round waits for the next one: the current round's index may be
+/// older than a write that the reader has seen.
 struct ReadRounds {
     struct Reader {
         let deadline: Tick
-        /// False if it only wants to know that a quorum has answered.
+        /// False if the reader needs only the quorum's confirmation, not the applied state.
         var needsState = true
         let reply: (EtcdError?) -> Void
     }
@@ -37,14 +35,14 @@ struct ReadRounds {
         round == nil && !next.isEmpty
     }
 
-    /// Begins a round; its context tells its answer from that of an earlier one.
+    /// Begins a round. `context` distinguishes its response from those of earlier rounds.
     mutating func begin(context: [UInt8], at tick: Tick) {
         invariant(isDue, "ReadIndex round started while another is in progress")
         round = Round(context: context, readers: next, askedAt: tick)
         next = []
     }
 
-    /// The question to repeat, because it was asked so long ago that it may have been lost.
+    /// Returns the round's context if its request is `ticks` old and should be resent as lost.
     mutating func takeRepeat(at tick: Tick, after ticks: Int) -> [UInt8]? {
         guard var current = round, tick - current.askedAt >= ticks else { return nil }
         current.askedAt = tick
@@ -52,12 +50,12 @@ struct ReadRounds {
         return current.context
     }
 
-    /// The question under way, to be repeated for another reason than time.
+    /// The context of the round in progress, for resending its request before the timeout.
     var question: [UInt8]? {
         round?.context
     }
 
-    /// The leader answered; an answer to an earlier question does not count.
+    /// Records the leader's response. Responses to earlier rounds are ignored.
     mutating func confirm(_ context: [UInt8], at index: LogIndex) {
         guard let round, round.context == context else { return }
         if round.readers.allSatisfy(\.needsState) {
@@ -69,7 +67,7 @@ struct ReadRounds {
         self.round = nil
     }
 
-    /// Who may read now that this index is applied.
+    /// Removes and returns the confirmed reads whose read index is at most `applied`.
     mutating func takeReady(applied: LogIndex) -> [Reader] {
         if confirmed.isEmpty { return [] }
         let ready = confirmed.filter { $0.index <= applied }
@@ -89,7 +87,7 @@ struct ReadRounds {
         return confirmed.flatMap(\.readers) + (round?.readers ?? []) + next
     }
 
-    /// Whose time is up.
+    /// Removes and returns the readers whose deadline has passed.
     mutating func takeExpired(at tick: Tick) -> [Reader] {
         var expired: [Reader] = []
         func keep(_ readers: [Reader]) -> [Reader] {

@@ -5,12 +5,12 @@ import Raft
 /// A quorum can be faster only without the leader. If every disk is slow, both take as long, and
 /// a change of leader would not help.
 struct SyncLag {
-    /// The leader is late if it takes this many times as long as the quorum lately did at worst.
+    /// The leader is late if its lag exceeds the quorum's recent worst lag by this factor.
     private static let factor = 4
     /// A late tick counts as much as this many timely ones.
     private static let weight = 4
 
-    /// The end of the log at each tick at which it had grown, until both have that entry.
+    /// The last index at each tick at which the log grew, kept until it is stable and committed.
     private var ends: [(tick: Tick, index: LogIndex)] = []
     private var worstOfQuorum = (ticks: 0, at: Tick(0))
     private var score = 0

@@ -3,22 +3,23 @@ import Glibc
 import Keyspace
 import Raft
 
-/// Those that wait for their proposal to come back as an applied entry.
+/// The local proposals that wait for their entry to be applied.
 struct Waiters {
-    /// What an applied entry gave.
+    /// The result of applying an entry.
     enum Applied {
         case response(ApplyResponse)
         case members([MemberInfo])
     }
 
     struct Waiter {
-        /// The proposal's bytes. An entry of the same id with other bytes is somebody else's: a
-        /// clock that was set back can repeat ids of an earlier run, which may still be in the log.
+        /// The proposal's bytes. An entry with the same ID but other bytes is a different proposal:
+        /// after the clock is set back, IDs can repeat those of an earlier run that are still in
+        /// the log.
         let data: [UInt8]
         /// The proposal before it was encoded, so that it need not be decoded to be applied.
         let request: InternalRaftRequest?
         let since: Tick
-        /// It is a decision that only the leader may make.
+        /// Whether the proposal is valid only while this member leads.
         var isLeaders = false
         let reply: (Result<Applied, EtcdError>) -> Void
     }
@@ -36,7 +37,7 @@ struct Waiters {
         deadlines[deadline, default: []].append(id)
     }
 
-    /// Who proposed these bytes under this id.
+    /// Removes and returns the waiter that proposed `data` under `id`.
     mutating func take(_ id: UInt64, data: [UInt8]) -> Waiter? {
         guard let waiter = waiters[id], waiter.data.count == data.count else { return nil }
         // `==` compares byte by byte unless the arrays share storage, as they do only on a leader.
@@ -52,7 +53,7 @@ struct Waiters {
         return all
     }
 
-    /// Those with a decision of the leader: it leads no more.
+    /// Removes and returns the waiters of leader-only proposals. Call when leadership is lost.
     mutating func takeLeaders() -> [Waiter] {
         waiters.keys.sorted().filter { waiters[$0]?.isLeaders == true }
             .compactMap { waiters.removeValue(forKey: $0) }
@@ -71,11 +72,11 @@ struct Waiters {
         waiters[id] != nil
     }
 
-    /// Ends the waiting of those whose time is up at this tick; to be asked at every tick.
+    /// Removes and returns the waiters whose deadline is exactly `tick`. Call at every tick.
     mutating func takeExpired(at tick: Tick) -> [Waiter] {
         (deadlines.removeValue(forKey: tick) ?? []).compactMap { waiters.removeValue(forKey: $0) }
     }
 }
 
-/// A moment, as the number of ticks since the member started.
+/// A point in time, as the number of ticks since the member started.
 typealias Tick = Int

@@ -1,5 +1,4 @@
-/// What is wrong with the cluster that a member was told to start or join; the texts are etcd's
-/// where it has one.
+/// An invalid initial cluster configuration. Uses etcd's message where etcd has one.
 package struct ClusterConfigurationError: Error, Hashable, Sendable, CustomStringConvertible {
     package let description: String
 

@@ -6,7 +6,7 @@ struct ClusterURL: Hashable, Sendable {
     /// `text` may have spaces around it, which etcd drops. The errors are etcd's.
     init(_ text: some StringProtocol) throws(ClusterConfigurationError) {
         let text = ClusterURL.trimmed(text)
-        // The zone of an IPv6 address may stand behind one.
+        // An IPv6 zone is introduced by `%25`.
         guard text.replacing("%25", with: "").utf8.allSatisfy(ClusterURL.isPlain) else {
             throw ClusterConfigurationError("URL contains invalid characters: \(text)")
         }
@@ -45,8 +45,8 @@ struct ClusterURL: Hashable, Sendable {
         return urls.sortedByBytes()
     }
 
-    /// Go's parser refuses some of the others, and a real member that is told of such a URL by the
-    /// log ends at once, and at each start.
+    /// Whether a byte is safe in a URL. Go's parser rejects some of the others, and a real etcd
+    /// member that finds such a URL in the log exits, also on every restart.
     private static func isPlain(_ byte: UInt8) -> Bool {
         (0x21...0x7E).contains(byte) && !"\\^`{|}%\"<>".utf8.contains(byte)
     }
@@ -66,8 +66,8 @@ struct ClusterURL: Hashable, Sendable {
         return colon
     }
 
-    /// `host:port`, where a host with colons (IPv6) stands in brackets. The port has digits only,
-    /// but it may be empty and too large, as in Go.
+    /// Whether `text` is `host:port`, with an IPv6 host in brackets. As in Go, the port must be all
+    /// digits but may be empty or out of range.
     private static func isHostAndPort(_ text: Substring) -> Bool {
         guard let colon = text.lastIndex(of: ":") else { return false }
         let host = text[..<colon]
@@ -80,7 +80,7 @@ struct ClusterURL: Hashable, Sendable {
 }
 
 extension [String] {
-    /// In Go's order of strings, which is that of their bytes.
+    /// Sorts bytewise, as Go does.
     func sortedByBytes() -> [String] {
         sorted { $0.utf8.lexicographicallyPrecedes($1.utf8) }
     }

@@ -1,5 +1,4 @@
-/// What the cluster has decided about lowering its version: the record `downgrade` of the bucket
-/// `cluster`.
+/// The cluster's downgrade state: the `downgrade` record of the `cluster` bucket.
 package struct Downgrade: Hashable, Sendable {
     package let isEnabled: Bool
     /// Such as `3.5.0`; empty after a cancellation.
@@ -10,7 +9,7 @@ package struct Downgrade: Hashable, Sendable {
         self.target = target
     }
 
-    /// `{"target-version":"3.5.0","enabled":true}`, the names under which etcd keeps it.
+    /// Encodes with etcd's field names: `{"target-version":"3.5.0","enabled":true}`.
     var json: [UInt8] {
         var writer = JSONWriter()
         writer.field("target-version", target)

@@ -3,7 +3,7 @@ package import Raft
 
 /// The members that `--initial-cluster` names, with the ids that follow from it.
 ///
-/// Every first member computes the same from the same flags, with nobody to ask (etcd's rule):
+/// Every founding member derives the same IDs from the same flags, by etcd's rule:
 ///
 ///     member id  = first 8 bytes of SHA-1(sorted peer URLs, joined + token)
 ///     cluster id = first 8 bytes of SHA-1(8-byte member ids in ascending order)
@@ -12,7 +12,7 @@ package import Raft
 /// 8e9e05c52164694d of cluster cdf818194e3a8c32. All numbers are big-endian.
 package struct InitialCluster: Hashable, Sendable {
     package let token: String
-    /// In ascending order of their ids; none is empty, no URL is there twice.
+    /// Sorted by ID. No ID is zero, and no URL appears twice.
     package let members: [MemberInfo]
     package let clusterID: ClusterID
 
@@ -63,8 +63,8 @@ package struct InitialCluster: Hashable, Sendable {
         members.first { $0.name == name }
     }
 
-    /// The id that etcd gives to a member with these URLs. A member added to a running cluster is
-    /// given the time as well, so that one that was removed can come back under a new id.
+    /// The ID that etcd assigns to a member with these URLs. For a member added to a running
+    /// cluster the time is hashed too, so that a removed member can rejoin under a new ID.
     package static func memberID(
         peerURLs: [String],
         token: String,
@@ -82,9 +82,9 @@ package struct InitialCluster: Hashable, Sendable {
     }
 }
 
-// Checks against the other flags and against a cluster that exists.
+// Validation against the other flags and against an existing cluster.
 extension InitialCluster {
-    /// The member that this process is; its URLs here must be the ones that it advertises.
+    /// Returns the local member, whose URLs in `--initial-cluster` must match the advertised ones.
     package func localMember(
         named name: String,
         advertising peerURLs: [String]
@@ -112,8 +112,8 @@ extension InitialCluster {
         return member
     }
 
-    /// The id that the running cluster gave to the member of this name: both must list the same
-    /// members, which are told apart by their URLs.
+    /// Returns the ID that the running cluster assigned to the named member. Both lists must hold
+    /// the same members, matched by peer URLs.
     package func idOfMember(
         named name: String,
         in existing: [MemberInfo]
@@ -148,10 +148,10 @@ extension InitialCluster {
     }
 }
 
-// What the log of every first member begins with.
+// The initial log of every founding member.
 extension InitialCluster {
-    /// One committed `AddNode` for each member, in ascending order of ids, at term 1. All first
-    /// members write the same, so that they agree without having talked.
+    /// One committed `AddNode` per member, in ID order, at term 1. All founding members write the
+    /// same entries, so they agree without communicating.
     package var bootstrapEntries: [Entry] {
         members.enumerated().map { position, member in
             let change = ConfChange(
@@ -168,7 +168,7 @@ extension InitialCluster {
         }
     }
 
-    /// Says that all bootstrap entries are committed.
+    /// A hard state in which all bootstrap entries are committed.
     package var bootstrapState: HardState {
         HardState(
             term: Term(rawValue: 1),

@@ -8,12 +8,12 @@ extension MemberInfo {
         return writer.finished()
     }
 
-    /// Reads what `json` writes; unknown fields are ignored.
+    /// Unknown fields are ignored.
     package init(json bytes: [UInt8]) throws(JSONError) {
         try self.init(JSONValue(parsing: bytes))
     }
 
-    /// A list as a peer's `/members` answers it.
+    /// Parses the response of a peer's `/members` endpoint.
     package static func list(json bytes: [UInt8]) throws(JSONError) -> [MemberInfo] {
         switch try JSONValue(parsing: bytes) {
         case .null: return []
@@ -25,7 +25,7 @@ extension MemberInfo {
         }
     }
 
-    /// What `/members` answers: the members in the order given.
+    /// Encodes the response of the `/members` endpoint, in the given order.
     package static func json(list members: [MemberInfo]) -> [UInt8] {
         var bytes = Array("[".utf8)
         for (position, member) in members.enumerated() {
@@ -58,7 +58,8 @@ extension MemberInfo {
     }
 }
 
-/// What 3.5 writes into `/0/members/<id>/attributes`: `{"name":"a","clientURLs":["http://..."]}`.
+/// The value that 3.5 writes to `/0/members/<id>/attributes`:
+/// `{"name":"a","clientURLs":["http://..."]}`.
 struct MemberAttributes: Hashable, Sendable {
     var name: String
     var clientURLs: [String]

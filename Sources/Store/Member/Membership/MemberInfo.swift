@@ -36,14 +36,12 @@ package struct MemberInfo: Hashable, Sendable {
 }
 
 extension MemberID {
-    /// The member as Raft names it.
     package var node: NodeID {
         NodeID(rawValue: rawValue)
     }
 }
 
 extension NodeID {
-    /// The node as the cluster names it.
     package var member: MemberID {
         MemberID(rawValue: rawValue)
     }

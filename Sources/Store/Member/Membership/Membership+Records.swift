@@ -11,12 +11,12 @@ extension Membership {
     private static let downgradeKey = Array("downgrade".utf8)
     private static let removedValue = Array("removed".utf8)
 
-    /// As of the last entry whose effect the keyspace holds.
+    /// Loads the membership as of the keyspace's last applied entry.
     init(restoring keyspace: Keyspace) throws(StartError) {
         try self.init { keyspace.bucketEntries($0) }
     }
 
-    /// As of the last entry whose effect the view shows.
+    /// Loads the membership as of the view's last applied entry.
     package init(restoring view: any BackendView) throws(StartError) {
         try self.init { bucket throws(StartError) in
             var rows: [(key: [UInt8], value: [UInt8])] = []
@@ -71,7 +71,7 @@ extension Membership {
         }
     }
 
-    /// Raft's configuration as of the same entry; nil when it was never written.
+    /// The stored Raft configuration; nil if it was never written.
     static func confState(of keyspace: Keyspace) throws(StartError) -> ConfState? {
         try keyspace.bucketValue(.meta, MetaKey.confState).map(confState)
     }
@@ -80,12 +80,11 @@ extension Membership {
         try record(.meta, MetaKey.confState) { () throws(JSONError) in try ConfState(json: value) }
     }
 
-    /// The configuration that these members make up.
     var confState: ConfState {
         ConfState(voters: voters.map(\.id.node), learners: learners.map(\.id.node))
     }
 
-    /// What the change leaves to be written, after it has been applied.
+    /// The writes that persist `change`. Call after applying it.
     func writes(for change: MembershipChange, confState: ConfState) -> [BucketWrite] {
         var writes = writesForMembers()
         if case .remove(let id) = change {
@@ -96,12 +95,13 @@ extension Membership {
         return writes
     }
 
-    /// All members, of a cluster that none has ever joined or left.
+    /// The writes that persist the members of a new cluster.
     func writesForFounding() -> [BucketWrite] {
         writesForMembers() + [(.meta, MetaKey.confState, confState.json)]
     }
 
-    /// Makes the records of `stored` those of this membership. The downgrade record stays.
+    /// The writes that replace the records of `stored` with this membership. Keeps the downgrade
+    /// record.
     func writes(replacing stored: Membership) -> [BucketWrite] {
         var writes: [BucketWrite] = []
         for member in stored.members { writes.append((.members, Membership.key(member.id), nil)) }
@@ -112,14 +112,14 @@ extension Membership {
         return writes + writesForFounding() + writesForClusterVersion()
     }
 
-    /// All of them, also where one has changed: so a record that was wrong when it came with a
-    /// snapshot does not stay (see `correctVotes`).
+    /// Rewrites every member, even if only one changed, to repair wrong records that arrived in a
+    /// snapshot (see `correctVotes`).
     private func writesForMembers() -> [BucketWrite] {
         members.map { (.members, Membership.key($0.id), $0.json) }
     }
 
-    /// Every member publishes its attributes when it has started: so the schema's version gets
-    /// into a store that has come without it.
+    /// Includes the schema version. Every member publishes its attributes at startup, so this adds
+    /// the record to a backend that lacks it.
     func writesForAttributes() -> [BucketWrite] {
         writesForMembers() + [writeForSchema()]
     }
@@ -129,8 +129,8 @@ extension Membership {
         return [(.cluster, Membership.clusterVersionKey, version), writeForSchema()]
     }
 
-    /// The schema's version follows the cluster's. 3.6 has introduced the record, and nothing else;
-    /// a cluster that goes back takes it out again.
+    /// The schema version follows the cluster version. The record is the only schema change in 3.6,
+    /// so a downgrade deletes it.
     func writeForSchema() -> BucketWrite {
         let version = clusterVersion.flatMap { $0 >= .firstWithSchema ? $0 : nil }
         return (.meta, MetaKey.storageVersion, version.map { Array($0.description.utf8) })
@@ -168,7 +168,6 @@ extension Membership {
 // `{"voters":[1,2],"learners":[3],"auto_leave":false}`: Go's form of raftpb.ConfState, empty lists
 // left out.
 extension ConfState {
-    /// The record of it in the `meta` bucket.
     package var json: [UInt8] {
         var writer = JSONWriter()
         for (name, nodes) in [

@@ -14,13 +14,13 @@ import Raft
 // /1                                           (a directory: user data of the v2 API, long gone)
 // ```
 extension Membership {
-    /// The store with these members in it.
+    /// The membership encoded as a v2 store.
     package var v2Store: [UInt8] {
         var tree = V2Tree()
         for member in members {
             let path = ["0", "members", member.id.description]
             tree.set(path + ["raftAttributes"], member.raftAttributes)
-            // A name alone came with the conf change, and is not published yet.
+            // A name without client URLs came from the conf change and is not published yet.
             if !member.clientURLs.isEmpty { tree.set(path + ["attributes"], member.attributes) }
         }
         for id in removed { tree.set(["0", "removed_members", id.description], []) }
@@ -34,7 +34,7 @@ extension Membership {
         return writer.finished()
     }
 
-    /// Reads the store as etcd 3.4 to 3.6 writes it. What has no meaning here is ignored.
+    /// Parses a v2 store written by etcd 3.4 to 3.6, ignoring everything but the membership.
     package init(v2Store bytes: [UInt8]) throws(JSONError) {
         let root = try JSONValue(parsing: bytes)["Root"]
         guard let cluster = try root?.child("0") else {
@@ -116,7 +116,7 @@ extension MemberInfo {
 }
 
 extension JSONValue {
-    /// The nodes of a directory by name; of a leaf none.
+    /// A directory's children by name; empty for a leaf.
     fileprivate func children() throws(JSONError) -> [(name: String, value: JSONValue)] {
         switch self["Children"] {
         case nil: return []
@@ -130,7 +130,7 @@ extension JSONValue {
     }
 }
 
-/// A v2 store as it grows; each leaf counts as one write to it.
+/// Builds a v2 store. Each leaf counts as one write.
 private struct V2Tree {
     private final class Node {
         let path: String

@@ -2,10 +2,8 @@ import EtcdProto
 package import Keyspace
 
 extension Membership {
-    /// Why the change cannot be made, with the error that etcd's clients see; nil when it can.
-    /// Every member asks this when the change is applied, of the same state, and so must answer
-    /// alike: what the answer depends on besides the state (`maxLearners`) must be set alike on all
-    /// of them.
+    /// Returns etcd's error if the change is invalid. Every member runs this check when it applies
+    /// the change and must get the same result, so `maxLearners` must be equal on all members.
     package func problem(with change: MembershipChange, maxLearners: Int) -> EtcdError? {
         if isRemoved(change.member) { return .memberNotFound }
         switch change {
@@ -18,7 +16,7 @@ extension Membership {
             if !member.isLearner { return .memberNotLearner }
         case .remove(let id):
             guard let member = member(id) else { return .memberNotFound }
-            // etcd lets this into its log and dies of it; a group without voters is impossible.
+            // etcd commits this change and then panics: a Raft group needs a voter.
             if !member.isLearner && voters.count == 1 { return .memberNotEnoughStarted }
         case .update(let update):
             if member(update.id) == nil { return .memberNotFound }

@@ -2,16 +2,15 @@ package import EtcdProto
 import Keyspace
 import Raft
 
-/// Who belongs to the cluster, who was removed from it, and the version on which they agreed: as of
-/// the last applied entry.
+/// The cluster's members, removed IDs and version, as of the last applied entry.
 package struct Membership: Hashable, Sendable {
-    /// In ascending order of their ids.
+    /// Sorted by ID.
     package private(set) var members: [MemberInfo] = []
-    /// In ascending order; an id never comes back.
+    /// Sorted. A removed ID is never reused.
     package private(set) var removed: [MemberID] = []
-    /// Nil before the first leader has decided.
+    /// Nil until the first leader sets it.
     package private(set) var clusterVersion: ServerVersion?
-    /// Nil when none was ever asked for.
+    /// Nil if no downgrade was ever requested.
     package private(set) var downgrade: Downgrade?
 
     package init(members: [MemberInfo] = []) {
@@ -42,7 +41,7 @@ package struct Membership: Hashable, Sendable {
         return started >= (voters.count + 1) / 2 + 1
     }
 
-    /// Whether those that remain without this voter have a majority of started members.
+    /// Whether a majority of the remaining voters has started.
     package func canRemoveVoter(_ id: MemberID) -> Bool {
         let rest = voters.filter { $0.id != id }
         return rest.count { $0.hasStarted } >= rest.count / 2 + 1
@@ -54,7 +53,7 @@ package struct Membership: Hashable, Sendable {
     }
 }
 
-// What the log does to it. The caller has validated the change.
+// Applying log entries. The caller has validated the change.
 extension Membership {
     mutating func apply(_ change: MembershipChange) {
         switch change {
@@ -72,7 +71,7 @@ extension Membership {
         }
     }
 
-    /// Publishes what a member says about itself; false when there is no such member.
+    /// Sets a member's name and client URLs. Returns false if there is no such member.
     mutating func setAttributes(_ attributes: MemberAttributes, of id: MemberID) -> Bool {
         edit(id) {
             $0.name = attributes.name
@@ -93,9 +92,9 @@ extension Membership {
         removed.sort()
     }
 
-    /// Makes learners of those, and of those only, that are learners to Raft. etcd 3.5.1 to 3.5.19
-    /// do not write to their store that a learner was given its vote (etcd-io/etcd#19557), and who
-    /// is sent such a store would count one learner more than the others and refuse what they do.
+    /// Sets each member's learner flag from Raft's configuration. etcd 3.5.1 to 3.5.19 do not
+    /// persist promotions to the backend (etcd-io/etcd#19557). A member that received such a
+    /// snapshot would count an extra learner and reject changes that the others accept.
     mutating func correctVotes(by confState: ConfState) {
         for id in members.map(\.id) {
             if confState.voters.contains(id.node) { edit(id) { $0.isLearner = false } }

@@ -1,14 +1,13 @@
 package import EtcdProto
 import Raft
 
-/// A change of who belongs to the cluster, as a conf change of the log carries it.
+/// A membership change, as carried by a Raft conf change.
 package enum MembershipChange: Hashable, Sendable {
     /// A new voter or, with `isLearner`, a learner.
     case add(MemberInfo)
-    /// A learner becomes a voter.
     case promote(MemberID)
     case remove(MemberID)
-    /// The member gets other peer URLs (and nothing else of it changes).
+    /// Changes only the member's peer URLs.
     case update(MemberInfo)
 
     package var member: MemberID {
@@ -47,7 +46,7 @@ extension MembershipChange {
         }
     }
 
-    /// Reads a conf change of the log; its context must be about the node that it names.
+    /// Decodes a conf change. Its context must describe the node that it names.
     init(_ change: ConfChange) throws(JSONError) {
         switch change.kind {
         case .removeNode:

@@ -26,12 +26,11 @@ package struct ServerVersion: Hashable, Comparable, Sendable, CustomStringConver
         self.init(major: numbers[0], minor: numbers[1], patch: numbers[2])
     }
 
-    /// From here on a store says of which version its schema is.
+    /// The first version whose backend records its schema version.
     package static let firstWithSchema = ServerVersion(major: 3, minor: 6)
 
     package static let firstWithRangeStream = ServerVersion(major: 3, minor: 7)
 
-    /// What a cluster version keeps of a server version.
     package var withoutPatch: ServerVersion {
         ServerVersion(major: major, minor: minor)
     }

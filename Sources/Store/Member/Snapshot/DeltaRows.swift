@@ -2,9 +2,9 @@ import EtcdProto
 import Keyspace
 import SwiftProtobuf
 
-/// Turns the events of consecutive delta log segments into the rows that they were.
+/// Converts the events of consecutive delta log segments back into `key` bucket rows.
 struct DeltaRows {
-    /// Seconds, for a lease that expired before its TTL could be read.
+    /// The TTL in seconds for a lease that expired before its own TTL could be read.
     static let shortestTTL: Int64 = 5
 
     /// The last revision that has been turned into rows.
@@ -26,7 +26,7 @@ struct DeltaRows {
         guard delta.first <= reached + 1 else {
             throw Self.flaw("revision \(reached + 1) is missing before \(delta.first)")
         }
-        // A restore skipped these revisions. A segment of changes always has a moment.
+        // A restore skipped these revisions. A segment with changes always has a timestamp.
         if delta.events.isEmpty, delta.moments.isEmpty { reached = min(delta.last, limit) }
         let known = reached
         for event in delta.events where event.kv.modRevision > known {

@@ -1,10 +1,9 @@
 package import Keyspace
 
 extension Member {
-    /// Applies everything that is committed and brings it into the backend, in the place of a
-    /// shell: for a log whose member does not run. Nobody is asked or told anything, and nothing is
-    /// written to the log: an only voter that stands for election here waits for its own vote for
-    /// ever.
+    /// Applies all committed entries and commits them to the backend, for a member that is not
+    /// running. Sends no messages and writes nothing to the WAL, so a single voter that campaigns
+    /// here never wins.
     package func replay() throws(BackendError) {
         while true {
             let turn = turn(backendDue: true)

@@ -2,13 +2,13 @@ package import EtcdProto
 package import Keyspace
 import Synchronization
 
-/// A keyspace as it was at some revision: the rows of a snapshot up to there, and behind them those
-/// that the deltas after it tell of.
+/// A keyspace as of a given revision: a snapshot's rows up to that revision, followed by rows
+/// rebuilt from later delta log segments.
 ///
-/// Every change becomes the row that it was, at its own revision. Nothing is replayed through a
-/// server, whose revisions and versions would be others.
+/// Each change keeps its original revision. Replaying through a server would assign different
+/// revisions and versions.
 package final class PastView: BackendView {
-    /// One delta after the other, as often as somebody reads; they are too large to keep them all.
+    /// Iterates over the delta log segments, once per scan: they are too large to keep in memory.
     package typealias Deltas =
         @Sendable (
             _ body: (Delta) throws(BackendError) -> Void
@@ -17,13 +17,12 @@ package final class PastView: BackendView {
     private let base: any BackendView
     private let deltas: Deltas
     private let revision: Int64
-    /// Known once a scan of the keys has decoded every delta, which is slow.
+    /// Cached by a scan of the keys, because decoding every delta is slow.
     private let deltaLeases = Mutex<[LeaseID: Lease]?>(nil)
     private let users: [Bucket: AuthStore.Rows]?
 
-    /// - Parameters:
-    ///   - revision: The last one that counts; the base must not have compacted it.
-    ///   - deltas: In order, from the base's last revision on at the latest.
+    /// - Parameter revision: The last revision to include. The base must not have compacted it.
+    /// - Parameter deltas: In order, with no gap after the base's last revision.
     package init(of base: any BackendView, _ deltas: @escaping Deltas, at revision: Int64) {
         (self.base, self.deltas, self.revision, users) = (base, deltas, revision, nil)
     }
@@ -82,7 +81,7 @@ package final class PastView: BackendView {
             return goesOn
         }
         if isDamaged { throw DeltaRows.flaw("snapshot has a record whose key is not a revision") }
-        // Rows of the last revisions may have been compacted, but they were there.
+        // The base covers every revision up to its compaction, even if the rows are gone.
         var rows = DeltaRows(after: max(last, compacted))
         var leases: [LeaseID: Lease] = [:]
         try deltas { delta throws(BackendError) in
@@ -104,7 +103,7 @@ package final class PastView: BackendView {
         }
     }
 
-    /// The last revision that the base tells of, whatever of it was compacted.
+    /// The base's highest scheduled or finished compaction revision, at least 1.
     private func lastOfBase() throws(BackendError) -> Int64 {
         var last: Int64 = 1
         for mark in [MetaKey.scheduledCompaction, MetaKey.finishedCompaction] {
@@ -118,8 +117,8 @@ package final class PastView: BackendView {
         return last
     }
 
-    /// Those of the base and those that the deltas name, in the order of their numbers. All have
-    /// the whole of their time again; who was revoked since has no keys any more.
+    /// Scans the leases of the base and of the deltas, in ID order. All restart with their full
+    /// TTL; those revoked in the meantime have no keys left.
     private func scanLeases(
         _ body: (_ key: Span<UInt8>, _ value: Span<UInt8>) -> Bool
     ) throws(BackendError) {
@@ -148,15 +147,15 @@ package final class PastView: BackendView {
         return Array(leases.values)
     }
 
-    /// The first delta that names a lease counts.
+    /// Keeps the first definition of each lease.
     private static func addLeases(of delta: Delta, to leases: inout [LeaseID: Lease]) {
         for lease in DeltaRows.leases(of: delta) where leases[lease.id] == nil {
             leases[lease.id] = lease
         }
     }
 
-    /// Leases that keys had at the revision, where the base is of a later one: it does not have
-    /// those that have ended since, and a key whose lease nobody knows would stay for ever.
+    /// The leases attached to keys up to `revision`, if the base is newer than that. The base lacks
+    /// those revoked since, and a key with an unknown lease would never expire.
     private func endedLeases() throws(BackendError) -> Set<Int64> {
         var leases: Set<Int64> = []
         var isLater = false

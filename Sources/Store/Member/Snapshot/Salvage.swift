@@ -5,23 +5,23 @@ package import Logging
 import Raft
 package import Storage
 
-/// A member's keyspace with all that its log holds, committed or not: what is left of a cluster
-/// whose majority is lost.
+/// Recovers a surviving member's keyspace after quorum loss by applying its whole WAL, committed or
+/// not.
 ///
-/// It works on a copy of the member's files, and without the others: an entry that nobody knows to
-/// be committed may have been acknowledged by those that are lost, and if this is the newest log of
-/// the survivors, an election among them would commit it.
+/// It works offline, on a copy of the member's files. An entry not known to be committed may have
+/// been acknowledged by the lost members, and if this is the survivors' newest log, an election
+/// among them would commit it.
 package struct Salvage {
     package let memberID: MemberID
     package let clusterID: ClusterID
-    /// What the log's end is, and how far it was known to be committed.
+    /// The WAL's last index and its previous commit index.
     package let raise: WAL.Raise
-    /// All of it is applied, and durable in the backend.
+    /// The keyspace with every entry applied and durable in the backend.
     package let keyspace: Keyspace
     package let backend: any Backend
 
-    /// Raises the commit index of the log in `directory` to its end, and applies it. After a crash
-    /// it may simply be done again.
+    /// Raises the commit index of the WAL in `directory` to its last entry and applies everything.
+    /// Safe to repeat after a crash.
     ///
     /// - Parameter predatesAuth: A release without authentication wrote the log. If it ignored an
     ///   enabled flag, it acknowledged writes that a permission check would now reject.
@@ -70,8 +70,8 @@ package struct Salvage {
         }
     }
 
-    /// Of a member that only applies. Its rows are the same whatever the cluster's version is, and
-    /// a quota would hold nothing back that is in the log.
+    /// The configuration of a member that only applies entries. The resulting rows depend on
+    /// neither the cluster version nor the quota.
     private static func configuration(_ log: Startup.OpenLog) -> MemberConfiguration {
         var configuration = MemberConfiguration(
             name: "",

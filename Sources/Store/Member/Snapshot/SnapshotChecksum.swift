@@ -1,23 +1,22 @@
 import Cryptography
 package import DiskIO
 
-/// The SHA-256 that `Maintenance.Snapshot` sends behind the database, and that a snapshot file that
-/// a client saved has as its last 32 bytes. A database itself is a multiple of 512 bytes long, by
-/// which files with a checksum are told from files without.
+/// The SHA-256 that `Maintenance.Snapshot` sends after the database, and that forms the last 32
+/// bytes of a saved snapshot. A database is a multiple of 512 bytes long, so the file size shows
+/// whether a checksum is present.
 package enum SnapshotChecksum: Hashable, Sendable {
     /// The file is a bare database, such as a copied `member/snap/db`.
     case absent
     case right
     case wrong(expected: [UInt8], found: [UInt8])
 
-    /// The bytes of a checksum.
     package static let size: Int = SHA256.byteCount
 
     package static func isPresent(inFileOfSize size: Int64) -> Bool {
         size % 512 == Int64(Self.size)
     }
 
-    /// What stands behind the database of this file, compared with the database.
+    /// Verifies the file's trailing checksum against its database.
     package init(of file: any DiskFile) throws(DiskError) {
         let size = try file.size()
         guard Self.isPresent(inFileOfSize: size) else {
@@ -30,7 +29,7 @@ package enum SnapshotChecksum: Hashable, Sendable {
         self = found == expected ? .right : .wrong(expected: expected, found: found)
     }
 
-    /// Writes the checksum behind a bare database.
+    /// Appends the checksum to a bare database.
     package static func append(to file: any DiskFile) throws(DiskError) {
         let end = try file.size()
         try file.write(try sum(file, upTo: end), at: end)

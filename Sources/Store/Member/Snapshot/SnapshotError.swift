@@ -8,17 +8,17 @@ package enum SnapshotError: Error, Hashable, Sendable, CustomStringConvertible {
     /// A `SnapshotStream` is malformed.
     case stream(String)
     case backend(BackendError)
-    /// A row is not what a keyspace can hold.
+    /// A row is not valid in a keyspace.
     case row(KeyspaceError)
-    /// A bucket that every snapshot has.
+    /// A required bucket is missing.
     case missing(Bucket)
-    /// A record of the `meta` bucket is there twice over or not what it should be.
+    /// A record of the `meta` bucket is duplicated or invalid.
     case badMeta(key: String, reason: String)
-    /// Loading is into an empty backend only; there are rows in this bucket.
+    /// The target backend already has rows in this bucket.
     case notEmpty(Bucket)
-    /// There is no place to load into.
+    /// The target backend cannot be opened.
     case store(StartError)
-    /// The file is not of the state that the message speaks of.
+    /// The snapshot's index differs from that in the Raft message.
     case otherIndex(file: LogIndex, message: LogIndex)
 
     package var description: String {

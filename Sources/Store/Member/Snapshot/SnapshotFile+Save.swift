@@ -4,9 +4,8 @@ package import Keyspace
 import Storage
 
 extension SnapshotFile {
-    /// Writes what a view shows into an empty file as a client's `snapshot save` does, with its
-    /// checksum behind it, and makes it durable. Then the file is read again from its first page
-    /// on, and must hold what the view showed.
+    /// Writes the view and its checksum to an empty file, as `snapshot save` does, and syncs it.
+    /// Then reads the file back and verifies it against the view.
     package static func save(
         _ view: any BackendView,
         to file: any DiskFile
@@ -26,7 +25,6 @@ extension SnapshotFile {
         return (summary, status)
     }
 
-    /// What was written is not what is there.
     static func misread(_ file: any DiskFile) -> BackendError {
         BackendError(
             kind: .ioFailure,

@@ -2,16 +2,16 @@ package import DiskIO
 package import Keyspace
 import Storage
 
-/// A keyspace as etcd's own database file: what `etcdctl snapshot save` stores, what etcd's members
-/// send each other, what `etcdctl snapshot restore` takes.
+/// Reads and writes a keyspace as a bbolt file, the format of `etcdctl snapshot save` and `restore`
+/// and of etcd's snapshots between members.
 ///
-/// Records are the same bytes in the file and in the backend, so both ways are a copy of rows. It
-/// takes a few MiB of memory however large the keyspace is, and may run on any thread.
+/// Records have the same bytes in the file and in the backend, so both directions just copy rows.
+/// Uses a few MiB of memory whatever the keyspace size, and may run on any thread.
 package enum SnapshotFile {
-    /// Writes what the view shows into an empty file. The file is valid only when this returns, and
-    /// is not synced. The view stays open.
+    /// Writes the view to an empty file. The file is valid only once this returns, and is not
+    /// synced. The view stays open.
     ///
-    /// - Parameter written: Is shown the name, keys and values of each bucket, in the file's order.
+    /// - Parameter written: Called with each bucket's name, keys and values, in file order.
     package static func write(
         _ view: any BackendView,
         to file: any DiskFile,
@@ -75,12 +75,12 @@ package enum SnapshotFile {
         )
     }
 
-    /// Fills an empty backend from a file that anybody may have made, and lets its reader see it.
+    /// Fills an empty backend from an untrusted file and renews the backend's reader.
     ///
-    /// The last batch is the one that carries the `meta` bucket: after a failure or a crash the
-    /// backend has no consistent index, and must be thrown away.
+    /// The `meta` bucket is committed last, so after a failure or crash the backend has no
+    /// consistent index and must be discarded.
     ///
-    /// - Parameter progress: Told now and then how many bytes of keys and values are in it.
+    /// - Parameter progress: Called periodically with the bytes of keys and values loaded so far.
     package static func load(
         _ file: any DiskFile,
         into backend: any Backend,
@@ -126,7 +126,7 @@ package enum SnapshotFile {
 
     static let tooMuchMeta = SnapshotError.badMeta(key: "*", reason: "the bucket is too large")
 
-    /// Buckets as the file holds them.
+    /// The buckets in file order.
     static let inOrderOfNames = Bucket.allCases.sorted { left, right in
         left.rawValue.utf8.lexicographicallyPrecedes(right.rawValue.utf8)
     }

@@ -11,7 +11,7 @@ struct SnapshotLoad {
     private let progress: (Int64) -> Void
     private var committedBytes: Int64 = 0
 
-    /// What one transaction takes, in bytes and rows.
+    /// The limits of one transaction.
     private static let batchBytes = 4 << 20
     private static let batchRows = 10_000
 
@@ -70,7 +70,7 @@ struct SnapshotLoad {
         guard isEmpty else { throw .notEmpty(bucket) }
     }
 
-    /// Takes a version of a key.
+    /// Adds a row of the `key` bucket.
     private mutating func append(
         _ key: Span<UInt8>,
         _ value: Span<UInt8>

@@ -2,23 +2,22 @@ import Keyspace
 import Raft
 import Storage
 
-/// The rows of the `meta` bucket as they pass by: they say what the snapshot is of.
+/// Collects the rows of a snapshot's `meta` bucket, which give its index, term and conf state.
 struct SnapshotMeta {
-    /// All rows in order.
     private(set) var rows: [(key: [UInt8], value: [UInt8])] = []
     private var byteCount = 0
 
-    /// Much more than there ever is.
+    /// Far above the size of any real `meta` bucket.
     private static let bytesMax = 1 << 20
 
-    /// False when there are too many.
+    /// Returns false once the rows exceed `bytesMax`.
     mutating func add(_ key: [UInt8], _ value: [UInt8]) -> Bool {
         rows.append((key: key, value: value))
         byteCount += key.count + value.count + 64
         return byteCount <= Self.bytesMax
     }
 
-    /// What they say, together with what was counted in the `key` bucket.
+    /// Combines the collected rows with the statistics of the `key` bucket.
     func summary(
         size: Int64,
         lastRow: RecordKey?,

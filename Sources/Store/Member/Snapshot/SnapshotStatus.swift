@@ -3,21 +3,21 @@ package import DiskIO
 import Keyspace
 import Storage
 
-/// What `snapshot status` says of a file: the same numbers as etcdutl's.
+/// The output of `snapshot status`, with the same numbers as etcdutl's.
 package struct SnapshotStatus: Hashable, Sendable {
     /// CRC-32C over every bucket's name, keys and values in order.
     package let hash: UInt32
-    /// Of the last row of the `key` bucket; 0 when it has none.
+    /// The revision of the last row of the `key` bucket; 0 if it is empty.
     package let revision: Int64
-    /// Rows of all buckets.
+    /// The number of rows in all buckets.
     package let rowCount: Int
-    /// The bytes of the database, without a checksum behind it.
+    /// The database size in bytes, excluding a trailing checksum.
     package let size: Int64
-    /// The schema that the file is of; empty before 3.6.
+    /// The file's schema version; empty before 3.6.
     package let storageVersion: String
     package let isAuthEnabled: Bool
 
-    /// Reads the whole file. It may come from anybody.
+    /// Reads the whole file, which is untrusted.
     package init(of file: any DiskFile) throws(SnapshotError) {
         var checksum = CRC32C()
         var revision: Int64 = 0

@@ -23,7 +23,7 @@ package enum SnapshotStream {
             self.view = view
         }
 
-        /// What Raft's message says about these rows.
+        /// The Raft snapshot metadata for these rows.
         package func snapshot(data: [UInt8]) throws(SnapshotError) -> Snapshot {
             var meta = SnapshotMeta()
             var fits = true

@@ -1,11 +1,11 @@
 package import Keyspace
 package import Raft
 
-/// What a snapshot file holds, as found in the rows that went into it or came out of it.
+/// A snapshot's metadata, gathered while its rows were written or loaded.
 package struct SnapshotSummary: Hashable, Sendable {
     /// The bytes of the database, a multiple of its page size.
     package let size: Int64
-    /// The last entry whose effect is in it.
+    /// The last entry applied to the snapshot.
     package let consistentIndex: LogIndex
     /// The term of that entry; 0 in files of etcd before 3.5.
     package let term: Term
@@ -16,12 +16,12 @@ package struct SnapshotSummary: Hashable, Sendable {
     package let lastRow: RecordKey?
     /// Rows of the `key` bucket: versions of keys, not keys.
     package let versionCount: Int
-    /// Buckets that no etcd has, which loading left out.
+    /// Unknown buckets that were skipped when loading.
     package let ignoredBuckets: [String]
 }
 
 extension SnapshotSummary {
-    /// What Raft says about the file.
+    /// The Raft snapshot metadata for the file.
     package func snapshot(data: [UInt8]) -> Snapshot {
         Snapshot(
             data: data,
@@ -33,7 +33,7 @@ extension SnapshotSummary {
 }
 
 extension SnapshotSummary {
-    /// Of a `StagedStore`, which belongs to no Raft log.
+    /// The summary of a `StagedStore`, which belongs to no Raft log.
     init(stagedAt revision: Int64, size: Int64, versionCount: Int) {
         self.init(
             size: size,

@@ -2,7 +2,7 @@ package import DiskIO
 package import Keyspace
 import Storage
 
-/// The rows of a snapshot file, to be read where they are.
+/// A view that reads a snapshot file's rows in place.
 @safe
 package final class SnapshotView: BackendView, @unchecked Sendable {  // one thread at a time
     private let reader: BoltReader
@@ -25,7 +25,7 @@ package final class SnapshotView: BackendView, @unchecked Sendable {  // one thr
     ) throws(BackendError) {
         do {
             try reader.forEachRow(of: bucket.rawValue, from: from) { key, value in
-                // The first page that is read may begin below it.
+                // The first page may start before `from`.
                 if !from.isEmpty, [UInt8](copying: key).lexicographicallyPrecedes(from) {
                     return true
                 }

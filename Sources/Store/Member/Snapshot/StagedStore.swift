@@ -119,7 +119,7 @@ package struct StagedStore {
         return (obsolete, Set(Set(current.values.map(\.lease)).map { LeaseID($0).rowKey }))
     }
 
-    /// Removes the marks of staging, and returns what `Startup.restore` needs.
+    /// Removes the staging records and returns the summary that `Startup.restore` needs.
     package func finish() throws(BackendError) -> SnapshotSummary {
         var batch = WriteBatch(number: 0)
         batch.writes = [Self.revisionKey, Self.baselineKey].map { key in

@@ -15,7 +15,6 @@ import Storage
 /// empty member after a crash between the renames. Afterwards it fails on `member/snap`, which is
 /// then a file.
 package struct Conversion {
-    /// What is about to be converted.
     package struct Plan: Sendable {
         package let databaseBytes: Int64
         package let membership: Membership
@@ -166,7 +165,7 @@ package struct Conversion {
         }
         do throws(StartError) {
             try Self.writeMembership(of: data, to: backend)
-            // What a start checks, so that data that cannot start stays etcd's.
+            // Run the startup checks now, so that data that cannot start is left unconverted.
             _ = try Startup.identity(in: data.log.metadata, walDirectory ?? member + "/wal")
             let state = try RecoveredState(
                 contents: data.log,

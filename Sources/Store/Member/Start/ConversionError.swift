@@ -8,7 +8,7 @@ package enum ConversionError: Error, Sendable {
     case noLog(directory: String)
     /// This file or WAL directory holds data of the v2 API.
     case v2Data(path: String)
-    /// The directory holds the keyspaces of both programs.
+    /// The directory holds both an etcd database and an etcd-member backend.
     case bothEngines(directory: String)
     /// The path at which the original is to be kept exists.
     case originalExists(path: String)

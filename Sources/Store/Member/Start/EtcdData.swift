@@ -133,14 +133,14 @@ struct EtcdData {
     }
 }
 
-/// What the small buckets of a bbolt file say about it.
+/// The metadata of a bbolt file, read from its small buckets.
 private struct Database {
     let path: String
     let size: Int64
     let applied: LogIndex
     /// Zero before etcd 3.5.
     let term: Term
-    /// Of the buckets that hold the membership.
+    /// The rows of the buckets that hold the membership.
     private var rows: [Bucket: [(key: [UInt8], value: [UInt8])]] = [:]
 
     /// The member records, if etcd 3.7 or later wrote them and the `.snap` file is missing.
@@ -204,7 +204,7 @@ private struct Database {
 }
 
 extension Membership {
-    /// Takes over the member attributes or the cluster version that a command sets.
+    /// Applies a command that sets member attributes or the cluster version.
     fileprivate mutating func replay(_ command: EntryCommand) {
         switch command {
         case .setAttributes(let attributes, let member, _):

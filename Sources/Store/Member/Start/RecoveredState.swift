@@ -3,8 +3,8 @@ import Keyspace
 import Raft
 import Storage
 
-/// What is true when a member starts: group and membership as of the backend's consistent index,
-/// everything later from the log, by applying it again.
+/// A member's state at startup: the conf state and membership as of the backend's consistent index,
+/// and the Raft log from which later entries are reapplied.
 struct RecoveredState {
     let log: MemoryLog
     let applied: LogIndex
@@ -21,7 +21,7 @@ struct RecoveredState {
         }
         membership = try Membership(restoring: keyspace)
         confState = try Membership.confState(of: keyspace) ?? membership.confState
-        // Of the commit index a crash may have kept less than the backend has applied.
+        // After a crash, the WAL's commit index can be behind the backend's applied index.
         var hardState = contents.hardState
         hardState.commit = max(hardState.commit, applied)
         invariant(
@@ -39,15 +39,14 @@ struct RecoveredState {
         log.append(contents.entries)
     }
 
-    /// Whether an entry that is applied has given the cluster a higher version than it has now. It
-    /// was to be cut off the log, but a crash came before.
+    /// Whether an applied entry in the log set a higher cluster version than the current one. That
+    /// happens after a crash between a downgrade and the log compaction that follows it.
     var holdsHigherVersion: Bool {
         guard let cluster = membership.clusterVersion else { return false }
         return clusterVersions(from: log.firstIndex, to: applied).contains { $0 > cluster }
     }
 
-    /// Refuses to go on in a cluster whose version is above this member's, unless the log, from
-    /// which the backend has not taken everything yet, brings the version down.
+    /// Throws if the cluster version is above this member's, unless an unapplied entry lowers it.
     func refuseNewerCluster(than own: ServerVersion) throws(StartError) {
         guard let cluster = membership.clusterVersion, cluster > own.withoutPatch else { return }
         let next = clusterVersions(from: applied + 1, to: log.lastIndex)
@@ -56,7 +55,7 @@ struct RecoveredState {
         }
     }
 
-    /// Those that entries of the log give to the cluster.
+    /// The cluster versions set by the entries in this range.
     private func clusterVersions(from first: LogIndex, to last: LogIndex) -> [ServerVersion] {
         guard first <= last else { return [] }
         do {

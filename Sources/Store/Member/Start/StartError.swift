@@ -4,8 +4,7 @@ package import Keyspace
 package import Raft
 package import Storage
 
-/// Why a member does not start. Nothing has been changed on disk when it is thrown, but that a log
-/// may have been created.
+/// A startup failure. Nothing on disk has changed, except that a WAL may have been created.
 package enum StartError: Error, Hashable, Sendable, CustomStringConvertible {
     case log(WALError)
     case disk(DiskError)
@@ -13,15 +12,15 @@ package enum StartError: Error, Hashable, Sendable, CustomStringConvertible {
     case keyspace(KeyspaceError)
     /// The log's metadata record cannot be read or names no member.
     case badMetadata(directory: String)
-    /// There is neither a log nor a word on how to begin one.
+    /// There is no WAL and no initial cluster to bootstrap from.
     case noLog(directory: String)
-    /// The backend has applied entries, but there is no log they could have come from.
+    /// The backend has applied entries, but there is no WAL.
     case logMissing(directory: String, applied: LogIndex)
     /// The log belongs to another member or cluster than the one asked for.
     case otherMember(found: MemberID, cluster: ClusterID)
-    /// The log ends before what the backend has applied.
+    /// The WAL ends before the backend's applied index.
     case logTooShort(last: LogIndex, applied: LogIndex)
-    /// The log begins after what the backend has applied.
+    /// The WAL starts after the backend's applied index.
     case logTooNew(marker: LogIndex, applied: LogIndex)
     /// A record of the backend that cannot be read.
     case badRecord(bucket: String, key: String, reason: String)
@@ -29,11 +28,12 @@ package enum StartError: Error, Hashable, Sendable, CustomStringConvertible {
     case versionTooLow(own: ServerVersion, cluster: ServerVersion)
     /// Raft refuses its configuration.
     case raft(String)
-    /// A cluster is to be forced out of a log in which nothing is.
+    /// `--force-new-cluster` was given, but the WAL is empty.
     case nothingToForce(directory: String)
-    /// The cluster has removed the member that is to be all of it.
+    /// `--force-new-cluster` was given, but this member was removed from the cluster.
     case removed(MemberID)
-    /// The member that is to be all of the cluster is not in it, and another has its peer URLs.
+    /// `--force-new-cluster` was given, but this member is not in the cluster and another member
+    /// has its peer URLs.
     case addressTaken(MemberID, peerURLs: [String])
 
     package var description: String {

@@ -4,33 +4,29 @@ package import Keyspace
 import Raft
 import Storage
 
-// One member as all that is left of a cluster (`--force-new-cluster`).
+// Implements `--force-new-cluster`, which reduces a cluster to one member.
 //
-// The cluster stays what it is, with its id, its keys and its revisions; only who belongs to it
-// changes, by ordinary entries of the log:
+// The cluster keeps its ID, keys and revisions. Ordinary conf change entries remove the other
+// members, and a final hard state commits the whole log, including entries that were not known to
+// be committed but may have been acknowledged. All of this is written with one sync.
 //
-//     entry 8 | state commit 7 | entry 9      what the survivor holds; 8 and 9 may be acknowledged
-//     remove b | remove c | state commit 11   what forcing writes, with one sync
-//
-// The last record decides. Without it, after a crash, the log has some more entries that nobody has
-// committed: a start without the flag goes on as a member of the cluster it knew, and one with the
-// flag finds the entries and takes them for committed as all others.
+// The hard state is the commit point. If a crash loses it, the log only has extra uncommitted
+// entries: a start without the flag continues in the old cluster, and a start with it commits them
+// like all others.
 extension Startup {
-    /// What forcing a cluster did to its log.
+    /// The result of forcing a new cluster.
     package struct Forced {
         package let log: OpenLog
-        /// Who does not belong to it any more.
         package let removed: [MemberID]
         /// How many entries were not known to be committed.
         package let decidedEntries: UInt64
     }
 
-    /// Makes the owner of a log the only member of its cluster, and commits all that the log holds.
-    /// Done again, it changes nothing. What it returns is durable.
+    /// Makes the WAL's owner the only member of its cluster and commits the whole log, durably.
+    /// Idempotent.
     ///
-    /// - Parameters:
-    ///   - peerURLs: where peers find the member, should its own log not have got so far as to say.
-    ///   - maxLearners: as the member is started with; see `Membership.problem`.
+    /// - Parameter peerURLs: The member's peer URLs, used if its own log does not list it yet.
+    /// - Parameter maxLearners: The member's configured value; see `Membership.problem`.
     package static func force(
         _ log: OpenLog,
         _ keyspace: Keyspace,
@@ -88,7 +84,7 @@ extension Startup {
 }
 
 extension Membership {
-    /// What becomes of it when an entry is applied, as `Member.applyChange` does it.
+    /// Applies the entry's membership change, if it has a valid one, as `Member.applyChange` would.
     mutating func foresee(_ entry: Entry, maxLearners: Int) {
         guard entry.kind == .confChange, let proposed = try? ConfChange(decoding: entry.data),
             let change = try? MembershipChange(proposed),
@@ -97,8 +93,8 @@ extension Membership {
         apply(change)
     }
 
-    /// The changes after which this is the only member. It comes in before the others go, since a
-    /// group always has a voter.
+    /// The changes that leave `id` as the only member. It is added or promoted before the others
+    /// are removed, since a Raft group always needs a voter.
     fileprivate func changesToBeAlone(
         _ id: MemberID,
         peerURLs: [String]

@@ -4,15 +4,14 @@ package import Keyspace
 package import Raft
 import Storage
 
-// A snapshot as the beginning of a new cluster (`snapshot restore`).
+// Founds a new cluster from a snapshot (`snapshot restore`).
 extension Startup {
-    /// What a restore changes of the history that it takes over.
+    /// The changes that a restore makes to the snapshot's data.
     package struct Rewriting: Hashable, Sendable {
-        /// By how much the revision is raised, so that it is certainly above what clients of the
-        /// former cluster have seen.
+        /// The amount added to the revision, to put it above any that the old cluster's clients
+        /// saw.
         package var bumpRevision: Int64 = 0
-        /// Whether all revisions up to the raised one count as compacted, so that clients that
-        /// still watch from there learn of it.
+        /// Marks all revisions up to the bumped one as compacted, so that old watches fail visibly.
         package var marksCompacted = false
         /// Starts the Raft log at the raised revision, which is above the old cluster's indexes.
         /// Upstream etcd refuses a simple token only once it has applied the index in the token.
@@ -20,14 +19,14 @@ extension Startup {
         package var raisesIndex = false
         /// Deletes all leases and their keys. Requires a `bumpRevision` of at least 2.
         package var revokesLeases = false
-        /// Whether everybody is let in, whoever was before. Users and roles stay.
+        /// Disables authentication, but keeps users and roles.
         package var disablesAuth = false
         /// Deletes all users and roles, and disables authentication.
         package var clearsAuth = false
         package var deletedUsers: [String] = []
         package var deletedRoles: [String] = []
         package var confinedUsers: [ConfinedUser] = []
-        /// Created or updated after any clearing. If there is one, authentication is enabled.
+        /// Created or updated after `clearsAuth`. Authentication is enabled unless this is empty.
         package var rootUsers: [RootUser] = []
 
         package init() {}
@@ -49,7 +48,7 @@ extension Startup {
         let role: String
         let permissions: [AuthpbPermission]
         package var passwordHash: [UInt8]?
-        /// Leaves a user alone that has the root role, but not `role`.
+        /// Skips the user if it has the root role but not `role`.
         package var sparesAdministrator = false
 
         package init(name: String, role: String, permissions: [AuthpbPermission]) {
@@ -57,12 +56,11 @@ extension Startup {
         }
     }
 
-    /// Rewrites the rows loaded from a snapshot as if a new cluster had been founded with them.
-    /// All its first members are to be restored from the same file with the same arguments.
+    /// Rewrites the rows loaded from a snapshot as the initial state of a new cluster. Every
+    /// founding member must be restored from the same file with the same arguments.
     ///
-    /// Nothing of the former cluster's members, removed members, alarms and version stays. Leases
-    /// and users do by default. A crash before `createRestoredLog` leaves a directory to be thrown
-    /// away.
+    /// Drops the old cluster's members, removed IDs, alarms and version. Keeps leases and users by
+    /// default. After a crash before `createRestoredLog`, the directory must be discarded.
     package static func restore(
         _ backend: any Backend,
         loaded summary: SnapshotSummary,
@@ -85,7 +83,7 @@ extension Startup {
         for bucket in [Bucket.members, .membersRemoved, .cluster, .alarm] {
             for row in try rows(of: bucket, in: backend) { batch.write(bucket, row.key, nil) }
         }
-        // What `etcdctl auth disable` leaves of `etcdctl auth enable`.
+        // The same flag that `etcdctl auth disable` writes.
         if rewriting.disablesAuth { batch.write(.auth, AuthStore.enabledKey, [0]) }
         batch.writes += try authWrites(rewriting, in: backend)
         let membership = Membership(members: cluster.members)
@@ -146,8 +144,8 @@ extension Startup {
         }
     }
 
-    /// The last row's key once more, at the raised revision; nothing stands in that row. As etcd
-    /// does it.
+    /// The key of the empty row that bumps the revision. As in etcd, it is the last row's key with
+    /// the main revision raised.
     private static func raise(
         _ summary: SnapshotSummary,
         by amount: Int64

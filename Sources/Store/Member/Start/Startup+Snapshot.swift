@@ -3,11 +3,11 @@ package import Keyspace
 import Raft
 import Storage
 
-/// The log decides whether a snapshot counts:
+/// Completes or discards a snapshot installation at startup, depending on the WAL's marker:
 ///
-///     marker <= consistent index                 an ordinary log; what is prepared is left over
-///     marker == index of the prepared rows       installed: they become the keyspace
-///     else                                       entries are missing: the member does not start
+/// - At or below the consistent index: any prepared rows are leftovers and are discarded.
+/// - At the prepared rows' index: the snapshot was installed, and they become the keyspace.
+/// - Otherwise entries are missing, and the member does not start.
 extension Startup {
     /// Opens the log and the keyspace that goes with it. See `openLog` for the parameters.
     package static func open(

@@ -4,25 +4,25 @@ package import Raft
 package import Storage
 import SwiftProtobuf
 
-/// The decision how a member begins, and the log that follows from it.
+/// Opens or creates a member's WAL at startup.
 ///
-///     log there, not empty      go on; what the flags say about the cluster is ignored
-///     none, bootstrap           make one with this member's ids, write the bootstrap entries
-///     none, join                make one with the ids the cluster gave, leave it empty
-///     log there, never begun    a crash cut the first start off: do it again
+/// - An existing WAL is used as is, and the initial cluster flags are ignored.
+/// - A bootstrap creates a WAL with this member's IDs and the bootstrap entries.
+/// - A join creates an empty WAL with the IDs that the cluster assigned.
+/// - A WAL without a hard state is left by a crash in the first start, which is repeated.
 ///
-/// "Never begun" is a log without a hard state. No message and no answer leaves a member before
-/// its first hard state is durable, so nobody can have relied on anything in such a log.
+/// A member sends nothing before its first hard state is durable, so no peer or client can have
+/// relied on a WAL without one.
 package enum Startup {
-    /// What a member without a log is to do.
+    /// How a member without a WAL starts.
     package enum First: Sendable {
-        /// Found a cluster together with the others that it names.
+        /// Found a cluster together with the other listed members.
         case bootstrap(InitialCluster, member: MemberID)
-        /// Become the member that a running cluster has already added.
+        /// Join a running cluster that has already added this member.
         case join(ClusterID, member: MemberID)
     }
 
-    /// A log that is open, and what it says.
+    /// An open WAL and its contents.
     package struct OpenLog {
         package let memberID: MemberID
         package let clusterID: ClusterID
@@ -32,12 +32,10 @@ package enum Startup {
         package let isFirstStart: Bool
     }
 
-    /// Opens the log in `directory`, or makes it. What is returned is durable.
+    /// Opens or creates the WAL in `directory`. The returned contents are durable.
     ///
-    /// - Parameters:
-    ///   - first: what to do without a log; nil refuses.
-    ///   - applied: the keyspace's consistent index. A keyspace that has applied something without
-    ///     a log at hand has lost it.
+    /// - Parameter first: How to start without a WAL. If nil, a missing WAL is an error.
+    /// - Parameter applied: The keyspace's consistent index. If nonzero, a missing WAL was lost.
     package static func openLog(
         on disk: any Disk,
         directory: String,
@@ -69,8 +67,7 @@ package enum Startup {
         )
     }
 
-    /// Whose log it is that a crash cut off before it began; nil when there is none, or when it has
-    /// begun.
+    /// The owner of a WAL left by an interrupted first start; nil if there is no such WAL.
     package static func unbegunLog(
         on disk: any Disk,
         directory: String,
@@ -102,8 +99,8 @@ package enum Startup {
         return try begin(first, in: wal, on: disk, directory, segmentSize)
     }
 
-    /// Writes what the log begins with and reads it back: what a member starts with is always what
-    /// its log holds.
+    /// Writes the WAL's initial records and reads them back, so that a member always starts from
+    /// what is on disk.
     private static func begin(
         _ first: First,
         in wal: WAL,
@@ -156,7 +153,6 @@ package enum Startup {
 
 // The metadata record: `etcdserverpb.Metadata`, both fields always written.
 extension Startup {
-    /// The bytes that name a log's owner.
     package static func metadata(_ member: MemberID, _ cluster: ClusterID) -> [UInt8] {
         var metadata = ServerV2Metadata()
         metadata.nodeID = member.rawValue
@@ -168,7 +164,7 @@ extension Startup {
         }
     }
 
-    /// Whose log it is.
+    /// Decodes the IDs of the WAL's owner.
     package static func identity(
         in metadata: [UInt8],
         _ directory: String
@@ -181,7 +177,7 @@ extension Startup {
 }
 
 extension WAL.Contents {
-    /// The member has promised something.
+    /// Whether the WAL has a hard state or a marker, which peers may have relied on.
     fileprivate var hasBegun: Bool { hardState != HardState() || marker != .zero }
 }
 

@@ -2,18 +2,17 @@ package import DiskIO
 package import Keyspace
 package import Raft
 
-/// Where a member's keyspace is, with a place beside it for the rows of a snapshot. Each is a
-/// directory that a backend fills:
+/// The directories that hold a member's backend and an incoming snapshot:
 ///
-///     store             what the member serves from
-///     store.incoming    rows of a snapshot, of no meaning until the log has a marker for them
-///     store.replaced    the former `store`, while `store.incoming` takes its place
+/// - `store`: the backend that the member serves from.
+/// - `store.incoming`: a snapshot's rows, ignored until the WAL has a marker for them.
+/// - `store.replaced`: the former `store`, while `store.incoming` replaces it.
 ///
-/// The three names make the exchange safe: `store` is renamed away only when `store.incoming` is
-/// complete, so when it is missing, `store.incoming` is it. After a crash in the exchange there is
-/// the one or the other, and `prepared` still answers for what is not adopted.
+/// The swap is crash-safe. `store` is renamed only when `store.incoming` is complete, so a missing
+/// `store` means that `store.incoming` is current. Until that rename, `prepared` reports the
+/// snapshot.
 package struct StoreDirectories: Sendable {
-    /// Opens the rows in an existing directory, or makes them, empty.
+    /// Opens the backend in an existing directory, creating an empty one if needed.
     package typealias Opener =
         @Sendable (_ directory: String) throws(BackendError) -> any Backend
 
@@ -24,7 +23,7 @@ package struct StoreDirectories: Sendable {
     private let disk: any Disk
     private let opener: Opener
 
-    /// - Parameter parent: the directory that has or will have them; it exists.
+    /// - Parameter parent: The existing directory that contains them.
     package init(in parent: String, on disk: any Disk, opener: @escaping Opener) {
         self.parent = parent
         current = parent + "/store"
@@ -34,7 +33,7 @@ package struct StoreDirectories: Sendable {
         self.opener = opener
     }
 
-    /// Opens the current rows, or makes them, empty.
+    /// Opens the current backend, creating an empty one if needed.
     package func open() throws(StartError) -> any Backend {
         try onDisk { () throws(DiskError) in
             if try disk.status(current) == nil, try disk.status(replaced) != nil {
@@ -46,8 +45,8 @@ package struct StoreDirectories: Sendable {
         return try open(current)
     }
 
-    /// Loads a snapshot's rows from a file beside the current ones; what was there before is gone.
-    /// The rows are durable when this returns, and they are what the message says.
+    /// Loads a snapshot file into `store.incoming`, replacing its contents. On return the rows are
+    /// durable and their index matches `expected`.
     package func prepare(_ file: any DiskFile, as expected: Snapshot) throws(SnapshotError) {
         let rows: any Backend
         do throws(StartError) {
@@ -62,14 +61,14 @@ package struct StoreDirectories: Sendable {
         }
     }
 
-    /// Opens an empty place for a snapshot's rows; what was prepared before is gone.
+    /// Opens an empty backend in `store.incoming`, discarding its previous contents.
     package func prepare() throws(StartError) -> any Backend {
         try discard()
         try onDisk { () throws(DiskError) in try disk.createDirectory(incoming) }
         return try open(incoming)
     }
 
-    /// The consistent index of the prepared rows; nil when there are none, or not all.
+    /// The consistent index of the prepared rows; nil if they are missing or incomplete.
     package func prepared() throws(StartError) -> LogIndex? {
         let isThere = try onDisk { () throws(DiskError) in try disk.status(incoming) != nil }
         guard isThere else { return nil }
@@ -79,7 +78,7 @@ package struct StoreDirectories: Sendable {
         return index == .zero ? nil : index
     }
 
-    /// Puts the prepared rows in the place of the current ones, which must not be open. Durable.
+    /// Durably replaces the current backend, which must be closed, with the prepared rows.
     package func adopt() throws(StartError) {
         try onDisk { () throws(DiskError) in
             try disk.rename(current, to: replaced)
@@ -88,7 +87,7 @@ package struct StoreDirectories: Sendable {
         }
     }
 
-    /// Removes what is prepared.
+    /// Removes the prepared rows.
     package func discard() throws(StartError) {
         try onDisk { () throws(DiskError) in try disk.removeAll(incoming) }
     }
@@ -98,7 +97,7 @@ package struct StoreDirectories: Sendable {
         try disk.syncDirectory(parent)
     }
 
-    /// A backend makes its rows durable, but not the names of its files.
+    /// Also syncs the directory, since a backend makes only its file contents durable.
     private func open(_ directory: String) throws(StartError) -> any Backend {
         let backend: any Backend
         do {
@@ -127,7 +126,7 @@ package struct StoreDirectories: Sendable {
 }
 
 extension Backend {
-    /// The last entry whose effect is in these rows; 0 when nothing ever was.
+    /// The index of the last entry applied to this backend; 0 if there is none.
     package func consistentIndex() throws(StartError) -> LogIndex {
         let bytes: [UInt8]?
         do {

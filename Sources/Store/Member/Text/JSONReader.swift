@@ -107,7 +107,7 @@ struct JSONReader {
             position += 1
             switch byte {
             case UInt8(ascii: "\""):
-                // What is not UTF-8 becomes U+FFFD, as in Go.
+                // Invalid UTF-8 becomes U+FFFD, as in Go.
                 return String(decoding: content, as: UTF8.self)
             case UInt8(ascii: "\\"):
                 content.append(contentsOf: try escape())
@@ -185,7 +185,7 @@ struct JSONReader {
 }
 
 extension UInt16 {
-    /// Of hexadecimal digits only; no sign, no prefix.
+    /// Accepts only hexadecimal digits, without a sign or prefix.
     fileprivate init?(hexadecimal digits: ArraySlice<UInt8>) {
         var value: UInt16 = 0
         for digit in digits {

@@ -1,6 +1,6 @@
-/// Why bytes are not the JSON that was expected.
+/// Malformed or unexpected JSON.
 package struct JSONError: Error, Hashable, Sendable, CustomStringConvertible {
-    /// How many bytes had been read when it was noticed.
+    /// The number of bytes read before the error.
     package let offset: Int
     package let reason: String
 
@@ -14,13 +14,12 @@ package struct JSONError: Error, Hashable, Sendable, CustomStringConvertible {
 enum JSONValue: Hashable, Sendable {
     case null
     case bool(Bool)
-    /// A number that is a `UInt64`.
     case number(UInt64)
     /// Any other number (negative, fraction, exponent), as it was written.
     case otherNumber(String)
     case text(String)
     case list([JSONValue])
-    /// In the order written; of equal names the last one counts, as in Go.
+    /// Fields in document order. The last of several with one name wins, as in Go.
     case object([(name: String, value: JSONValue)])
 
     /// Reads one value that takes up all of the bytes. Nesting deeper than 32 is refused.

@@ -1,6 +1,6 @@
-/// Writes a JSON object the way Go's `encoding/json` does, byte for byte: no spaces, fields in the
-/// order given, `<`, `>`, `&`, U+2028 and U+2029 escaped. What members write into the log and the
-/// backend must not differ from what a real etcd beside them writes.
+/// Writes a JSON object byte for byte as Go's `encoding/json` does: no spaces, fields in the order
+/// given, and `<`, `>`, `&`, U+2028 and U+2029 escaped. The log and the backend must match those of
+/// real etcd members in the same cluster.
 struct JSONWriter {
     private(set) var bytes: [UInt8] = [UInt8(ascii: "{")]
 
@@ -30,7 +30,7 @@ struct JSONWriter {
         quoted(text)
     }
 
-    /// No texts are `null`, which is how Go writes a list that was never made.
+    /// An empty list is written as `null`, like a nil slice in Go.
     mutating func field(_ name: String, _ texts: [String]) {
         key(name)
         if texts.isEmpty { append("null") } else { list(texts) { $0.quoted($1) } }
