@@ -1,10 +1,10 @@
-/// Why a change of the configuration is not possible.
+/// An invalid configuration change.
 package struct ConfChangeError: Error, Hashable, Sendable, CustomStringConvertible {
     package let description: String
 }
 
-/// Arithmetic of configurations: from a tracker and a change to the configuration and progress
-/// that follow, without touching the tracker.
+/// Computes the configuration and progress that result from a change, without modifying the
+/// tracker.
 package struct ConfChanger {
     package typealias Outcome = (configuration: GroupConfiguration, progress: [Progress])
 
@@ -21,7 +21,8 @@ package struct ConfChanger {
         progress = tracker.progress
     }
 
-    /// Applies a committed change, in the way it asks for.
+    /// Applies a committed change, as a simple change or by entering or leaving a joint
+    /// configuration.
     package consuming func applying(_ change: ConfChangeV2) throws(ConfChangeError) -> Outcome {
         if change.leavesJoint { return try leavingJoint() }
         if let autoLeave = change.entersJoint {
@@ -30,7 +31,7 @@ package struct ConfChanger {
         return try simple(change.changes)
     }
 
-    /// Several changes at once of which at most one concerns a voter.
+    /// Applies changes of which at most one affects a voter.
     package consuming func simple(
         _ changes: [ConfChangeV2.Single]
     ) throws(ConfChangeError) -> Outcome {
@@ -49,7 +50,7 @@ package struct ConfChanger {
         return outcome()
     }
 
-    /// The present voters become the outgoing half, the changed ones the incoming half.
+    /// The current voters become the outgoing half, and the changed set the incoming half.
     package consuming func enteringJoint(
         autoLeave: Bool,
         _ changes: [ConfChangeV2.Single]
@@ -66,7 +67,7 @@ package struct ConfChanger {
         return outcome()
     }
 
-    /// The incoming half decides alone again; who was only in the outgoing one is gone.
+    /// Drops the outgoing half, and with it the nodes that were only there.
     package consuming func leavingJoint() throws(ConfChangeError) -> Outcome {
         if !configuration.voters.isJoint {
             throw ConfChangeError(description: "can't leave a non-joint config")
@@ -90,8 +91,7 @@ package struct ConfChanger {
 
 // MARK: - Restoring
 extension ConfChanger {
-    /// The configuration that a snapshot describes, built from nothing by the changes that could
-    /// have led to it.
+    /// Rebuilds a snapshot's configuration by applying changes to an empty one.
     package static func restoring(
         _ state: ConfState,
         into empty: ProgressTracker,
@@ -172,7 +172,7 @@ extension ConfChanger {
         }
     }
 
-    /// Marks a node, or begins to follow it.
+    /// Sets a node's learner flag, creating its progress if needed.
     private mutating func track(_ id: NodeID, asLearner isLearner: Bool) {
         let place = progress.firstIndex { $0.id >= id } ?? progress.endIndex
         if place < progress.endIndex, progress[place].id == id {
@@ -183,7 +183,7 @@ extension ConfChanger {
             id: id,
             isLearner: isLearner,
             next: max(lastIndex, LogIndex(rawValue: 1)),
-            // Else a quorum check could depose us before it has had time to say anything.
+            // Otherwise CheckQuorum could depose the leader before the new node can respond.
             recentActive: true,
             inflights: tracker.emptyInflights
         )
@@ -238,9 +238,8 @@ extension ConfChanger {
     }
 }
 
-// MARK: - What a change asks for
+// MARK: - Classifying changes
 extension ConfChange {
-    /// The same change in the newer form.
     package var v2: ConfChangeV2 {
         ConfChangeV2(
             changes: [ConfChangeV2.Single(kind: kind, node: node)],
@@ -255,8 +254,8 @@ extension ConfChangeV2 {
         transition == .auto && changes.isEmpty
     }
 
-    /// Non-nil when the change goes through a joint configuration; then whether the leader ends it
-    /// by itself.
+    /// Nil unless the change enters a joint configuration; then whether the leader leaves it
+    /// automatically.
     package var entersJoint: Bool? {
         if transition == .auto && changes.count <= 1 { return nil }
         return transition != .jointExplicit

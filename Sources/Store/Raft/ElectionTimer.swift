@@ -1,5 +1,5 @@
-/// Draws election timeouts, so that two nodes seldom campaign at once: SplitMix64 (Steele, Lea,
-/// Flood 2014), decided by the seed alone.
+/// Randomizes election timeouts, so that two nodes seldom campaign at once. Uses SplitMix64
+/// (Steele, Lea, Flood 2014), which is deterministic for a given seed.
 struct ElectionTimer {
     private var state: UInt64
 

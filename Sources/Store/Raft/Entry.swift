@@ -1,6 +1,6 @@
 /// One slot of the log (`raftpb.Entry`).
 package struct Entry: Hashable, Sendable {
-    /// What `data` holds. Raw values are raftpb's `EntryType`.
+    /// The type of `data`. Raw values are raftpb's `EntryType`.
     package enum Kind: UInt64, Hashable, Sendable {
         case normal = 0
         case confChange = 1
@@ -22,7 +22,7 @@ package struct Entry: Hashable, Sendable {
     }
 }
 
-/// What a node must never forget (`raftpb.HardState`).
+/// The state that a node must persist (`raftpb.HardState`).
 package struct HardState: Hashable, Sendable {
     package var term: Term
     package var vote: NodeID
@@ -35,7 +35,7 @@ package struct HardState: Hashable, Sendable {
     }
 }
 
-/// Who takes part, in the old and, during a joint change, the new configuration
+/// The voters and learners, including the outgoing voters of a joint configuration
 /// (`raftpb.ConfState`).
 package struct ConfState: Hashable, Sendable {
     package var voters: [NodeID]

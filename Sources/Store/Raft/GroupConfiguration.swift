@@ -1,14 +1,13 @@
-/// Who takes part and in which part.
+/// The voters and learners of a Raft group.
 ///
-/// A node is a voter (in either half of the quorum) or a learner, never both. One that is to become
-/// a learner while it is still a voter of the outgoing half waits in `learnersNext` until the joint
-/// configuration is left.
+/// A node is a voter (in either half of the quorum) or a learner, never both. An outgoing voter
+/// that is being demoted waits in `learnersNext` until the joint configuration is left.
 package struct GroupConfiguration: Hashable, Sendable {
     package var voters = JointQuorum()
     /// In ascending order.
     package var learners = MajorityQuorum()
     package var learnersNext = MajorityQuorum()
-    /// The leader leaves the joint configuration by itself.
+    /// Whether the leader leaves the joint configuration automatically.
     package var autoLeave = false
 
     package init() {}
@@ -35,7 +34,7 @@ extension GroupConfiguration: CustomStringConvertible {
 }
 
 extension ConfState {
-    /// The same members in the same parts, whatever the order.
+    /// Compares two conf states, ignoring the order of their IDs.
     func isEquivalent(to other: ConfState) -> Bool {
         voters.sorted() == other.voters.sorted()
             && learners.sorted() == other.learners.sorted()

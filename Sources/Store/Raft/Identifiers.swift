@@ -6,7 +6,7 @@ package struct NodeID: RawRepresentable, Hashable, Comparable, Sendable, CustomS
         self.rawValue = rawValue
     }
 
-    /// Nobody: the absent leader, the vote not yet given.
+    /// No node: used when there is no leader or no vote.
     package static let none = NodeID(rawValue: 0)
     /// The addressee of storage writes that have not reached the log yet (asynchronous storage).
     package static let localAppendThread = NodeID(rawValue: .max)
@@ -23,7 +23,7 @@ package struct NodeID: RawRepresentable, Hashable, Comparable, Sendable, CustomS
     }
 }
 
-/// The number of an election period; it never falls on one node.
+/// A Raft term. It never decreases on a node.
 package struct Term: RawRepresentable, Hashable, Comparable, Sendable, CustomStringConvertible {
     package var rawValue: UInt64
 

@@ -1,5 +1,5 @@
-/// The appends that are on their way to one follower: for each the last index in it and its bytes.
-/// A ring that grows as it is used, up to the limit of messages; also limited in bytes.
+/// The in-flight appends to one follower, each with its last index and size. A ring buffer that
+/// grows on demand, limited in both messages and bytes.
 package struct Inflights: Sendable {
     private struct Flight {
         var last: LogIndex
@@ -26,7 +26,7 @@ package struct Inflights: Sendable {
         count == maxMessages || bytes >= maxBytes
     }
 
-    /// Notes a message that ends at `last`, which must not be before that of an earlier one.
+    /// Records a message that ends at `last`, which must not be below that of an earlier one.
     package mutating func add(last: LogIndex, bytes size: Int) {
         invariant(!isFull, "cannot add to a full inflight window")
         if count == ring.count { grow() }
@@ -36,7 +36,7 @@ package struct Inflights: Sendable {
         bytes += size
     }
 
-    /// The follower has everything up to `index`.
+    /// Releases the messages that the follower has acknowledged, up to `index`.
     package mutating func free(upTo index: LogIndex) {
         while count > 0, ring[start].last <= index {
             bytes -= ring[start].bytes
@@ -52,7 +52,7 @@ package struct Inflights: Sendable {
         bytes = 0
     }
 
-    /// Makes room for more, the oldest flight first again.
+    /// Enlarges the ring and moves the oldest message to the front.
     private mutating func grow() {
         let size = min(max(4, ring.count * 2), maxMessages)
         var larger = Array(ring[start...] + ring[..<start])

@@ -2,23 +2,22 @@
 package enum LogError: Error, Hashable, Sendable {
     /// The index lies before the first entry that is kept.
     case compacted
-    /// The index lies behind the last entry.
+    /// The index is after the last entry.
     case unavailable
-    /// The snapshot is not newer than the one that is there.
+    /// The snapshot is not newer than the current one.
     case snapshotOutOfDate
 }
 
-/// The entries that a node may read: all that its storage has been given and that is not compacted
-/// away, in memory, with the newest snapshot's description and the hard state. The owner of the
-/// node appends to it what a `Ready` (or the append thread's message) hands over.
+/// Raft's in-memory storage, like etcd's `MemoryStorage`: the uncompacted entries, the latest
+/// snapshot metadata and the hard state. The node's owner appends the entries from each `Ready` or
+/// storage message.
 ///
-///     compacted   entries
-///     ... 9 10 |  11 12 13        firstIndex 11, lastIndex 13; the term of 10 is still known
+/// After compacting to 10, `firstIndex` is 11 and the term of entry 10 is still known.
 ///
-/// Owned by one loop; it is a class because the node reads what its owner writes.
+/// Owned by one event loop. It is a class because the node reads what its owner writes.
 package final class MemoryLog {
-    /// What stands in for the log before some index, at or before the last compacted one or after
-    /// it; sent to a follower that needs entries which are gone. Index 0: there is none.
+    /// The latest snapshot, sent to followers that need compacted entries. Its index may be on
+    /// either side of the compacted index, and is 0 if there is no snapshot.
     package var snapshot: Snapshot
     /// The last durable one; read by a node only when it starts.
     package var hardState: HardState
@@ -27,7 +26,7 @@ package final class MemoryLog {
     private var compactedTerm: Term
     private var entries: [Entry] = []
 
-    /// A log that begins behind `snapshot`; without one, at index 1.
+    /// Creates a log that starts after `snapshot`, or at index 1 without one.
     package init(snapshot: Snapshot = Snapshot(), hardState: HardState = HardState()) {
         self.snapshot = snapshot
         self.hardState = hardState
@@ -35,13 +34,13 @@ package final class MemoryLog {
         compactedTerm = snapshot.term
     }
 
-    /// The first index of which the entry is kept; one behind `lastIndex` when none is.
+    /// The index of the first retained entry; `lastIndex + 1` if there is none.
     package var firstIndex: LogIndex { compactedIndex + 1 }
 
     /// The last index, compacted or not; 0 for an empty log.
     package var lastIndex: LogIndex { compactedIndex + UInt64(entries.count) }
 
-    /// The term of the entry at `index`, also of the last compacted one.
+    /// The term of the entry at `index`, which may be the last compacted entry.
     package func term(at index: LogIndex) throws(LogError) -> Term {
         if index == compactedIndex { return compactedTerm }
         if index < compactedIndex { throw .compacted }
@@ -62,8 +61,7 @@ package final class MemoryLog {
         return Array(wanted.prefix(encodedWithin: maxSize))
     }
 
-    /// Puts entries behind the others; from their first index on they replace what was there.
-    /// What is compacted already is passed over.
+    /// Appends entries, overwriting any from their first index on. Skips those already compacted.
     package func append(_ new: [Entry]) {
         guard let first = new.first, let last = new.last else { return }
         if last.index < firstIndex { return }
@@ -89,7 +87,7 @@ package final class MemoryLog {
         compactedIndex = index
     }
 
-    /// Replaces everything by a snapshot that came from the leader.
+    /// Replaces the whole log with a snapshot from the leader.
     package func apply(_ snapshot: Snapshot) throws(LogError) {
         if snapshot.index <= self.snapshot.index { throw .snapshotOutOfDate }
         self.snapshot = snapshot
@@ -98,7 +96,7 @@ package final class MemoryLog {
         entries = []
     }
 
-    /// Notes that the state machine has been saved as of `index`; nothing is compacted by that.
+    /// Records that the state machine has been saved as of `index`. Does not compact the log.
     package func createSnapshot(
         index: LogIndex,
         confState: ConfState,
@@ -128,7 +126,6 @@ extension ArraySlice<Entry> {
 }
 
 extension Sequence<Entry> {
-    /// The encoded bytes of all of them.
     var encodedSize: Int { reduce(0) { $0 + $1.encodedSize } }
 
     /// The bytes of all commands, without index and term.

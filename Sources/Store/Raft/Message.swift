@@ -1,4 +1,4 @@
-/// What one node says to another, or to its own storage threads (`raftpb.Message`).
+/// A message to another node or to the node's own storage threads (`raftpb.Message`).
 package struct Message: Hashable, Sendable {
     /// Raw values are raftpb's `MessageType`.
     package enum Kind: UInt64, Hashable, Sendable, CaseIterable {

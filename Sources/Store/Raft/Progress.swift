@@ -1,30 +1,30 @@
-/// One node's log as the leader knows it, and what may be sent to it.
+/// The leader's view of one node's log, and the flow control for that node.
 ///
 /// Invariant: match < next. Entries in between are in flight.
 package struct Progress: Sendable {
     package enum State: Hashable, Sendable {
-        /// Where the follower's log agrees is not known: one append at a time, until one succeeds.
+        /// The follower's match index is unknown: send one append at a time until one succeeds.
         case probe
         /// Appends are sent ahead of their acknowledgements, as far as the window allows.
         case replicate
-        /// Its log ends before ours begins: a snapshot is on its way and nothing else.
+        /// The follower needs compacted entries: a snapshot is in flight, and no appends are sent.
         case snapshot
     }
 
     package let id: NodeID
     package internal(set) var isLearner: Bool
-    /// The highest index up to which its log is known to be ours.
+    /// The highest index at which the node's log is known to match the leader's.
     package private(set) var match: LogIndex
     /// The index of the next entry to send.
     package private(set) var next: LogIndex
     package private(set) var state = State.probe
     /// In state `snapshot`, the index of the snapshot that has been sent.
     package private(set) var pendingSnapshot = LogIndex.zero
-    /// It has been heard from since the last quorum check.
+    /// Whether the node has responded since the last quorum check.
     package internal(set) var recentActive: Bool
     package private(set) var inflights: Inflights
 
-    /// Nothing is sent until an answer, of a heartbeat at least, has come.
+    /// Appends are paused until a response arrives, at least to a heartbeat.
     private var flowPaused = false
     /// The highest commit index sent that the follower can have made use of.
     private var sentCommit = LogIndex.zero
@@ -58,7 +58,7 @@ extension Progress {
         inflights.reset()
     }
 
-    /// Starts again behind what is known, or behind the snapshot if one was on its way.
+    /// Restarts probing after `match`, or after the pending snapshot if there is one.
     mutating func becomeProbe() {
         let snapshot = state == .snapshot ? pendingSnapshot : .zero
         enter(.probe)
@@ -78,7 +78,7 @@ extension Progress {
         sentCommit = index
     }
 
-    /// The snapshot did not arrive: the probe must not start behind it.
+    /// Call when the snapshot failed, so that probing does not start after it.
     mutating func forgetSnapshot() {
         pendingSnapshot = .zero
     }
@@ -90,7 +90,7 @@ extension Progress {
 
 // MARK: - Sending
 extension Progress {
-    /// Notes an append with `count` entries of `bytes` in sum, the first of them at `next`.
+    /// Records an append of `count` entries totalling `bytes`, starting at `next`.
     mutating func sentEntries(_ count: Int, bytes: Int) {
         switch state {
         case .replicate:
@@ -117,9 +117,9 @@ extension Progress {
     }
 }
 
-// MARK: - Answers
+// MARK: - Responses
 extension Progress {
-    /// The follower has everything up to `index`. False when that is no news.
+    /// Records that the follower has all entries up to `index`. Returns false if that was known.
     mutating func acknowledge(_ index: LogIndex) -> Bool {
         if index <= match { return false }
         match = index
@@ -132,14 +132,14 @@ extension Progress {
         inflights.free(upTo: index)
     }
 
-    /// The follower refused the append behind `rejected`; it may agree up to `hint`. False when
-    /// the refusal is of an old message and says nothing.
+    /// Lowers `next` after the follower rejected the append following `rejected`; its log may match
+    /// up to `hint`. Returns false if the rejection is stale.
     mutating func retreat(rejected: LogIndex, hint: LogIndex) -> Bool {
         if state == .replicate {
             if rejected <= match { return false }
             next = match + 1
         } else {
-            // While probing there is one message, so only its refusal counts.
+            // Only one probe is in flight, so a rejection of any other index is stale.
             if next - 1 != rejected { return false }
             next = max(min(rejected, hint + 1), match + 1)
             flowPaused = false

@@ -1,8 +1,8 @@
-/// What a node knows of its group: who is in it, how far each one's log is (kept up to date by a
-/// leader), and who has voted (for a candidate).
+/// Tracks the group's configuration, each node's progress (on a leader) and the votes received (on
+/// a candidate).
 package struct ProgressTracker: Sendable {
     package var configuration = GroupConfiguration()
-    /// In ascending order of id: everything that goes to all goes in this order.
+    /// Sorted by ID, which is also the order of broadcasts.
     package var progress: [Progress] = []
     private var votes: [(id: NodeID, granted: Bool)] = []
 
@@ -18,12 +18,12 @@ package struct ProgressTracker: Sendable {
         Inflights(maxMessages: maxInflightMessages, maxBytes: maxInflightBytes)
     }
 
-    /// Where in `progress` a node is; nil when it is not of the group.
+    /// The node's position in `progress`; nil if it is not in the group.
     func position(of id: NodeID) -> Int? {
         progress.firstIndex { $0.id == id }
     }
 
-    /// There is one voter, and no change is under way.
+    /// Whether there is a single voter and the configuration is not joint.
     var isSingleton: Bool {
         configuration.voters.incoming.ids.count == 1 && !configuration.voters.isJoint
     }
@@ -46,7 +46,7 @@ package struct ProgressTracker: Sendable {
         votes.removeAll(keepingCapacity: true)
     }
 
-    /// Counts a vote, the first of each node, and says what they decide.
+    /// Records a node's first vote and returns the election's result so far.
     mutating func record(vote granted: Bool, of id: NodeID) -> Verdict {
         if !votes.contains(where: { $0.id == id }) { votes.append((id, granted)) }
         return configuration.voters.verdict { id in
@@ -54,7 +54,7 @@ package struct ProgressTracker: Sendable {
         }
     }
 
-    /// Everybody starts from nothing, as a new term demands; `own` has all of its own log.
+    /// Resets all progress for a new term. Only `own` keeps a match index, `lastIndex`.
     mutating func restart(lastIndex: LogIndex, own: NodeID) {
         for position in progress.indices {
             let old = progress[position]

@@ -1,10 +1,8 @@
-/// How an election stands.
+/// The result of a vote so far.
 package enum Verdict: Hashable, Sendable {
-    /// The votes that are missing will decide.
     case pending
-    /// A quorum said no, or can no longer say yes.
+    /// A quorum can no longer be reached.
     case lost
-    /// A quorum said yes.
     case won
 }
 
@@ -37,11 +35,11 @@ package struct MajorityQuorum: Hashable, Sendable {
         ids.removeAll { $0 == id }
     }
 
-    /// The largest index that more than half have; a voter that has said nothing has 0.
+    /// The highest index that a majority has. A voter that has acknowledged nothing counts as 0.
     package func committedIndex(_ acknowledged: (NodeID) -> LogIndex?) -> LogIndex {
         let count = ids.count
         if count == 0 { return LogIndex(rawValue: .max) }
-        // Sorted in ascending order, the value that is followed by half of them is on a majority.
+        // In ascending order, the value at this position is the highest that a majority has.
         let place = count - (count / 2 + 1)
         if count > Self.smallCount {
             return ids.map { acknowledged($0) ?? .zero }.sorted()[place]
@@ -60,7 +58,6 @@ package struct MajorityQuorum: Hashable, Sendable {
         return sorted[place]
     }
 
-    /// What the votes cast so far decide.
     package func verdict(_ vote: (NodeID) -> Bool?) -> Verdict {
         if ids.isEmpty { return .won }
         var yes = 0

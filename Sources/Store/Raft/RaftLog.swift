@@ -1,9 +1,9 @@
-/// The whole log of a node: what its storage has, then what is not stable yet.
+/// A node's whole log: the stable entries in storage, followed by the unstable ones.
 ///
-///     applied <= applying <= committed <= lastIndex
+/// Invariant: applied <= applying <= committed <= lastIndex.
 ///
-/// `applying` is what has been handed out to be applied. With asynchronous storage an entry is
-/// handed out only when it is on this node's own disk, unless `appliesUnstable` is set.
+/// `applying` is the last index handed out to be applied. With asynchronous storage, an entry is
+/// handed out only once it is on this node's disk, unless `appliesUnstable` is set.
 struct RaftLog {
     private let storage: MemoryLog
     private(set) var unstable: UnstableLog
@@ -49,7 +49,7 @@ extension RaftLog {
         self.term(at: index) == term
     }
 
-    /// Whether a log that ends so has at least what this one has, by the rule of elections.
+    /// Whether a log that ends at this term and index is at least as up to date as this one.
     func isUpToDate(term: Term, index: LogIndex) -> Bool {
         let ownTerm = lastTerm
         return term > ownTerm || (term == ownTerm && index >= lastIndex)
@@ -76,7 +76,7 @@ extension RaftLog {
         }
         let cut = min(to, unstable.offset)
         guard var found = try? storage.entries(from: from, to: cut, maxSize: maxSize) else {
-            // The storage is always ahead of what has been compacted as far as we know.
+            // `firstIndex` was checked above, so the storage must have these entries.
             fatalError("entries \(from)..<\(cut) are unavailable from storage")
         }
         let isCut = UInt64(found.count) < cut.rawValue - from.rawValue
@@ -133,8 +133,8 @@ extension RaftLog {
         unstable.append(entries[...])
     }
 
-    /// Appends a leader's entries that follow `prevIndex`; nil when the logs do not agree there,
-    /// else the last index on which they now do.
+    /// Appends a leader's entries after `prevIndex`. Returns the last matching index, or nil if the
+    /// logs conflict at `prevIndex`.
     mutating func append(
         _ entries: [Entry],
         behind prevIndex: LogIndex,
@@ -163,7 +163,7 @@ extension RaftLog {
         committed = index
     }
 
-    /// Sets what the hard state says at start.
+    /// Restores the commit index from the hard state at startup.
     mutating func restoreCommit(_ index: LogIndex) {
         invariant(
             committed <= index && index <= lastIndex,
@@ -202,7 +202,7 @@ extension RaftLog {
     }
 
     func hasCommittedEntries(allowUnstable: Bool) -> Bool {
-        // A snapshot must be in place before anything behind it is applied.
+        // A pending snapshot must be installed before later entries are applied.
         !applyingPaused && unstable.snapshot == nil
             && applying < maxAppliable(allowUnstable: allowUnstable)
     }
@@ -224,7 +224,7 @@ extension RaftLog {
         invariant(applying < index && index <= committed, "applying index \(index) is out of range")
         applying = index
         applyingSize += size
-        // Paused also when the limit cut the page short: the next would be as small as can be.
+        // Also pause if the limit truncated this batch, since the next would be tiny.
         applyingPaused =
             applyingSize >= maxApplyingSize
             || index < maxAppliable(allowUnstable: allowUnstable)

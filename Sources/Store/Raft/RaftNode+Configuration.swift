@@ -1,58 +1,56 @@
-/// A configuration with which no node can run.
+/// An invalid `RaftNode.Configuration`.
 package enum ConfigurationError: Error, Hashable, Sendable {
     case noID
-    /// The election timeout must be longer than the heartbeat interval, and that positive.
+    /// The heartbeat interval must be positive and shorter than the election timeout.
     case ticks(election: Int, heartbeat: Int)
     case noInflightMessages
     /// A window in bytes must have room for one message of the largest size.
     case inflightBytes(Int, belowMessageSize: Int)
-    /// Leases come from the quorum check.
+    /// Lease-based reads require `checkQuorum`.
     case leaseWithoutCheckQuorum
     /// The log's snapshot does not describe a possible group.
     case confState(ConfChangeError)
 }
 
 extension RaftNode {
-    /// How a node is set up. Times are in ticks, sizes in bytes.
+    /// Times are in ticks, sizes in bytes.
     package struct Configuration {
         package var id: NodeID
-        /// Holds what the node had before it was stopped: the group in `snapshot.confState`, the
-        /// hard state, the entries.
+        /// The state recovered from disk: the group in `snapshot.confState`, the hard state and the
+        /// entries.
         package var log: MemoryLog
-        /// What the state machine has applied already; it is not handed out again.
+        /// The state machine's applied index. Entries up to it are not handed out again.
         package var applied: LogIndex
-        /// A follower campaigns after `electionTicks` to twice as many without its leader.
+        /// A follower campaigns after between one and two times this many ticks without a leader.
         package var electionTicks: Int
         package var heartbeatTicks: Int
-        /// Storage work leaves as messages to the local threads, and their answers come back by
-        /// `step`.
+        /// Storage work is emitted as messages to the local threads, whose responses go to `step`.
         package var asyncStorageWrites: Bool
         /// With asynchronous storage, committed entries are handed out before they are on this
         /// node's disk. The owner must not persist their effects beyond `stableIndex`.
         package var appliesUnstable = false
-        /// Of the entries of one append; one entry may be larger.
+        /// Limits the entries of one append. A single entry may be larger.
         package var maxSizePerMessage: Int
-        /// Of the committed entries that are handed out and not yet applied.
+        /// Limits the committed entries that are handed out and not yet applied.
         package var maxCommittedSizePerReady: Int
-        /// Of commands in a leader's log that are not applied yet; beyond it proposals are
-        /// dropped.
+        /// Limits the unapplied payload in a leader's log. Proposals beyond it are dropped.
         package var maxUncommittedSize: Int
-        /// Of appends on their way to one follower.
+        /// Limits the in-flight appends to one follower.
         package var maxInflightMessages: Int
         package var maxInflightBytes: Int
         /// A leader that has not heard from a quorum for an election timeout steps down, and a
         /// follower that has heard from its leader in that time does not vote.
         package var checkQuorum: Bool
-        /// Ask before disturbing the group with a new term.
+        /// Enables the PreVote phase, so that a node does not disrupt the group with a new term.
         package var preVote: Bool
         package var readOnly: ReadOnlyMode
         /// A follower drops proposals instead of passing them to its leader.
         package var disableProposalForwarding: Bool
         /// Lets every configuration change into the log; the proposer has checked it.
         package var disableConfChangeValidation: Bool
-        /// A leader that is removed or demoted steps down when it applies that.
+        /// A leader steps down when it applies its own removal or demotion.
         package var stepDownOnRemoval: Bool
-        /// Decides all randomized election timeouts.
+        /// Seeds the randomized election timeouts.
         package var seed: UInt64
 
         package init(

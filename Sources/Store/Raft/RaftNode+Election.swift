@@ -1,7 +1,7 @@
 // MARK: - Roles
 extension RaftNode {
-    /// The context of a vote request that must not be refused because of a lease: the leader
-    /// itself has asked for the election.
+    /// The context of a vote request that overrides the leader lease, because the leader itself
+    /// asked for the election.
     static let transferContext = Array("CampaignTransfer".utf8)
 
     mutating func becomeFollower(term: Term, leader: NodeID) {
@@ -35,15 +35,15 @@ extension RaftNode {
         }
         tracker.progress[own].becomeReplicate()
         tracker.progress[own].recentActive = true
-        // There may be a change among the entries that are not applied: none is proposed until
-        // they are. Looking for it could mean reading much of the log.
+        // The unapplied entries may include a conf change, so block new ones until they are
+        // applied. Searching for it could mean reading much of the log.
         pendingConfIndex = log.lastIndex
         // Entries of former terms are committed only together with one of this term.
         let isAppended = append([Entry(term: .zero, index: .zero)])
         invariant(isAppended, "the new leader's empty entry was dropped")
     }
 
-    /// What a change of role or term forgets.
+    /// Resets the state that does not survive a change of role or term.
     private mutating func restart(term: Term) {
         invariant(term >= self.term, "term cannot decrease from \(self.term) to \(term)")
         if term != self.term {
@@ -69,28 +69,28 @@ extension RaftNode {
     private enum Campaign {
         case preElection
         case election
-        /// The leader hands over; no pre-vote is needed, nobody is cut off.
+        /// A leadership transfer. It skips the pre-vote, since the node is not partitioned.
         case transfer
     }
 
-    /// A voter that is not waiting for a snapshot to be installed.
+    /// Whether this node is a voter with no snapshot waiting to be installed.
     var isPromotable: Bool {
         guard let own = tracker.position(of: id) else { return false }
         return !tracker.progress[own].isLearner && log.unstable.snapshot == nil
     }
 
-    /// Asks for an election, as if the leader had not been heard from.
+    /// Starts an election, as if the election timeout had passed.
     package mutating func campaign() {
         startCampaign(configuration.preVote ? .preElection : .election)
     }
 
-    /// The leader has asked this node to take over.
+    /// Starts an election at the leader's request.
     mutating func campaignForTransfer() {
         startCampaign(.transfer)
     }
 
     private mutating func startCampaign(_ campaign: Campaign) {
-        // A change that is committed but not applied could make this the wrong group to ask.
+        // A committed but unapplied conf change may have changed the set of voters.
         if role == .leader || !isPromotable || log.hasUnappliedConfChange { return }
         run(campaign)
     }
@@ -110,7 +110,7 @@ extension RaftNode {
         }
         for voter in tracker.configuration.voters.ids {
             if voter == id {
-                // The own vote counts when it is on disk, as everybody else's.
+                // Like any other vote, the node's own counts only once it is on disk.
                 send(Message(kind: response, to: id, term: campaignTerm))
                 continue
             }
@@ -144,7 +144,7 @@ extension RaftNode {
             .voteResponse where role == .candidate:
             count(message)
         default:
-            // Among others votes that were cast in the other kind of campaign.
+            // Ignore everything else, including votes from the other kind of campaign.
             break
         }
     }
@@ -157,7 +157,7 @@ extension RaftNode {
             becomeLeader()
             broadcastAppend()
         case .lost:
-            // A pre-vote's answer may carry the future term; this node stays in its own.
+            // A pre-vote response may carry the future term, so keep the current one.
             becomeFollower(term: term, leader: .none)
         case .pending:
             break
@@ -167,8 +167,8 @@ extension RaftNode {
 
 // MARK: - Votes
 extension RaftNode {
-    /// Decides on somebody's candidacy. Learners vote too: the candidate may know of a promotion
-    /// that has not reached this node.
+    /// Responds to a vote or pre-vote request. Learners vote too: the candidate may know of a
+    /// promotion that has not reached this node.
     mutating func answerVote(_ message: Message) {
         let isFree =
             vote == message.from
@@ -180,7 +180,7 @@ extension RaftNode {
             Message(
                 kind: message.kind == .vote ? .voteResponse : .preVoteResponse,
                 to: message.from,
-                // A granted pre-vote is for the term asked about, else it would be stale there.
+                // A granted pre-vote carries the requested term, or the candidate would drop it.
                 term: isGranted ? message.term : term,
                 reject: !isGranted
             )

@@ -17,7 +17,7 @@ extension RaftNode {
         case .transferLeader, .readIndex:
             if leader != .none { passToLeader(message) }
         case .forgetLeader:
-            // With leases somebody else's read may rely on this node following.
+            // Lease-based reads on the leader rely on this node not voting for another.
             if configuration.readOnly != .leaseBased { leader = .none }
         case .timeoutNow:
             campaignForTransfer()
@@ -54,7 +54,7 @@ extension RaftNode {
             (message.index, message.logTerm) = (log.committed, term)
         }
         if message.index < log.committed {
-            // What lies before the commit index agrees with every leader's log.
+            // Entries up to the commit index match every leader's log.
             send(Message(kind: .appendResponse, to: message.from, index: log.committed))
             return
         }
@@ -68,8 +68,8 @@ extension RaftNode {
             send(Message(kind: .appendResponse, to: message.from, index: last))
             return
         }
-        // The leader's log has terms up to `logTerm` there, so all entries here of later terms
-        // cannot agree: hint at the one before them, to save as many round trips.
+        // The leader's terms there are at most `logTerm`, so local entries of later terms cannot
+        // match. Hint at the entry before them, to save a round trip for each.
         let hint = log.conflictPoint(
             before: min(message.index, log.lastIndex),
             term: message.logTerm
@@ -102,17 +102,17 @@ extension RaftNode {
         )
     }
 
-    /// Makes the snapshot the beginning of the log. False when it is of no use.
+    /// Restarts the log from a snapshot. Returns false if the snapshot is not needed or not usable.
     private mutating func restore(_ snapshot: Snapshot) -> Bool {
         invariant(role == .follower, "cannot restore a snapshot as \(role)")
         if snapshot.index <= log.committed { return false }
         let state = snapshot.confState
-        // Much relies on a node finding itself in the group.
+        // Much of the code assumes that a node is in its own configuration.
         guard (state.voters + state.learners + state.votersOutgoing).contains(id) else {
             return false
         }
         if log.matches(term: snapshot.term, at: snapshot.index) {
-            // All of it is in the log already; only that it is committed is news.
+            // The log already has these entries, so only advance the commit index.
             log.commitTo(snapshot.index)
             return false
         }

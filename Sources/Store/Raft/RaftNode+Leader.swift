@@ -29,8 +29,8 @@ extension RaftNode {
         }
     }
 
-    /// Commits what a quorum has, if it ends with an entry of this term: those of former terms
-    /// could still be replaced.
+    /// Commits the quorum's index if its entry is of the current term. Entries of earlier terms
+    /// could still be overwritten.
     mutating func advanceCommit() -> Bool {
         let index = tracker.committed
         guard index > log.committed, log.matches(term: term, at: index) else { return false }
@@ -54,7 +54,7 @@ extension RaftNode {
         case .probe:
             tracker.progress[peer].becomeReplicate()
         case .snapshot where tracker.progress[peer].match + 1 >= log.firstIndex:
-            // Whatever snapshot it has installed, the log can take it from there.
+            // Whichever snapshot the follower installed, it can continue from the log.
             tracker.progress[peer].becomeProbe()
             tracker.progress[peer].becomeReplicate()
         case .snapshot:
@@ -79,14 +79,11 @@ extension RaftNode {
         }
     }
 
-    /// The logs do not agree where the append was to go; go back as far as is certainly needed.
+    /// Handles a rejected append by moving `next` back past every index that cannot match.
     ///
-    ///     index        1 2 3 4 5 6 7 8 9
-    ///     leader       1 3 3 3 5 5 5 5 5      the probe behind 9 is refused with
-    ///     follower     1 1 1 1 2 2            hint 6 and term 2 there
-    ///
-    /// At 6 down to 2 the leader's terms are larger than 2 and the follower's are not, so the next
-    /// probe is behind 1.
+    /// Example: the leader's terms are 1 3 3 3 5 5 5 5 5 and the follower's are 1 1 1 1 2 2. The
+    /// probe after index 9 is rejected with hint 6 and term 2. The leader's terms at 2...6 are
+    /// above 2 and the follower's are not, so the next probe is after index 1.
     private mutating func handleRejection(_ message: Message, of peer: Int) {
         var hint = message.rejectHint
         if message.logTerm > .zero {
@@ -100,8 +97,8 @@ extension RaftNode {
     private mutating func handleHeartbeatResponse(_ message: Message, of peer: Int) {
         tracker.progress[peer].recentActive = true
         tracker.progress[peer].resume()
-        // Through a full window this sends an empty append: if all that filled it was lost, the
-        // answer shows it. A probed node that has everything is found out the same way.
+        // With a full window this sends an empty append, whose response shows whether the in-flight
+        // appends were lost. It also ends the probing of a node that is up to date.
         if tracker.progress[peer].match < log.lastIndex || tracker.progress[peer].state == .probe {
             sendAppend(to: peer)
         }
@@ -112,12 +109,12 @@ extension RaftNode {
         guard tracker.progress[peer].state == .snapshot else { return }
         if failed { tracker.progress[peer].forgetSnapshot() }
         tracker.progress[peer].becomeProbe()
-        // Wait for the answer that follows a snapshot, or for a heartbeat's to try again.
+        // Wait for the response to the snapshot, or for a heartbeat response before retrying.
         tracker.progress[peer].pause()
     }
 
     private mutating func handleUnreachable(_ peer: Int) {
-        // Appends that were sent ahead are probably lost.
+        // The pipelined appends are probably lost.
         if tracker.progress[peer].state == .replicate { tracker.progress[peer].becomeProbe() }
     }
 
@@ -126,7 +123,7 @@ extension RaftNode {
         if tracker.progress[peer].isLearner || transferee == leadTransferee { return }
         leadTransferee = .none
         if transferee == id { return }
-        // It has an election timeout to take over.
+        // The transferee has one election timeout to take over.
         electionElapsed = 0
         leadTransferee = transferee
         if tracker.progress[peer].match == log.lastIndex {
@@ -137,25 +134,25 @@ extension RaftNode {
     }
 }
 
-// MARK: - What the owner tells a leader
+// MARK: - Calls from the node's owner
 extension RaftNode {
-    /// Asks the leader, through this node or directly, to hand over to a voter.
+    /// Asks the leader to transfer leadership to a voter. A follower forwards the request.
     package mutating func transferLeadership(to transferee: NodeID) {
         handleLocal(Message(kind: .transferLeader, from: transferee))
     }
 
-    /// Makes a follower look for another leader as if it had none, in the same term: it grants
-    /// pre-votes and votes, and campaigns at its election timeout. Ignored with lease-based reads.
+    /// Makes a follower forget its leader without changing its term: it grants pre-votes and votes,
+    /// and campaigns at its election timeout. Ignored with lease-based reads.
     package mutating func forgetLeader() {
         handleLocal(Message(kind: .forgetLeader))
     }
 
-    /// The last message to a node could not be delivered.
+    /// Reports that the last message to a node could not be delivered.
     package mutating func reportUnreachable(_ peer: NodeID) {
         handleLocal(Message(kind: .unreachable, from: peer))
     }
 
-    /// The snapshot that was sent to a node has arrived there, or has not.
+    /// Reports whether a snapshot reached a node.
     package mutating func reportSnapshot(_ peer: NodeID, failed: Bool) {
         handleLocal(Message(kind: .snapshotStatus, from: peer, reject: failed))
     }

@@ -1,6 +1,6 @@
 extension RaftNode {
-    /// Applies a committed configuration change, as every node must with every one that comes in
-    /// `committedEntries`. One that was found invalid is applied with nodes set to `.none`.
+    /// Applies a committed configuration change. Call for every one in `committedEntries`; pass an
+    /// invalid one with its nodes set to `.none`.
     package mutating func apply(_ change: ConfChangeV2) -> ConfState {
         let changed = Result { () throws(ConfChangeError) in
             try ConfChanger(tracker, lastIndex: log.lastIndex).applying(change)
@@ -8,7 +8,7 @@ extension RaftNode {
         switch changed {
         case .success(let outcome): return switchTo(outcome)
         case .failure(let error):
-            // The log is the same everywhere, and so must be what is made of it.
+            // Every node must apply the same changes, so this one cannot be skipped.
             fatalError("cannot apply committed configuration change \(change): \(error)")
         }
     }
@@ -17,7 +17,7 @@ extension RaftNode {
         apply(change.v2)
     }
 
-    /// Goes on with another configuration.
+    /// Installs a new configuration.
     mutating func switchTo(_ outcome: ConfChanger.Outcome) -> ConfState {
         (tracker.configuration, tracker.progress) = outcome
         let state = tracker.configuration.confState
@@ -30,7 +30,7 @@ extension RaftNode {
         }
         if state.voters.isEmpty { return state }
         if advanceCommit() {
-            // A smaller quorum has more.
+            // The new quorum has committed more entries.
             broadcastAppend()
         } else {
             // New nodes need not wait for the next heartbeat.

@@ -10,8 +10,8 @@ extension RaftNode {
         try propose(datas.map { Entry(term: .zero, index: .zero, data: $0) })
     }
 
-    /// Proposes a change of the configuration in the form that etcd's log holds. One that is not
-    /// possible now becomes an empty entry.
+    /// Proposes a configuration change in etcd's log format. If it is not allowed now, it becomes
+    /// an empty entry.
     package mutating func propose(_ change: ConfChange) throws(ProposalDropped) {
         let data = change.encoded()
         try propose([Entry(term: .zero, index: .zero, kind: .confChange, data: data)])
@@ -30,7 +30,7 @@ extension RaftNode {
         }
     }
 
-    /// As a leader, appends what was proposed here or passed on by a follower.
+    /// On the leader, appends local or forwarded proposals.
     mutating func append(proposals: [Entry]) throws(ProposalDropped) {
         invariant(
             role == .leader && !proposals.isEmpty,
@@ -43,7 +43,7 @@ extension RaftNode {
             if mayEnterLog(entries[place]) {
                 pendingConfIndex = log.lastIndex + UInt64(place + 1)
             } else {
-                // An empty entry in its place keeps the others where they are.
+                // Replace it with an empty entry, so that the other entries keep their indexes.
                 entries[place] = Entry(term: .zero, index: .zero)
             }
         }
@@ -51,8 +51,8 @@ extension RaftNode {
         broadcastAppend()
     }
 
-    /// Whether a configuration change fits the configuration: one at a time, and a joint one is
-    /// left before it is changed.
+    /// Whether a configuration change is allowed now: only one may be pending, and a joint
+    /// configuration must be left first.
     private func mayEnterLog(_ entry: Entry) -> Bool {
         if configuration.disableConfChangeValidation { return true }
         guard let change = entry.confChange else {
@@ -62,8 +62,8 @@ extension RaftNode {
         return !isPending && tracker.configuration.voters.isJoint == change.changes.isEmpty
     }
 
-    /// Gives entries their places at the end of the own log. False when there is too much that is
-    /// not applied; empty entries are always let in.
+    /// Assigns the term and indexes to entries and appends them. Returns false if that would exceed
+    /// `maxUncommittedSize`; empty entries are always accepted.
     mutating func append(_ entries: consuming [Entry]) -> Bool {
         let size = entries.payloadSize
         let total = uncommittedSize + size

@@ -1,7 +1,7 @@
 extension RaftNode {
-    /// Asks for an index such that a state machine which has applied it can answer a linearizable
-    /// read. The answer is a `ReadState` with the same context; there is none when no leader is
-    /// known, or when the leader changes: ask again.
+    /// Requests the index that must be applied before a linearizable read. The result is a
+    /// `ReadState` with the same context. There is none if no leader is known or the leader
+    /// changes, so the caller must retry.
     package mutating func readIndex(context: [UInt8]) {
         let entry = Entry(term: .zero, index: .zero, data: context)
         let message = Message(kind: .readIndex, entries: [entry])
@@ -19,15 +19,14 @@ extension RaftNode {
         if log.matches(term: term, at: log.committed) {
             confirmLeadership(for: message)
         } else {
-            // Until an entry of this term is committed the leader does not know what is.
+            // The leader's commit index is unreliable until an entry of its term is committed.
             pendingReads.append(message)
         }
     }
 
     private mutating func confirmLeadership(for message: Message) {
-        // Upstream asks nobody as soon as there is one voter, even one that has committed nothing
-        // yet, or a leader that was removed and left another as the only voter: both may know less
-        // than was acknowledged.
+        // Upstream skips the quorum check whenever there is one voter, even if that voter has
+        // committed nothing yet or this leader was removed. Either may miss acknowledged writes.
         if tracker.isSingleton, tracker.configuration.voters.contains(id) {
             answer(message, at: log.committed)
             return
@@ -42,7 +41,7 @@ extension RaftNode {
         }
     }
 
-    /// The first entry of the term is committed.
+    /// Resumes the deferred reads once an entry of the current term is committed.
     mutating func releasePendingReads() {
         if pendingReads.isEmpty || !log.matches(term: term, at: log.committed) { return }
         let reads = pendingReads
@@ -50,7 +49,7 @@ extension RaftNode {
         for message in reads { confirmLeadership(for: message) }
     }
 
-    /// A heartbeat with a read's mark has been answered.
+    /// Handles a heartbeat response that carries a read's mark.
     mutating func confirmReads(_ response: Message) {
         if configuration.readOnly != .safe || response.context.isEmpty { return }
         let confirmations = readOnly.confirm(response.context, by: response.from)

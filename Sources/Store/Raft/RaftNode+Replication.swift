@@ -1,21 +1,21 @@
 /// Peers are given by their position in the tracker.
 extension RaftNode {
-    /// Sends everybody what is missing there, at least the commit index.
+    /// Sends every peer its missing entries, or at least the commit index.
     mutating func broadcastAppend() {
         for peer in tracker.progress.indices where tracker.progress[peer].id != id {
             sendAppend(to: peer)
         }
     }
 
-    /// Sends the next entries if the peer can take any; true when a message has been made. An
-    /// empty append tells the commit index and lets a probe go on.
+    /// Sends the next entries if flow control allows, and returns whether it sent a message. An
+    /// empty append carries the commit index and continues a probe.
     @discardableResult
     mutating func sendAppend(to peer: Int, evenIfEmpty: Bool = true) -> Bool {
         if tracker.progress[peer].isPaused { return false }
         let previous = tracker.progress[peer].next - 1
         guard let previousTerm = log.term(at: previous) else { return sendSnapshot(to: peer) }
 
-        // Nothing but a probe goes through a full window.
+        // With a full window, send only an empty probe.
         var entries: [Entry] = []
         if tracker.progress[peer].state != .replicate || !tracker.progress[peer].inflights.isFull {
             guard
@@ -39,7 +39,7 @@ extension RaftNode {
         return true
     }
 
-    /// For a peer that needs entries which are compacted away.
+    /// Sends a snapshot to a peer that needs compacted entries.
     private mutating func sendSnapshot(to peer: Int) -> Bool {
         // A snapshot is too much to send to a node that may be down.
         guard tracker.progress[peer].recentActive, let snapshot = log.snapshot else {
@@ -50,15 +50,14 @@ extension RaftNode {
         return true
     }
 
-    /// Reads that wait for a confirmation ride along.
+    /// The heartbeats also carry the mark of the newest pending read.
     mutating func broadcastHeartbeat() {
         broadcastHeartbeat(context: readOnly.newestMark)
     }
 
     mutating func broadcastHeartbeat(context: [UInt8]) {
         for peer in tracker.progress.indices where tracker.progress[peer].id != id {
-            // What the peer is not known to have must not be committed there: it could be other
-            // entries.
+            // Never commit past `match`: the peer may have different entries there.
             let commit = min(tracker.progress[peer].match, log.committed)
             tracker.progress[peer].sentCommit(commit)
             send(

@@ -1,8 +1,8 @@
 extension RaftNode {
-    /// Takes a message from another node or from this node's storage threads.
+    /// Processes a message from another node or from this node's storage threads.
     ///
-    /// A message that breaks the protocol is refused without changing anything. One that shows
-    /// that this node has lost what it had promised stops the process.
+    /// A message that violates the protocol is rejected without changing any state. One that shows
+    /// that this node has lost acknowledged entries stops the process.
     package mutating func step(_ message: Message) throws(StepError) {
         let isFromStorage =
             message.from == .localAppendThread || message.from == .localApplyThread
@@ -19,7 +19,7 @@ extension RaftNode {
         }
     }
 
-    /// What contradicts this node's own state.
+    /// Describes how the message contradicts this node's state, if it does.
     private func fault(in message: Message) -> String? {
         let isFromNobodyElse = message.from == id || message.from == .none
         if message.kind.isRequest, isFromNobodyElse {
@@ -43,7 +43,7 @@ extension RaftNode {
         }
     }
 
-    /// Settles whose term it is, then lets the role decide.
+    /// Compares the message's term with the node's, then dispatches by kind and role.
     mutating func handle(_ message: Message) throws(ProposalDropped) {
         if message.term > term {
             guard followNewTerm(of: message) else { return }
@@ -72,7 +72,7 @@ extension RaftNode {
         }
     }
 
-    /// A message of a later term ends this node's own. False when the message is to be ignored.
+    /// Handles a message with a higher term, usually by stepping down. Returns false to ignore it.
     private mutating func followNewTerm(of message: Message) -> Bool {
         switch message.kind {
         case .vote, .preVote:
@@ -80,12 +80,12 @@ extension RaftNode {
             let hasLease =
                 configuration.checkQuorum && leader != .none
                 && electionElapsed < configuration.electionTicks
-            // The leader was heard from lately: neither the term nor the vote goes elsewhere.
+            // The leader was heard from recently, so keep both the term and the vote.
             if hasLease, !isForced { return false }
-            // Asking whether an election would be won changes nobody's term.
+            // A pre-vote never changes the term.
             if message.kind == .vote { becomeFollower(term: message.term, leader: .none) }
         case .preVoteResponse where !message.reject:
-            // Granted for the term that we would campaign in.
+            // A granted pre-vote carries the term that this node would campaign in.
             break
         case .append, .heartbeat, .snapshot:
             becomeFollower(term: message.term, leader: message.from)
@@ -98,18 +98,18 @@ extension RaftNode {
     private mutating func answerOldTerm(of message: Message) {
         switch message.kind {
         case .heartbeat, .append:
-            // With either option a node whose term has run ahead (while it was cut off) can not
-            // get its leader's attention by asking for votes. So it answers the leader with its
-            // term: the leader steps down and the next election includes this node.
+            // With either option, a node whose term ran ahead during a partition cannot depose the
+            // leader by requesting votes. Reply with the higher term instead: the leader steps
+            // down, and the next election includes this node.
             if configuration.checkQuorum || configuration.preVote {
                 send(Message(kind: .appendResponse, to: message.from))
             }
         case .preVote:
-            // Not answering could lock up a group in which only some use pre-votes.
+            // Not replying could deadlock a group in which only some nodes use pre-votes.
             send(Message(kind: .preVoteResponse, to: message.from, term: term, reject: true))
         case .storageAppendResponse:
-            // The entries may have been replaced since, by equal ones even: see
-            // `storageAppendResponse`. A snapshot is committed and stays what it is.
+            // The entries may have been overwritten since, even by equal ones; see
+            // `storageAppendResponse`. A snapshot is committed and cannot change.
             if let snapshot = message.snapshot { installed(snapshot) }
         default:
             break
@@ -121,23 +121,23 @@ extension RaftNode {
         applied(to: snapshot.index, size: 0)
     }
 
-    /// The state machine has got to `index`.
+    /// Records that the state machine has applied up to `index`.
     mutating func applied(to index: LogIndex, size: Int) {
         let index = max(index, log.applied)
         log.applied(to: index, size: size)
         guard tracker.configuration.autoLeave, role == .leader, index >= pendingConfIndex else {
             return
         }
-        // An empty change ends the joint configuration. It may be dropped while leadership is
-        // being handed over; then the next leader does this, or this one with the next entry.
+        // An empty change leaves the joint configuration. If a leadership transfer drops it, the
+        // next leader proposes it, or this one does after applying the next entry.
         let entry = Entry(term: .zero, index: .zero, kind: .confChangeV2)
         _ = try? append(proposals: [entry])
     }
 }
 
-// MARK: - What a message may be
+// MARK: - Message validation
 extension Message.Kind {
-    /// Only ever given by a node to itself.
+    /// Whether this kind is never sent between nodes.
     fileprivate var isLocal: Bool {
         switch self {
         case .hup, .beat, .unreachable, .snapshotStatus, .checkQuorum, .storageAppend,
@@ -147,7 +147,7 @@ extension Message.Kind {
         }
     }
 
-    /// Of a leader or candidate to another node.
+    /// Whether this kind is a request from a leader or candidate to another node.
     fileprivate var isRequest: Bool {
         switch self {
         case .append, .heartbeat, .snapshot, .vote, .preVote, .timeoutNow: true
@@ -166,9 +166,9 @@ extension Message.Kind {
 }
 
 extension Message {
-    /// What is wrong with the message by itself, whoever takes it.
+    /// Describes why the message is malformed, whatever the receiver's state.
     fileprivate var fault: String? {
-        // Room for adding to any of them.
+        // Leave headroom, so that later additions cannot overflow.
         let limit = UInt64(1) << 62
         let numbers = term.rawValue | logTerm.rawValue | index.rawValue | commit.rawValue
         guard (numbers | rejectHint.rawValue) < limit else { return "term or index out of range" }

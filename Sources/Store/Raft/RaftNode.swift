@@ -1,35 +1,33 @@
-/// Why a proposal is not in the log. It may be tried again, later or elsewhere.
+/// The reason that a proposal did not enter the log. It is safe to retry, on any node.
 package enum ProposalDropped: Error, Hashable, Sendable {
     case noLeader
-    /// This node follows, and is configured not to pass proposals on.
+    /// This node is a follower and is configured not to forward proposals.
     case forwardingDisabled
-    /// The leader is no longer of the group.
+    /// The leader has been removed from the group.
     case notMember
-    /// Leadership is being handed over.
     case transferringLeadership
-    /// Too much of the log waits to be applied.
+    /// The unapplied entries would exceed `maxUncommittedSize`.
     case uncommittedSizeExceeded
 }
 
-/// Why a message was not taken.
+/// The reason that `step` rejected a message.
 package enum StepError: Error, Hashable, Sendable {
-    /// A message that a node only ever gives itself came from outside.
+    /// A local message kind arrived from another node.
     case localMessage
-    /// An answer of a node that is not of the group.
+    /// A response came from a node that is not in the group.
     case peerNotFound
-    /// A message that no correct node sends; what is wrong with it.
+    /// No correct node sends this message. Carries the reason.
     case malformed(String)
     case proposalDropped(ProposalDropped)
 }
 
-/// One node of a consensus group, as etcd-io/raft 3.6 behaves: a value that is given messages and
-/// ticks and leaves work to be done in a `Ready`. It does no I/O and knows no clock.
+/// One Raft node, with the behavior of etcd-io/raft 3.6. It takes messages and ticks and returns
+/// work in a `Ready`; it does no I/O and reads no clock.
 ///
-/// The owner's loop: give it everything that has come in (`tick`, `step`, `propose`, `readIndex`),
-/// then take `ready()` and do what it says, in its order; in synchronous mode `advance` afterwards.
+/// The owner's loop passes in all input (`tick`, `step`, `propose`, `readIndex`), then takes
+/// `ready()` and performs its work in order. In synchronous mode it then calls `advance`.
 ///
-/// Where to read on: `RaftNode+Step` (terms), `+Election`, `+Leader`, `+Replication`, `+Follower`,
-/// `+Proposals`, `+Reads`, `+Membership`, `Ready`.
+/// Start reading at `RaftNode+Step` and `Ready`.
 package struct RaftNode {
     package let id: NodeID
     let configuration: Configuration
@@ -41,21 +39,21 @@ package struct RaftNode {
     var log: RaftLog
     var tracker: ProgressTracker
 
-    /// Messages that may leave at once.
+    /// Messages that may be sent at once.
     var messages: [Message] = []
-    /// Messages that promise something: they may leave when all that is unstable now is on disk.
-    /// Also those to this node itself.
+    /// Votes and acknowledgements, including those to this node itself. They may be sent only once
+    /// the currently unstable state is on disk.
     var messagesAfterAppend: [Message] = []
     var readStates: [ReadState] = []
 
-    // As a leader.
+    // Used only by a leader.
     var readOnly = ReadOnly()
-    /// Reads that came before this leader has committed anything.
+    /// Reads that arrived before this leader committed an entry of its term.
     var pendingReads: [Message] = []
     var leadTransferee = NodeID.none
-    /// No configuration change is proposed until this index is applied: there may be one before.
+    /// A conf change may be pending up to this index, so none is accepted until it is applied.
     var pendingConfIndex = LogIndex.zero
-    /// The bytes of commands that are not applied; may be too small, after an election.
+    /// The payload bytes of unapplied entries. May be an underestimate after an election.
     var uncommittedSize = 0
 
     /// Ticks since the leader was heard from, or as a leader since the last quorum check.
@@ -64,10 +62,10 @@ package struct RaftNode {
     var randomizedElectionTimeout = 0
     var timer: ElectionTimer
 
-    /// What the last `Ready` said.
+    /// The state reported by the last `Ready`.
     var accepted: Accepted
 
-    /// A node that starts, or starts again, with what its log holds.
+    /// Starts or restarts a node from `configuration.log`.
     package init(_ configuration: Configuration) throws(ConfigurationError) {
         try configuration.check()
         id = configuration.id
@@ -110,7 +108,6 @@ package struct RaftNode {
 
 // MARK: - Time
 extension RaftNode {
-    /// One unit of time has passed.
     package mutating func tick() {
         role == .leader ? tickAsLeader() : tickTowardsElection()
     }
@@ -123,8 +120,8 @@ extension RaftNode {
         }
     }
 
-    /// As if nobody had led for an election timeout but one tick; how much longer the node waits is
-    /// still up to chance. Nothing happens where a leader is known.
+    /// Advances the election timer to one tick before the base timeout, leaving only its random
+    /// part. Does nothing if a leader is known.
     package mutating func hastenElection() {
         guard role == .follower, leader == .none else { return }
         electionElapsed = max(electionElapsed, configuration.electionTicks - 1)
@@ -136,7 +133,7 @@ extension RaftNode {
         if electionElapsed >= configuration.electionTicks {
             electionElapsed = 0
             if configuration.checkQuorum { checkQuorum() }
-            // The transferee has had its time.
+            // Abort a leadership transfer that has timed out.
             if role == .leader { leadTransferee = .none }
         }
         if role == .leader, heartbeatElapsed >= configuration.heartbeatTicks {
@@ -145,8 +142,7 @@ extension RaftNode {
         }
     }
 
-    /// The ticks without a leader after which this node campaigns; for tests. Drawn anew whenever
-    /// the node changes its role or term.
+    /// Overrides the election timeout, for tests. It is redrawn at each change of role or term.
     package mutating func setRandomizedElectionTimeout(_ ticks: Int) {
         randomizedElectionTimeout = ticks
     }
@@ -154,14 +150,14 @@ extension RaftNode {
 
 // MARK: - Sending
 extension RaftNode {
-    /// Puts a message where it has to wait. The term is filled in, but for votes, which say theirs.
+    /// Queues a message for the next `Ready`. Fills in the term, except that votes carry their own.
     mutating func send(_ message: consuming Message) {
         if message.from == .none { message.from = id }
         switch message.kind {
         case .vote, .voteResponse, .preVote, .preVoteResponse:
             invariant(message.term != .zero, "term must be set on a vote message")
         case .propose, .readIndex:
-            // These are passed on like local ones, whatever the term.
+            // These are forwarded to the leader and treated as local, so they carry no term.
             invariant(message.term == .zero, "term must not be set on a forwarded request")
         default:
             invariant(message.term == .zero, "term must not be set when sending \(message.kind)")
@@ -169,7 +165,7 @@ extension RaftNode {
         }
         switch message.kind {
         case .appendResponse, .voteResponse, .preVoteResponse:
-            // What these say must be on disk first. A refusal could leave at once; it is rare.
+            // The acknowledged state must be on disk first. Rejections need not wait, but are rare.
             messagesAfterAppend.append(message)
         default:
             invariant(message.to != id, "\(message.kind) must not be self-addressed")

@@ -1,16 +1,15 @@
-/// How a leader makes sure that it still leads before it lets a read through.
+/// How a leader confirms its leadership before serving a read.
 package enum ReadOnlyMode: Hashable, Sendable {
     /// A quorum answers a heartbeat that was sent after the read came in.
     case safe
-    /// The lease of the last quorum check is trusted, and with it everybody's clock. Needs
-    /// `checkQuorum`.
+    /// Trusts the lease from the last quorum check, and thus all clocks. Requires `checkQuorum`.
     case leaseBased
 }
 
 /// A read that may be answered once the state machine has applied `index`.
 package struct ReadState: Hashable, Sendable {
     package let index: LogIndex
-    /// What the reader gave to find its read again.
+    /// The context passed to `readIndex`.
     package let context: [UInt8]
 
     package init(index: LogIndex, context: [UInt8]) {
@@ -19,19 +18,19 @@ package struct ReadState: Hashable, Sendable {
     }
 }
 
-/// The reads of a leader that wait for a quorum's confirmation, oldest first.
+/// A leader's reads that wait for a quorum's confirmation, oldest first.
 ///
-/// Heartbeats carry a mark of the leader's own for each read, not the reader's context as those of
-/// upstream do. A question may come twice, as it was asked again or was late. Behind it in the
-/// queue may be reads that came in since, and an answer to the heartbeats for its first coming
-/// would confirm them all, although it was given before them.
+/// Unlike upstream, heartbeats carry a leader-assigned mark for each read instead of the reader's
+/// context. A retried or delayed request can be queued a second time, after newer reads. A late
+/// response to the heartbeats for its first copy would then confirm those reads, although it was
+/// sent before they arrived.
 struct ReadOnly {
     struct Request {
-        /// What heartbeats for it carry.
+        /// The heartbeat context for this read.
         let mark: [UInt8]
-        /// The `.readIndex` message that asked.
+        /// The `.readIndex` request.
         let message: Message
-        /// The commit index when it came in.
+        /// The commit index when the request arrived.
         let index: LogIndex
         fileprivate var confirmations: [NodeID] = []
 
@@ -45,13 +44,13 @@ struct ReadOnly {
     }
 
     private var queue: [Request] = []
-    /// Reads that ever were in the queue: no mark is used twice.
+    /// The number of reads ever queued, which makes each mark unique.
     private var count: UInt64 = 0
 
     /// The mark of the newest read; confirming that one confirms all before it.
     var newestMark: [UInt8] { queue.last?.mark ?? [] }
 
-    /// Returns the read's mark. One that asks again is not queued twice.
+    /// Queues a read and returns its mark. A read that is already queued keeps its mark.
     mutating func add(_ message: Message, at index: LogIndex) -> [UInt8] {
         let context = message.entries[0].data
         if let known = queue.first(where: { $0.context == context }) { return known.mark }
@@ -61,14 +60,14 @@ struct ReadOnly {
         return mark
     }
 
-    /// A node has answered a heartbeat with this mark; returns all that have.
+    /// Records a node's heartbeat response for this mark. Returns all nodes that have responded.
     mutating func confirm(_ mark: [UInt8], by id: NodeID) -> [NodeID] {
         guard let place = queue.firstIndex(where: { $0.mark == mark }) else { return [] }
         if !queue[place].confirmations.contains(id) { queue[place].confirmations.append(id) }
         return queue[place].confirmations
     }
 
-    /// Takes out the read with this mark and all before it.
+    /// Removes and returns the read with this mark and all before it.
     mutating func release(upTo mark: [UInt8]) -> [Request] {
         guard let place = queue.firstIndex(where: { $0.mark == mark }) else { return [] }
         defer { queue.removeSubrange(...place) }

@@ -1,6 +1,6 @@
 /// What one turn leaves to be done, in the order of its fields:
 ///
-/// 1. `softState`, `readStates`: for whoever wants to know.
+/// 1. `softState`, `readStates`: for information only.
 /// 2. `hardState`, `entries` and `snapshot` go to disk, synced if `mustSync`, and into the
 ///    `MemoryLog`; the state machine is replaced by the snapshot.
 /// 3. `committedEntries` are applied, configuration changes by `RaftNode.apply`.
@@ -29,7 +29,7 @@ package struct Ready: ~Copyable {
 }
 
 extension RaftNode {
-    /// What has been said by the last `Ready`, and what its `advance` will bring.
+    /// The state reported by the last `Ready`, and the messages that its `advance` will process.
     struct Accepted {
         var softState = SoftState(leader: .none, role: .follower)
         var hardState = HardState()
@@ -38,7 +38,8 @@ extension RaftNode {
         fileprivate var steps: [Message] = []
     }
 
-    /// Without asynchronous storage all that is handed out has been written when it is applied.
+    /// Whether unstable entries may be handed out to be applied. In synchronous mode they are
+    /// written before they are applied.
     private var allowsUnstable: Bool {
         !configuration.asyncStorageWrites || configuration.appliesUnstable
     }
@@ -51,7 +52,7 @@ extension RaftNode {
             || softState != accepted.softState || hardState != accepted.hardState
     }
 
-    /// Takes the work that there is; nil when there is none.
+    /// Takes the pending work; nil if there is none.
     package mutating func ready() -> Ready? {
         guard hasReady else { return nil }
         invariant(!accepted.isOpen, "ready() called before the previous Ready was advanced")
@@ -102,7 +103,7 @@ extension RaftNode {
         )
     }
 
-    /// All that `ready` says has been done. For synchronous mode only.
+    /// Reports that all work in `ready` is done. For synchronous mode only.
     package mutating func advance(_ ready: consuming Ready) {
         invariant(
             !configuration.asyncStorageWrites,
@@ -124,7 +125,7 @@ extension RaftNode {
         }
     }
 
-    /// What this node will hear from itself when the turn has been done.
+    /// Queues the self-addressed messages that `advance` will process.
     private mutating func scheduleSteps(snapshot: Snapshot?, committed: [Entry]) {
         invariant(accepted.steps.isEmpty, "steps of the previous Ready are still pending")
         accepted.steps = messagesAfterAppend.filter { $0.to == id }
@@ -181,16 +182,14 @@ extension RaftNode {
         !log.unstable.entries.isEmpty || snapshot != nil
     }
 
-    /// Says, once it comes back, that the log is on disk up to its present end.
+    /// The response that reports the log as stable up to its current last entry.
     ///
-    /// It carries the term, and tells the end also when nothing new is written, for this reason.
-    /// Say leader A of term 1 has follower B write x at index 5. Before that is done, leader C of
-    /// term 2 has B replace it by y, and A, leading again in term 3, has B replace y by x: the same
-    /// entry, for it keeps its term. When the first write is done now, x is not stable yet: the
-    /// disk will hold y before it holds x again, and would be read. So an answer of an earlier
-    /// term than the node's says nothing about entries. But then nothing might ever say that they
-    /// are stable; therefore every write that begins while something is unstable answers for all
-    /// that began before it.
+    /// It carries the term because of an ABA problem. Leader A of term 1 has follower B write x at
+    /// index 5. Before that completes, leader C of term 2 replaces it with y, and A, leading again
+    /// in term 3, replaces y with the same x, which keeps its term. When the first write completes,
+    /// x is not stable: the disk will still hold y before it holds x again. So a response from an
+    /// earlier term is ignored for entries. To make sure that they do become stable, every write
+    /// that starts while entries are unstable reports the last index, even if it writes none.
     private func storageAppendResponse(snapshot: Snapshot?) -> Message {
         var message = Message(
             kind: .storageAppendResponse,

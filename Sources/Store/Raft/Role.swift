@@ -1,7 +1,6 @@
-/// What a node is in its term.
 package enum Role: Hashable, Sendable {
     case follower
-    /// Asks whether an election would be won, in its old term.
+    /// Runs a pre-vote, without raising its term.
     case preCandidate
     case candidate
     case leader
@@ -19,7 +18,7 @@ extension Role: CustomStringConvertible {
     }
 }
 
-/// What is interesting to others but need not survive a restart.
+/// Volatile state that the node's owner may want to observe.
 package struct SoftState: Hashable, Sendable {
     package var leader: NodeID
     package var role: Role

@@ -1,4 +1,4 @@
-/// A look at a node, for people and metrics.
+/// A node's state, for logs and metrics.
 package struct Status: Sendable {
     package let id: NodeID
     package let term: Term
@@ -7,15 +7,14 @@ package struct Status: Sendable {
     package let applied: LogIndex
     package let lead: NodeID
     package let role: Role
-    /// Who is to lead next, while a transfer is under way.
+    /// The target of the leadership transfer in progress, or `.none`.
     package let leadTransferee: NodeID
-    /// Of every node of the group in order of id, the leader's own included; empty on others than
-    /// the leader, who do not know.
+    /// The progress of every node including the leader, in ID order. Empty unless this node leads.
     package let progress: [Progress]
     package let configuration: GroupConfiguration
 }
 
-/// The part of a status that costs nothing.
+/// The part of the status that is cheap to compute.
 package struct BasicStatus: Hashable, Sendable {
     package let id: NodeID
     package let term: Term
@@ -41,14 +40,14 @@ extension RaftNode {
         )
     }
 
-    /// The index of the snapshot that was accepted and is not in place yet; nil when there is none.
+    /// The index of the accepted snapshot that is not installed yet, if any.
     package var restoring: LogIndex? { log.unstable.snapshot?.index }
 
-    /// This node's disk has the log up to here, and no write in progress changes that part. Nil
-    /// while a snapshot is not in place.
+    /// The last index that is on this node's disk and that no write in progress overwrites. Nil
+    /// while a snapshot is being installed.
     package var stableIndex: LogIndex? { restoring == nil ? log.unstable.offset - 1 : nil }
 
-    /// It leads, and drops proposals until another node has taken over.
+    /// Whether this leader is transferring leadership, and so drops proposals.
     package var isTransferringLeadership: Bool { leadTransferee != .none }
 
     /// The term of the entry at an index of the log, whether it is on disk or not; nil when it is

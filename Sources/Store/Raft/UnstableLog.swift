@@ -8,7 +8,7 @@
 struct UnstableLog {
     private(set) var snapshot: Snapshot?
     private(set) var entries: [Entry] = []
-    /// The index of the first entry here, also while there is none.
+    /// The index of the first unstable entry, or of the next one if there is none.
     private(set) var offset: LogIndex
     private(set) var offsetInProgress: LogIndex
     private(set) var snapshotInProgress = false
@@ -18,10 +18,10 @@ struct UnstableLog {
         offsetInProgress = offset
     }
 
-    /// Known here only when there is a snapshot.
+    /// Nil unless there is an unstable snapshot.
     var firstIndex: LogIndex? { snapshot.map { $0.index + 1 } }
 
-    /// The last entry here, or the snapshot.
+    /// The index of the last unstable entry, or else of the snapshot.
     var lastIndex: LogIndex? {
         entries.isEmpty ? snapshot?.index : offset + UInt64(entries.count - 1)
     }
@@ -42,23 +42,22 @@ struct UnstableLog {
         return entries[start..<start + Int(to.rawValue - from.rawValue)]
     }
 
-    /// The entries that nobody writes yet.
+    /// The entries that are not being written yet.
     var nextEntries: ArraySlice<Entry> {
         entries[Int(offsetInProgress.rawValue - offset.rawValue)...]
     }
 
-    /// The snapshot, if nobody installs it yet.
+    /// The snapshot, unless it is already being installed.
     var nextSnapshot: Snapshot? { snapshotInProgress ? nil : snapshot }
 
-    /// All that is here is being written from now on.
+    /// Marks all unstable entries and the snapshot as being written.
     mutating func acceptInProgress() {
         if !entries.isEmpty { offsetInProgress = offset + UInt64(entries.count) }
         if snapshot != nil { snapshotInProgress = true }
     }
 
-    /// The log is on disk up to `index`, if the entry there is still the one of `term`. Another
-    /// one means that it has been replaced since, and the write that is reported was of its
-    /// forerunner.
+    /// Marks the entries up to `index` as stable, if the entry there still has `term`. A different
+    /// term means that the completed write was of an entry that has since been overwritten.
     mutating func stabilize(term: Term, index: LogIndex) {
         guard index >= offset, self.term(at: index) == term else { return }
         let count = Int(index.rawValue - offset.rawValue) + 1
@@ -71,14 +70,14 @@ struct UnstableLog {
         offsetInProgress = max(offsetInProgress, offset)
     }
 
-    /// The snapshot as of `index` is in place.
+    /// Marks the snapshot at `index` as installed.
     mutating func stabilizeSnapshot(_ index: LogIndex) {
         guard snapshot?.index == index else { return }
         snapshot = nil
         snapshotInProgress = false
     }
 
-    /// Begins anew behind a snapshot.
+    /// Drops all entries and restarts after a snapshot.
     mutating func restore(_ snapshot: Snapshot) {
         self.snapshot = snapshot
         snapshotInProgress = false
@@ -87,7 +86,7 @@ struct UnstableLog {
         offsetInProgress = offset
     }
 
-    /// Puts entries at the end, or in the place of those from their first index on.
+    /// Appends entries, overwriting any from their first index on.
     mutating func append(_ new: ArraySlice<Entry>) {
         guard let first = new.first?.index else { return }
         let end = offset + UInt64(entries.count)

@@ -38,10 +38,10 @@ extension Message: WireCodable {
         for response in responses { bytes.appendField(14, message: response) }
     }
 
-    /// A storage message carries its answers, and those carry none; the bound keeps hostile bytes
-    /// from making many large values out of few bytes.
+    /// Limits the responses of a storage message, which cannot nest. This keeps a small hostile
+    /// input from decoding into many large values.
     private static let maxResponses = 1_024
-    /// Far more than fit into a message of any member: an entry takes six bytes at least.
+    /// Far more entries than fit into any member's message: each takes at least six bytes.
     private static let maxEntries = 1 << 18
 
     package init(decoding bytes: ArraySlice<UInt8>) throws(WireError) {

@@ -6,7 +6,7 @@ package protocol WireCodable {
 
     func encode(into bytes: inout [UInt8])
 
-    /// Unknown fields are skipped; of a repeated scalar the last one counts.
+    /// Skips unknown fields. If a scalar field repeats, the last value wins.
     init(decoding bytes: ArraySlice<UInt8>) throws(WireError)
 }
 
@@ -15,7 +15,6 @@ extension WireCodable {
         try self.init(decoding: bytes[...])
     }
 
-    /// The value's bytes in an array of their own.
     package func encoded() -> [UInt8] {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(encodedSize)

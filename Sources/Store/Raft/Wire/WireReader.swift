@@ -64,7 +64,7 @@ struct WireReader {
         }
     }
 
-    /// Passes over a field that nobody here knows, a group with all that is in it.
+    /// Skips an unknown field, including all contents of a group.
     mutating func skip(_ field: Field) throws(WireError) {
         var openGroups = 0
         var field = field
