@@ -1,7 +1,6 @@
 import Raft
 
-/// The few places where bytes are looked at without bounds checks, because a per-byte loop over an
-/// array would show in the time of a start or of a write.
+/// Byte operations without per-byte bounds checks, which would measurably slow startup and writes.
 enum Bytes {
     /// The position of the first byte of `range` that is not zero; nil when all are.
     static func firstNonZero(in bytes: [UInt8], _ range: Range<Int>) -> Int? {
@@ -45,12 +44,12 @@ enum Bytes {
         }
     }
 
-    /// The 64-bit little-endian number at `offset`, which must have eight bytes behind it.
+    /// The 64-bit little-endian number at `offset`. All eight bytes must be in bounds.
     static func loadLittleEndian(_ bytes: [UInt8], at offset: Int) -> UInt64 {
         load(bytes, at: offset)
     }
 
-    /// The little-endian number at `offset`, which must lie whole inside the bytes.
+    /// The little-endian number at `offset`. All its bytes must be in bounds.
     static func load<Number: FixedWidthInteger & BitwiseCopyable>(
         _ bytes: [UInt8],
         at offset: Int,
@@ -77,7 +76,7 @@ extension [UInt8] {
 }
 
 extension Span<UInt8> {
-    /// Byte order: of two texts of which one begins the other, the shorter comes first.
+    /// Compares lexicographically by byte; a prefix sorts first.
     func precedes(_ other: Span<UInt8>) -> Bool {
         let common = Swift.min(count, other.count)
         for position in 0..<common where self[position] != other[position] {

@@ -3,10 +3,10 @@ package import DiskIO
 import PlainText
 import Raft
 
-/// A file of lines to which whole lines are added, each durable before `append` returns.
+/// An append-only file of lines, each durable before `append` returns.
 ///
-/// Every line carries its checksum, `1a2b3c4d text`, so that a line cut off by a crash is known:
-/// it is dropped when the journal is opened. A bad line with good ones behind it is damage.
+/// Every line carries its checksum, `1a2b3c4d text`. A line torn by a crash is dropped when the
+/// journal is opened. A bad line followed by good ones is reported as corruption.
 package final class Journal {
     private let file: any DiskFile
     private var end: Int64
@@ -37,8 +37,8 @@ package final class Journal {
         self.end = end
     }
 
-    /// Adds a line, which must not contain a line break. After a failure the journal takes nothing
-    /// more until it is opened again.
+    /// Appends a line, which must not contain a line break. After a failure, every append fails
+    /// until the journal is reopened.
     package func append(_ line: String) throws(DiskError) {
         if let failure { throw failure }
         invariant(!line.utf8.contains(0x0A), "journal line contains a line break")
@@ -58,7 +58,7 @@ package final class Journal {
         file.close()
     }
 
-    /// The whole lines, and where they end.
+    /// Returns the intact lines and the offset at which they end.
     private static func parse(
         _ bytes: [UInt8],
         _ path: String

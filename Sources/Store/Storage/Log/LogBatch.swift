@@ -1,6 +1,6 @@
 package import Raft
 
-/// What is to be logged together.
+/// Records that are written to the WAL together.
 package struct LogBatch: Sendable {
     package var entries: [Entry]
     /// The state that goes with the entries; nil when it has not changed.

@@ -1,11 +1,10 @@
 import Glibc
 package import Raft
 
-/// The log's own thread: takes everything queued, writes it, syncs once for all, reports back.
+/// Writes the WAL on a dedicated thread, with one sync for all queued batches (group commit). A
+/// second thread prepares the next segment.
 ///
-/// A second thread prepares the next segment.
-///
-/// Must be stopped before the last reference goes.
+/// Call `stop` before releasing the last reference.
 package final class LogWriter: Sendable {
     package typealias Done = @Sendable (Result<Void, WALError>) -> Void
 
@@ -26,7 +25,7 @@ package final class LogWriter: Sendable {
 
     private struct State {
         var queue: [Work] = []
-        /// The log's thread is writing, and will look at the queue afterwards.
+        /// The WAL thread is writing and will check the queue afterwards.
         var isBusy = false
         var isStopping = false
 
@@ -41,7 +40,7 @@ package final class LogWriter: Sendable {
     private let onSync: @Sendable (Double) -> Void
     private let onWrite: @Sendable (Int64, Double) -> Void
 
-    /// Starts the threads. The log must not be used by anybody else from now on.
+    /// Starts the threads, which take exclusive ownership of `wal`.
     ///
     /// `onSync` gets the seconds that each sync took, on the thread that waited for it, and
     /// `onWrite` the bytes and seconds of each write, without its sync.
@@ -101,7 +100,6 @@ package final class LogWriter: Sendable {
         }
     }
 
-    /// The thread's life.
     private func run() {
         while let works = next() {
             perform(works)
@@ -111,7 +109,7 @@ package final class LogWriter: Sendable {
         wal.close()
     }
 
-    /// Everything queued; nil when stopped and nothing is left. Marks the log busy.
+    /// Waits for work, takes all of it and sets `isBusy`. Returns nil once stopped and drained.
     private func next() -> [Work]? {
         state.wait { state -> [Work]?? in
             state.isBusy = !state.queue.isEmpty
@@ -122,7 +120,7 @@ package final class LogWriter: Sendable {
         }
     }
 
-    /// Writes runs of batches with one sync each, and what lies between them.
+    /// Performs the work in order, with one sync for each run of consecutive batches.
     private func perform(_ works: [Work]) {
         var batches: [LogBatch] = []
         var waiting: [Done] = []
@@ -144,7 +142,7 @@ package final class LogWriter: Sendable {
         }
     }
 
-    /// One write and one sync for all.
+    /// Writes the batches with one write and at most one sync.
     private func write(_ batches: [LogBatch]) -> Result<Void, WALError> {
         var seconds: Double?
         var writeSeconds = 0.0

@@ -1,7 +1,7 @@
 import Glibc
 import Raft
 
-/// A value behind a mutex, with a condition to wait for: what threads share here.
+/// A value guarded by a mutex, with a condition variable.
 @safe package final class Monitor<State>: @unchecked Sendable {
     // `state` is touched only between lock and unlock, which makes the type safe to share.
     private var state: State
@@ -42,7 +42,7 @@ import Raft
         }
     }
 
-    /// Wakes those who wait, after a change they may wait for.
+    /// Wakes all waiting threads. Call after changing the state.
     func signalAll() {
         unsafe pthread_cond_broadcast(condition)
     }

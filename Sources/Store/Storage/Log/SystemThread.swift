@@ -5,8 +5,8 @@ import Raft
 package final class SystemThread: Sendable {
     private let thread: pthread_t
 
-    /// Starts it. A system without room for a thread at start cannot run a member: that stops the
-    /// process. Names longer than 15 bytes are cut, as the kernel demands.
+    /// Starts the thread, or traps if the system cannot create one. The name is truncated to the
+    /// kernel's limit of 15 bytes.
     package init(name: String, _ body: @escaping @Sendable () -> Void) {
         let start = unsafe Unmanaged.passRetained(Start(name: name, body: body))
         var thread = pthread_t()
@@ -26,7 +26,7 @@ package final class SystemThread: Sendable {
         self.thread = thread
     }
 
-    /// Waits for its end; once.
+    /// Waits for the thread to exit. Call only once.
     package func join() {
         invariant(
             pthread_equal(thread, pthread_self()) == 0,
@@ -56,7 +56,7 @@ private final class Start: Sendable {
     }
 }
 
-/// Threads that are started after their owner is complete, and joined with it.
+/// Holds threads that are started after their owner is initialized, and joined when it stops.
 final class Threads: Sendable {
     private let threads = Monitor<[SystemThread]>([])
 

@@ -1,25 +1,18 @@
 package import DiskIO
 
-/// The file `retired` in a data directory: no member ever starts from there again.
+/// The marker file `retired`, which forbids starting a member from a data directory.
 ///
-/// The data of a cluster that was rebuilt lives on elsewhere, and a member that comes back with
-/// what it knew before would be a second cluster of the same name. So its directory is kept, for
-/// people to look into, and stamped. The file is text, a line for each thing, and may be written by
-/// hand:
+/// After a cluster is rebuilt, a member that came back with its old data would form a second
+/// cluster of the same name. Its directory is therefore kept for inspection, but marked.
 ///
-///     why: the majority of default/orders is lost; it was rebuilt from orders-1
-///     when: 2026-11-22T10:15:00Z
-///     incarnation: cluster 5c1f0f3c2d6e9a44
-///
-/// A stamp counts by being there: one that is empty, or has other lines, forbids the start all the
-/// same.
+/// The file has the text lines `why:`, `when:` and `incarnation:`, and may be written by
+/// hand. Only its presence matters: an empty or malformed file also forbids the start.
 package struct RetiredStamp: Hashable, Sendable {
-    /// Why nothing may start here.
+    /// The reason that the directory was retired.
     package let why: String
-    /// When it was stamped, in RFC 3339's form; empty when the file does not say.
+    /// The time of retirement in RFC 3339 format; empty if the file omits it.
     package let when: String
-    /// Whose data take the place of these: the cluster that lives on; empty when the file does not
-    /// say.
+    /// The timeline that replaces this data; empty if the file omits it.
     package let incarnation: String
 
     package static let name = "retired"
@@ -30,22 +23,22 @@ package struct RetiredStamp: Hashable, Sendable {
         self.incarnation = incarnation
     }
 
-    /// Stamps a directory. Durable when it returns. A directory keeps the stamp that it has, which
-    /// says when and why its data went out of use.
+    /// Durably writes the marker file. An existing one is kept, since it records when and why the
+    /// data first went out of use.
     package func write(toDataDirectory path: String, on disk: any Disk) throws(DiskError) {
         let file = Path.join(Path.withoutTrailingSlash(path), Self.name)
         if try disk.status(file) != nil { return }
         try disk.replace(file, with: Array(text.utf8))
     }
 
-    /// The stamp of a directory; nil when it has none.
+    /// Returns nil if the directory has no marker file.
     package static func read(
         fromDataDirectory path: String,
         on disk: any Disk
     ) throws(DiskError) -> RetiredStamp? {
         let file = Path.join(Path.withoutTrailingSlash(path), name)
         guard let status = try disk.status(file) else { return nil }
-        // Whatever took the name, it means the same.
+        // A directory or an oversized file of that name still counts as a marker.
         guard !status.isDirectory, status.size <= bytesMax else {
             return RetiredStamp(text: "")
         }

@@ -2,21 +2,16 @@ package import DiskIO
 import ProtobufWire
 import Raft
 
-/// What the log of a member that does not run any more knows: read from its data directory, ours or
-/// a real etcd's, to find the one from which a cluster without a majority is rebuilt.
+/// The WAL state of a stopped member, read from an etcd-member or etcd data directory. Used to
+/// choose the member from which to rebuild a cluster that has lost quorum.
 ///
-/// The greatest is the one whose last entry has the highest term, and among those the highest
-/// index: the one that the others would elect. The term of the hard state says nothing, since a
-/// member that was cut off counts it up by itself:
+/// Survivors are ordered as in an election: by the last entry's term, then its index. The greatest
+/// may hold acknowledged entries that the others lack. The hard state's term is ignored, since a
+/// partitioned candidate keeps raising it.
 ///
-///     member   hard state        last entry
-///     a        term 9, commit 4  term 2, index 4     cut off, and a candidate ever since
-///     b        term 3, commit 6  term 3, index 7     the greatest: entry 7 may be acknowledged
-///     c        term 3, commit 6  term 3, index 6
-///
-/// Numbers are plain here, because those who ask know nothing of Raft.
+/// Fields are plain integers, because the callers do not depend on the Raft module.
 package struct Survivor: Sendable {
-    /// The end of a log.
+    /// The term and index of a log's last entry.
     package struct Position: Hashable, Comparable, Sendable, CustomStringConvertible {
         package let term: UInt64
         package let index: UInt64
@@ -33,7 +28,7 @@ package struct Survivor: Sendable {
         package var description: String { "index \(index) of term \(term)" }
     }
 
-    /// Whose form of keyspace lies beside the log.
+    /// The program that wrote the data directory.
     package enum Engine: String, Hashable, Sendable {
         /// `etcd-member`: LMDB in `member/store`.
         case embedded
@@ -44,18 +39,19 @@ package struct Survivor: Sendable {
     package let engine: Engine
     package let memberID: UInt64
     package let clusterID: UInt64
-    /// The hard state. What a snapshot marker covers is committed, whatever `commit` says.
+    /// From the hard state. Entries covered by a snapshot marker are committed regardless of
+    /// `commit`.
     package let term: UInt64
     package let vote: UInt64
     package let commit: UInt64
-    /// The last entry; the snapshot that the log begins with when there is none behind it.
+    /// The last entry, or the log's snapshot if no entry follows it.
     package let last: Position
-    /// The write that a loss of power cut off at the end, if there is one. That is nothing unusual:
-    /// nobody was told of it.
+    /// A write at the end that a power loss tore, if any. It is harmless, as it was never
+    /// acknowledged.
     package let tornTail: WAL.TornTail?
 
-    /// So many entries at the end are not known to be committed. Any of them may be acknowledged
-    /// all the same.
+    /// The number of trailing entries not known to be committed. Any of them may have been
+    /// acknowledged.
     package var undecidedEntries: UInt64 { last.index - min(commit, last.index) }
 }
 
@@ -68,15 +64,15 @@ extension Survivor: Comparable {
         left.rank < right.rank
     }
 
-    /// Of equal logs any will do; the member's id only makes the choice the same each time.
+    /// The member ID only breaks ties deterministically.
     private var rank: (Position, UInt64) { (last, memberID) }
 }
 
 extension Survivor {
-    /// Reads the log below a data directory and changes nothing. The member must not run.
+    /// Reads a data directory's WAL without changing it. The member must be stopped.
     ///
-    /// What it throws says what has become of the directory: `.corrupt` and `.noMarker` that the
-    /// log is damaged, `.absent` that there is none, and `.disk` that nothing is known.
+    /// Throws `.corrupt` or `.noMarker` if the WAL is damaged, `.absent` if there is none, and
+    /// `.disk` if its state is unknown.
     package static func read(
         dataDirectory path: String,
         on disk: any Disk
@@ -119,7 +115,7 @@ extension Survivor {
         }
     }
 
-    /// Whose log a segment belongs to, by its head alone; nil where that makes no sense.
+    /// Reads the WAL's owner from the start of one segment; nil if that is unreadable.
     package static func owner(
         ofSegment path: String,
         on disk: any Disk

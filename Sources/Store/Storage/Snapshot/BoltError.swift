@@ -3,40 +3,37 @@ package import DiskIO
 /// Why a bbolt file cannot be written or read.
 package enum BoltError: Error, Hashable, Sendable, CustomStringConvertible {
     case disk(DiskError)
-    /// The file's bytes at that page are not those of a database that is whole.
+    /// The database is corrupt at this page.
     case damaged(path: String, page: UInt64, Damage)
-    /// A row came that does not follow the one before it, or a bucket whose name does not.
+    /// A key or bucket name was added out of order.
     case outOfOrder(bucket: String)
     /// The key is empty or too long, or the value is too long.
     case badRow(bucket: String, keyBytes: Int, valueBytes: Int)
 
-    /// What is wrong with a page.
     package enum Damage: Hashable, Sendable {
-        /// Neither meta page is whole: this is no bbolt file, or one that was not finished.
+        /// Neither meta page is valid: the file is not a bbolt file, or is incomplete.
         case noMeta
         /// The file ends before the last of its pages.
         case truncated
-        /// A page is named that cannot be, such as one above the high-water mark.
+        /// A page ID is out of range, for example above the high-water mark.
         case noSuchPage
-        /// The page does not carry its own number.
+        /// The page header holds a different page ID.
         case wrongNumber(UInt64)
-        /// The page has another kind than its place demands; this is what it says.
+        /// The page has an unexpected type, given here.
         case wrongKind(UInt16)
         /// The page is reached a second time, or is listed as free.
         case usedTwice
         /// An element points outside of its page or into another element.
         case outOfBounds
-        /// Keys do not ascend.
         case outOfOrder
-        /// A page of a tree without elements.
         case empty
-        /// The tree is deeper than any is.
+        /// The tree is deeper than any real one.
         case tooDeep
-        /// A key or value larger than any that is read.
+        /// A key or value exceeds the reader's limit.
         case tooLarge
         /// A bucket where a row should be, or a row where a bucket should be.
         case wrongElement(UInt32)
-        /// More buckets than any etcd has, or one whose head is not one.
+        /// There are more buckets than any etcd has, or a bucket header is invalid.
         case badBucket
 
         var description: String {

@@ -35,11 +35,11 @@ enum BoltFormat {
     static let metaBytes = 80
     static let bucketBytes = 16
     static let bucketFlag: UInt32 = 1
-    /// In place of the freelist's page: there is none, as etcd's own files have it.
+    /// The freelist page ID of a file without a freelist, such as etcd's own.
     static let noFreelist = UInt64.max
     static let pageSizes: [Int] = (10...16).map { 1 << $0 }
 
-    /// What bbolt takes.
+    /// bbolt's size limits.
     static let keyBytesMax = 32_768
     static let valueBytesMax = Int(Int32.max) - 1
 

@@ -1,6 +1,6 @@
 import DiskIO
 
-/// What the meta page that counts says.
+/// The contents of a bbolt file's current meta page.
 struct BoltMeta {
     let pageSize: Int
     /// The high-water mark.
@@ -10,8 +10,8 @@ struct BoltMeta {
     let freelist: UInt64
     private let transaction: UInt64
 
-    /// Takes the whole meta page with the higher transaction. Page 0 tells the page size; if it is
-    /// damaged, page 1 is looked for wherever it may begin.
+    /// Reads the valid meta page with the higher transaction ID. Page 0 gives the page size; if it
+    /// is damaged, every possible size is tried to find page 1.
     init(of file: any DiskFile) throws(BoltError) {
         let size: Int64
         var metas: [BoltMeta] = []
@@ -38,7 +38,7 @@ struct BoltMeta {
         self = meta
     }
 
-    /// Nil when the bytes are not those of a whole meta page.
+    /// Returns nil if the bytes are not a valid meta page.
     private init?(_ bytes: [UInt8], id: UInt64) {
         guard bytes.count == BoltFormat.metaBytes,
             Bytes.load(bytes, at: 0) == id,

@@ -1,11 +1,10 @@
 import DiskIO
 
-/// A page of a file that may hold anything: nothing of it is believed before it is checked.
+/// A page of an untrusted file. Every field is validated before use.
 ///
-/// A page without overflow is in memory whole. Of one with overflow two windows are: one on its
-/// elements, one on the row looked at last; so memory is bounded by the largest row.
+/// A page without overflow is held in memory in full. For a page with overflow, only two windows
+/// are held, on the element table and on the current row, so the largest row bounds memory use.
 struct BoltPage {
-    /// Where the bytes come from.
     private enum Source {
         case file(any DiskFile, start: Int64)
         /// A leaf inside a bucket's entry.
@@ -30,26 +29,26 @@ struct BoltPage {
     }
 
     private static let windowBytes = 1 << 16
-    /// A row larger than any that etcd sends to a peer.
+    /// Larger than any row that etcd sends to a peer.
     private static let rowBytesMax = 512 << 20
 
-    /// Its number in the file; of an inline leaf that of the page it lies in.
+    /// The page ID. For an inline leaf, the ID of the page that contains it.
     let id: UInt64
     let kind: UInt16
     let count: Int
-    /// The pages it takes besides the first.
+    /// The number of pages after the first.
     let overflow: UInt64
     private let path: String
     private let source: Source
     private let byteCount: Int
     private var table = Window()
     private var row = Window()
-    /// Where the next element's bytes may begin: elements never share theirs, so that a page hands
-    /// out no more bytes than it has.
+    /// The earliest offset for the next element's data. Elements may not overlap, so a page cannot
+    /// yield more bytes than it holds.
     private var dataEnd: Int
 
-    /// Reads a page's head, and the page when it is not large. `pageCount` is the number of pages
-    /// that the file has.
+    /// Reads a page's header and, unless it overflows, its contents. `pageCount` is the number of
+    /// pages in the file.
     init(
         _ id: UInt64,
         of file: any DiskFile,
@@ -108,7 +107,7 @@ struct BoltPage {
         .damaged(path: path, page: id, damage)
     }
 
-    /// The element at `index`, with its row in memory; to be asked for in order.
+    /// Returns the element at `index` and loads its row. Elements must be read in order.
     mutating func element(_ index: Int) throws(BoltError) -> Element {
         let at = BoltFormat.headBytes + index * BoltFormat.elementBytes
         try loadTable(at, BoltFormat.elementBytes)
@@ -134,7 +133,7 @@ struct BoltPage {
         )
     }
 
-    /// The bytes in which the last element's row is, and how far into the page they begin.
+    /// The buffer that holds the last element's row, and its offset in the page.
     var rowBytes: (bytes: [UInt8], start: Int) { (row.bytes, row.start) }
 
     /// Calls `body` with the pages that a freelist page says are free.

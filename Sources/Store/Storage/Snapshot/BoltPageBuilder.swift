@@ -1,8 +1,8 @@
 import Raft
 
-/// A leaf, branch or freelist page as it fills.
+/// Builds a leaf, branch or freelist page.
 struct BoltPageBuilder {
-    /// What the table at the page's start says of an element.
+    /// An entry of the page's element table.
     private struct Element {
         /// A leaf element's flags, a branch element's child.
         let tag: UInt64
@@ -21,7 +21,7 @@ struct BoltPageBuilder {
 
     var count: Int { elements.count }
 
-    /// The bytes of the page as it is.
+    /// The page's current size, without padding.
     var byteCount: Int {
         BoltFormat.headBytes + elements.count * BoltFormat.elementBytes + data.count
     }
@@ -30,13 +30,13 @@ struct BoltPageBuilder {
         data.prefix(Int(elements.first?.keyBytes ?? 0))
     }
 
-    /// Whether an element with so many bytes of key and value would leave it on one page.
+    /// Whether an element with `bytes` of key and value fits without overflowing the page.
     func hasRoom(for bytes: Int, pageSize: Int) -> Bool {
         byteCount + BoltFormat.elementBytes + bytes <= pageSize
     }
 
-    /// Whether a leaf should end before a row of so many bytes. It takes further pages while more
-    /// than an eighth of it would be padding: one row to a leaf can double a file's size.
+    /// Whether to end the leaf before a row of `bytes`. A leaf overflows into further pages while
+    /// more than an eighth of it would be padding, since one row per leaf can double a file's size.
     func isFull(before bytes: Int, pageSize: Int) -> Bool {
         let padding = (pageSize - byteCount % pageSize) % pageSize
         guard BoltFormat.elementBytes + bytes > padding else { return false }
@@ -76,7 +76,7 @@ struct BoltPageBuilder {
         return front
     }
 
-    /// Appends the page's bytes, without what fills it up.
+    /// Appends the encoded page, without padding.
     func write(id: UInt64, overflow: UInt32, to bytes: inout [UInt8]) {
         invariant(elements.count < 0xFFFF, "too many elements in a page: \(elements.count)")
         bytes.reserveCapacity(bytes.count + byteCount)

@@ -1,6 +1,6 @@
 import DiskIO
 
-/// Puts one page after another behind the two meta pages, in large writes.
+/// Writes pages sequentially after the two meta pages, buffered into large writes.
 struct BoltPages {
     private static let bufferBytes = 1 << 19
 
@@ -35,7 +35,7 @@ struct BoltPages {
         let freelist = try add(BoltPageBuilder(.freelist))
         try flush()
         var metas: [UInt8] = []
-        // As in any file of bbolt's, an even transaction is in page 0.
+        // As in bbolt, page 0 holds the even transaction ID.
         for (id, transaction) in [(UInt64(0), UInt64(2)), (1, 1)] {
             metas.append(littleEndian: id)
             metas.append(littleEndian: BoltFormat.PageKind.meta.rawValue)
@@ -68,7 +68,7 @@ struct BoltPages {
             throw .disk(error)
         }
         bufferStart = next
-        // One large value must not keep its room for the rest of the file.
+        // Do not keep a buffer that one large value inflated.
         buffer.removeAll(keepingCapacity: buffer.count <= 2 * Self.bufferBytes)
     }
 }

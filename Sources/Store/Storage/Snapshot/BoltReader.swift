@@ -1,17 +1,17 @@
 package import DiskIO
 
-/// Reads a bbolt file that may come from anybody: another member, an object store, a broken disk.
+/// Reads an untrusted bbolt file, such as one from a peer, an object store or a broken disk.
 ///
-/// Whatever the bytes are, the result is the rows in order or an error; nothing is taken for
-/// granted. Only a few pages are in memory, and one bit for each page of the file.
+/// Any input yields either rows in order or an error. Memory use is a few pages, plus one bit per
+/// page of the file.
 package final class BoltReader {
-    /// A bucket by its place in the root bucket.
+    /// A bucket's entry in the root bucket.
     private struct Bucket {
         let name: [UInt8]
-        /// The page of the root's leaf that names it.
+        /// The root bucket's leaf page that holds the entry.
         let page: UInt64
         let root: UInt64
-        /// Instead of a page of its own.
+        /// The bucket's leaf, if it has no page of its own.
         let inline: [UInt8]
         var wasWalked = false
     }
@@ -23,7 +23,7 @@ package final class BoltReader {
     private let pageSize: Int
     private let pageCount: UInt64
     private var buckets: [Bucket] = []
-    /// Pages that are free or reached.
+    /// Pages that are free or have been visited.
     private var used: PageSet
 
     /// The names of the buckets, in order.
@@ -31,11 +31,11 @@ package final class BoltReader {
         buckets.map { String(decoding: $0.name, as: UTF8.self) }
     }
 
-    /// The bytes of the database; a file may be longer, as one with a checksum behind it is.
+    /// The database size in bytes. The file may be longer, for example with a trailing checksum.
     package var size: Int64 { Int64(pageCount) * Int64(pageSize) }
 
-    /// The pages that neither hold anything nor are listed as free. Of use when all buckets have
-    /// been walked; a file of etcd's own has no list, and so may have any number.
+    /// The number of pages neither in use nor free, once all buckets have been walked. etcd's own
+    /// files have no freelist, so they may have any number.
     package var leakedPages: Int { Int(pageCount) - used.count }
 
     /// Reads the meta pages, the freelist, and the list of buckets.
@@ -51,10 +51,10 @@ package final class BoltReader {
         try readBuckets(meta.root)
     }
 
-    /// Walks over a bucket's rows in order of their keys until `body` returns false. False when
-    /// there is no such bucket.
+    /// Visits a bucket's rows in key order until `body` returns false. Returns false if there is no
+    /// such bucket.
     ///
-    /// - Parameter start: Pages with nothing but rows below this key are left out.
+    /// - Parameter start: Pages whose rows are all below this key are skipped.
     @discardableResult
     package func forEachRow(
         of name: String,
@@ -64,7 +64,7 @@ package final class BoltReader {
         let wanted = Array(name.utf8)
         guard let position = buckets.firstIndex(where: { $0.name == wanted }) else { return false }
         let bucket = buckets[position]
-        // A page that another bucket has must not be here too; but a bucket may be walked again.
+        // Buckets must not share pages, but the same bucket may be walked again.
         var walk = BoltWalk(file, pageSize: pageSize, pageCount: pageCount)
         walk.taken = bucket.wasWalked ? nil : used
         walk.start = start

@@ -1,8 +1,8 @@
-/// One B+tree as it is written, from its leaves up, while its rows come in order.
+/// Builds one B+tree bottom-up from rows in key order.
 ///
-/// Of each level there is one page in memory. A page is written when it is full, and its first key
-/// goes up. A branch keeps two children back until it knows that more come, because bbolt must
-/// never see a branch with one child: it stops when it deletes the last row below one.
+/// One page per level is in memory. A full page is written and its first key added to the parent. A
+/// branch is split only once two more children have arrived, because bbolt panics when it deletes
+/// the last row below a branch with a single child.
 struct BoltTree {
     private var leaf = BoltPageBuilder(.leaf)
     private var levels: [Branch] = []
@@ -72,7 +72,7 @@ struct BoltTree {
         try push(page.firstKey, child, at: level + 1, to: &pages)
     }
 
-    /// Takes note of a page that was written below `level`.
+    /// Adds a written page as a child of the branch at `level`.
     private mutating func push(
         _ key: ArraySlice<UInt8>,
         _ child: UInt64,

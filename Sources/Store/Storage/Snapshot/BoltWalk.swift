@@ -5,14 +5,14 @@ struct BoltWalk {
     private let file: any DiskFile
     private let pageSize: Int
     private let pageCount: UInt64
-    /// Pages that are not this bucket's; nil when that is known already.
+    /// Pages used outside this bucket; nil if that was already checked.
     var taken: PageSet?
-    /// Children with nothing but rows below this key are left out.
+    /// Children whose rows are all below this key are skipped.
     var start: [UInt8] = []
     /// The pages walked over.
     private(set) var seen: PageSet
     private var lastKey: [UInt8] = []
-    /// The last key was a child's in a branch, not a row's: the next one may be equal.
+    /// Whether the last key came from a branch, in which case the next key may equal it.
     private var lastIsBound = true
 
     typealias Visit = (BoltPage.Element, BoltPage) throws(BoltError) -> Bool
@@ -69,7 +69,7 @@ struct BoltWalk {
         }
     }
 
-    /// The first child that may hold a row which is wanted: the next one begins above the start.
+    /// The first child that may hold a row at or after `start`.
     private func firstChild(of branch: BoltPage) throws(BoltError) -> Int {
         guard !start.isEmpty else { return 0 }
         var branch = branch
@@ -92,8 +92,7 @@ struct BoltWalk {
         return true
     }
 
-    /// Checks that a key is above all that came before it. A child begins with its key in the
-    /// branch or above it.
+    /// Checks that keys ascend. A child's first key may equal its key in the branch.
     private mutating func follow(
         _ element: BoltPage.Element,
         _ page: BoltPage,

@@ -1,26 +1,26 @@
 package import DiskIO
 import Raft
 
-/// Writes a bbolt file from front to back, with a few pages of it in memory: buckets in the order
-/// of their names, the rows of each in the order of their keys.
+/// Writes a bbolt file sequentially, holding only a few pages in memory. Buckets must be added in
+/// name order, and rows in key order.
 ///
-/// The file is whole only after `finish`, which writes the first two pages; before that no reader
-/// takes it for a database. The caller syncs it, if it must be durable.
+/// The file is a valid database only after `finish` writes the meta pages. The caller syncs it if
+/// it must be durable.
 package final class BoltWriter {
     private var pages: BoltPages
     private var root = BoltTree()
-    /// The bucket that takes rows.
+    /// The bucket being written.
     private var bucket: (name: String, tree: BoltTree)?
     private var lastKey: [UInt8]?
     private var isFinished = false
 
-    /// Into an empty file. The page size is a power of two from 1 KiB to 64 KiB.
+    /// `file` must be empty. The page size is a power of two from 1 KiB to 64 KiB.
     package init(_ file: any DiskFile, pageSize: Int = 4096) {
         invariant(BoltFormat.pageSizes.contains(pageSize), "invalid page size \(pageSize)")
         pages = BoltPages(file, pageSize: pageSize)
     }
 
-    /// Ends the bucket before and begins the next, which may stay empty.
+    /// Ends the previous bucket and begins a new one, which may stay empty.
     package func begin(bucket name: String) throws(BoltError) {
         invariant(!isFinished, "bucket added to a finished snapshot")
         if let before = bucket?.name, !Array(before.utf8).span.precedes(Array(name.utf8).span) {
@@ -47,7 +47,7 @@ package final class BoltWriter {
         try bucket?.tree.add(key, value, to: &pages)
     }
 
-    /// Ends the last bucket and makes the file whole. Returns its size.
+    /// Ends the last bucket, writes the meta pages and returns the file's size.
     package func finish() throws(BoltError) -> Int64 {
         invariant(!isFinished, "a snapshot finished twice")
         try endBucket()

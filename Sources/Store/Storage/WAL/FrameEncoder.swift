@@ -49,13 +49,13 @@ struct FrameEncoder {
         frame(.metadata, hasData: !metadata.isEmpty)
     }
 
-    /// The checksum so far: the first record of a segment, which ties it to the one before.
+    /// Appends the running checksum. As a segment's first record, it chains it to the previous one.
     mutating func appendChecksum() {
         data.removeAll(keepingCapacity: true)
         frame(.crc, hasData: false)
     }
 
-    /// After the buffer has been written. A buffer blown up by a large batch is given back.
+    /// Empties the buffer after a write, and frees it if a large batch inflated it.
     mutating func clear() {
         if buffer.capacity > Self.bufferBytesKept {
             buffer = []

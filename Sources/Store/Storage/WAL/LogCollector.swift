@@ -1,27 +1,25 @@
 import Raft
 
-/// Puts a log together from its records: later entries replace earlier ones, the last state counts.
+/// Reassembles a log from WAL records: later entries overwrite earlier ones, and the last hard
+/// state wins.
 ///
-/// etcd's format protects what a record holds, not its type, so records are also checked against
-/// each other: what no correct member can have written is damage.
+/// etcd's checksum covers a record's data but not its type, so records are also checked against
+/// each other. A sequence that no correct member can have written is corruption.
 ///
-/// A marker ahead of the log, or of another term than the entry there, installs a snapshot, and
-/// entries may continue from it:
-///
-///     entry 9 | entry 10 | marker 500 | entry 501 | state commit 501
-///
-/// What was installed counts when a state covers the marker. A crash may cut that state off; then
-/// the log still ends with entry 10, and when entry 11 is written later, marker 500 is void.
+/// A marker that is ahead of the log, or whose term differs from the entry at its index, installs a
+/// snapshot, as in `entry 10 | marker 500 | entry 501 | state commit 501`. The installation takes
+/// effect once a hard state covers the marker. If a crash loses that state, the log still ends at
+/// entry 10, and a later entry 11 invalidates marker 500.
 struct LogCollector {
     /// Where to start; nil means the newest marker that the commit index covers.
     let start: WAL.Marker?
     private(set) var metadata: [UInt8]?
     private(set) var state = HardState()
     private(set) var markers: [WAL.Marker] = []
-    /// Those of the markers that no later entry has made void.
+    /// The markers that no later entry has invalidated.
     private var validMarkers: [WAL.Marker] = []
     private var entries: [Entry] = []
-    /// What continues from a marker that no state covers yet.
+    /// The entries after a marker that no hard state covers yet.
     private var installed: (marker: LogIndex, entries: [Entry])?
 
     init(start: WAL.Marker?) {
@@ -57,8 +55,8 @@ struct LogCollector {
         }
     }
 
-    /// Whether the log has another entry at the marker's index: then a snapshot took the place of
-    /// all of it, and what is behind that entry is not what is behind the snapshot.
+    /// Whether the log's entry at the marker's index has a different term. The snapshot then
+    /// replaced the whole log, including the entries after that index.
     private func contradicts(_ marker: WAL.Marker) -> Bool {
         guard marker.index > state.commit, let first = entries.first, marker.index >= first.index,
             marker.index.rawValue - first.index.rawValue < UInt64(entries.count)
@@ -112,7 +110,7 @@ struct LogCollector {
             installed = nil
         }
         let isNext = entries.last.map { entry.index <= $0.index + 1 }
-        // Only an installed snapshot may stand for the entries between.
+        // A gap is valid only if an installed snapshot covers it.
         let marker = isNext == true ? nil : validMarkers.last { $0.index + 1 >= entry.index }
         if let marker, marker.index > state.commit {
             installed = (marker.index, [entry])
@@ -132,7 +130,7 @@ struct LogCollector {
         installed = nil
         let last = install.entries.last?.index ?? install.marker
         if entry.index > last + 1 {
-            // The next snapshot, before a state has covered this one.
+            // Another snapshot was installed before a hard state covered this one.
             guard let marker = validMarkers.last(where: { $0.index + 1 >= entry.index }) else {
                 throw Contradiction(reason: "the entry \(entry.index) does not follow \(last)")
             }
@@ -143,7 +141,7 @@ struct LogCollector {
         }
     }
 
-    /// Puts the entry at its place, instead of what is there and behind.
+    /// Appends the entry, overwriting any entries from its index on.
     private static func put(_ entry: Entry, into entries: inout [Entry]) throws(Contradiction) {
         if let first = entries.first, let last = entries.last {
             if entry.index <= first.index {
@@ -160,8 +158,8 @@ struct LogCollector {
         entries.append(entry)
     }
 
-    /// The marker to start from and the entries behind it; nil when the marker is not there or
-    /// entries are missing behind it.
+    /// Returns the starting marker and the entries after it; nil if the marker or some of those
+    /// entries are missing.
     func finish() throws(Contradiction) -> (marker: WAL.Marker, entries: [Entry])? {
         let found =
             if let start {

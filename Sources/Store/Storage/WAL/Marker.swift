@@ -3,12 +3,12 @@ package import Raft
 
 extension WAL {
     /// A point of the log up to which the state is kept elsewhere (`walpb.Snapshot`: 1 index,
-    /// 2 term, 3 conf_state). Reading starts from one.
+    /// 2 term, 3 conf_state). The WAL is read from a marker on.
     package struct Marker: Hashable, Sendable {
         package let index: LogIndex
         package let term: Term
-        /// Who took part at that index. etcd from 3.5 on refuses a marker without it, but for
-        /// the first one.
+        /// The configuration at that index. etcd 3.5 and later require it on all but the first
+        /// marker.
         package let confState: ConfState?
 
         package init(index: LogIndex, term: Term, confState: ConfState?) {

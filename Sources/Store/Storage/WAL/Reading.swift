@@ -2,17 +2,17 @@ import Checksum
 import DiskIO
 import Raft
 
-/// What came of reading a log's segments in order.
+/// The result of reading a WAL's segments in order.
 struct Reading {
     let contents: WAL.Contents
-    /// The segments that continue each other up to the last, oldest first.
+    /// The consecutively numbered segments up to the last, oldest first.
     let segments: [SegmentName]
     let tailPath: String
     /// The end of the last record in the last segment, and the checksum there.
     let end: Int64
     let crc: CRC32C
 
-    /// A segment is read whole; etcd's have 64 MB and at most a batch more.
+    /// A segment is read into memory in full. etcd's hold 64 MB plus at most one batch.
     static let segmentBytesMax = 2 << 30
 
     init(
@@ -55,8 +55,8 @@ struct Reading {
         }
     }
 
-    /// The segments up to the last without a hole in their numbers. Older ones before a hole are
-    /// leftovers of a release that a crash cut off.
+    /// The last run of consecutively numbered segments. Those before a gap are left over from a
+    /// release that a crash interrupted.
     private static func consecutive(
         on disk: any Disk,
         in directory: String
@@ -76,7 +76,7 @@ struct Reading {
         return Array(names[start...])
     }
 
-    /// From the last segment that begins at or before the marker on.
+    /// The segments from the last one that starts at or before the marker.
     private static func needed(
         _ segments: [SegmentName],
         from start: WAL.Marker?,
@@ -89,7 +89,7 @@ struct Reading {
         return segments[first...]
     }
 
-    /// Reads one segment to its end; true when that is a torn write.
+    /// Reads one segment. Returns true if it ends in a torn write.
     private static func collect(
         from reader: inout SegmentReader,
         into collector: inout LogCollector

@@ -35,12 +35,12 @@ struct Record: Hashable {
         }
     }
 
-    /// What a record's first bytes say about its length.
+    /// Whether a record's header matches the length in its frame.
     enum Head {
-        /// As long as the frame says: it was written with that length.
+        /// The lengths match, so the record was written with that length.
         case agrees
         case disagrees
-        /// The bytes shown end inside the head.
+        /// The available bytes end inside the header.
         case cutOff
     }
 

@@ -1,16 +1,16 @@
 import Checksum
 import Raft
 
-/// Walks over the frames of one segment, and judges its end.
+/// Reads the frames of one segment and classifies its end as clean, torn or corrupt.
 ///
-/// A power loss leaves of the writes since the last sync any of their sectors, and zeros for the
-/// others. So a torn write shows as a sector that is all zeros where a frame should be, or (on a
-/// disk that stops in the middle of a sector) as a frame with nothing but zeros from some byte on,
-/// or as a file that ends inside a frame. It lies in the last segment and not further before the
-/// last written byte than is ever written without a sync. Everything else is damage. What cannot
-/// be told from a torn write is damage of that shape to the last synced writes themselves.
+/// After a power loss, any sectors of the unsynced writes may be zeros. A torn write therefore
+/// appears as an all-zero sector inside a frame, as a frame that is all zeros from some byte on (if
+/// the disk stopped mid-sector), or as a file that ends inside a frame. It must be in the last
+/// segment, no further from the last written byte than is ever left unsynced. Anything else is
+/// corruption. Corruption of the same shape in the last synced writes is indistinguishable from a
+/// torn write.
 struct SegmentReader {
-    /// What stands at the position.
+    /// The result of reading at the current position.
     enum Step {
         case record(Record.Kind, data: Range<Int>)
         /// Zeros from here on.
@@ -30,16 +30,17 @@ struct SegmentReader {
     private(set) var position = 0
     /// The start of the frame that `next` returned last.
     private(set) var frameStart = 0
-    /// Rolls over the data of the records.
+    /// The running checksum of the records' data.
     private(set) var crc: CRC32C
-    /// Reading stopped at a record of an unknown type, which a newer etcd may have written.
+    /// Whether the reader stopped at an unknown record type, which a newer etcd may have written.
     private(set) var stoppedAtUnknownRecord = false
 
     private static let sectorBytes = 512
-    /// See `WAL.unsyncedBytesMax`; more, because etcd writes larger batches.
+    /// Larger than `WAL.unsyncedBytesMax`, because etcd writes larger batches.
     private static let tornBytesMax = 16 << 20
 
-    /// `crc` is where the segment before ended; nil for the first one read, which is believed.
+    /// `crc` is the previous segment's final checksum; nil for the first segment, whose own is
+    /// trusted.
     init(path: String, bytes: [UInt8], isLast: Bool, crc: CRC32C?) {
         self.path = path
         self.bytes = bytes
@@ -50,7 +51,7 @@ struct SegmentReader {
 
     private let expected: CRC32C?
 
-    /// The next record. `index` is for the error's text: the entry that would follow.
+    /// Reads the next record. `index` is the next expected entry, used only in errors.
     mutating func next(index: LogIndex) throws(WALError) -> Step {
         frameStart = position
         do throws(Damage) {
@@ -114,7 +115,8 @@ struct SegmentReader {
         }
     }
 
-    /// No frame begins here: the zeros at the end, or a hole that a power loss left.
+    /// Classifies a zero length: either the zeroed end of the segment, or a hole left by a power
+    /// loss.
     private func judgeEnd() throws(Damage) -> Step {
         guard position > 0 else { throw Damage(reason: "the segment is empty") }
         let end = Bytes.endOfNonZero(in: bytes, position..<bytes.count)
@@ -132,7 +134,7 @@ struct SegmentReader {
         return .torn
     }
 
-    /// The file ends here, or inside a length.
+    /// Classifies a file that ends here or inside a length field.
     private func judgeEndOfFile() throws(Damage) -> Step {
         guard position > 0 else { throw Damage(reason: "the segment is empty") }
         if Bytes.firstNonZero(in: bytes, position..<bytes.count) == nil { return .end }
@@ -140,7 +142,7 @@ struct SegmentReader {
         return .torn
     }
 
-    /// Something is wrong with the frame here: torn, or damaged for the reason given.
+    /// Classifies an invalid frame: returns `.torn`, or throws `reason` as corruption.
     private func judgeTorn(claimed: Int, _ reason: String) throws(Damage) -> Step {
         guard isLast, position > 0 else { throw Damage(reason: reason) }
         let body = position + 8
@@ -149,7 +151,7 @@ struct SegmentReader {
         var reach = Self.tornBytesMax
         switch Record.head(bytes, body..<end, claimed: claimed) {
         case .agrees:
-            // A write can also stop inside the zeros behind the record that fill its frame up.
+            // A write can also stop inside the frame's padding.
             let frameEnd = body + claimed + (-claimed & 7)
             isTorn =
                 end < body + claimed || bytes.count < frameEnd
@@ -167,8 +169,7 @@ struct SegmentReader {
         return .torn
     }
 
-    /// Whether one of the sectors that `range` touches is all zeros, as far as it lies behind the
-    /// range's start.
+    /// Whether any sector that `range` touches is all zeros, ignoring bytes before the range.
     private func hasZeroSector(_ range: Range<Int>) -> Bool {
         var at = range.lowerBound
         let end = min(range.upperBound, bytes.count)

@@ -1,17 +1,16 @@
 package import DiskIO
 
-/// The next segment, zeroed in pieces by a background thread while the present one fills, so that
-/// neither beginning it nor writing to it costs a sync that allocates.
+/// The next WAL segment, zero-filled in pieces by a background thread so that neither starting it
+/// nor writing to it needs a sync that allocates blocks.
 ///
-/// Its pace follows the log's: it begins when a quarter of the segment is used and is done at three
-/// quarters, so a log that stands still costs nothing and a member that is idle stays small. It is
-/// a different file, so a sync of the log does not wait for all of its zeros, and it is synced in
-/// small pieces, so the disk is never busy with it for long.
+/// Filling starts when the current segment is a quarter full and ends at three quarters, so an idle
+/// member does no extra I/O and stays small. Each piece is synced separately, so a WAL sync never
+/// waits long for the disk.
 package final class SpareSegment: Sendable {
     private struct State {
-        /// Of the segment being prepared.
+        /// The sequence number of the segment being prepared.
         var sequence: UInt64 = 0
-        /// How far it should be zeroed by now.
+        /// The offset up to which the segment should be zeroed by now.
         var target: Int64 = 0
         var file: (any DiskFile)?
         var filled: Int64 = 0
@@ -20,7 +19,6 @@ package final class SpareSegment: Sendable {
         var failure: DiskError?
         var isStopped = false
 
-        /// Whether the next piece is due.
         func isDue(_ segmentSize: Int64) -> Bool {
             failure == nil && filled < target
                 && (target - filled >= SpareSegment.piece || target == segmentSize)
@@ -31,7 +29,7 @@ package final class SpareSegment: Sendable {
     private let directory: String
     private let segmentSize: Int64
     private let state = Monitor(State())
-    /// Bytes zeroed and synced at a time: what a sync of the log may have to wait for.
+    /// The bytes zeroed and synced at a time, which bounds the delay to a WAL sync.
     static let piece: Int64 = 256 << 10
 
     init(disk: any Disk, directory: String, segmentSize: Int64) {
@@ -40,7 +38,8 @@ package final class SpareSegment: Sendable {
         self.segmentSize = segmentSize
     }
 
-    /// What spoiled the spare, if anything did; the log then makes its next segment itself.
+    /// The error that stopped the preparation, if any. The WAL then creates its next segment
+    /// itself.
     package var failure: DiskError? {
         state.withLock { $0.failure }
     }
@@ -104,7 +103,7 @@ package final class SpareSegment: Sendable {
         return true
     }
 
-    /// Told by the log how far it has come in the segment with that sequence number.
+    /// Reports the WAL's write position in the segment with that sequence number.
     func tailReached(_ position: Int64, of sequence: UInt64) {
         let target = min(segmentSize, (position - segmentSize / 4) * 2)
         guard target > 0 else { return }
@@ -119,8 +118,8 @@ package final class SpareSegment: Sendable {
         }
     }
 
-    /// The file that becomes the segment with that sequence number, and how far it is zeroed: the
-    /// spare as far as it has come, or a new one. Still under its temporary name.
+    /// Returns the file for segment `sequence` and how far it is zeroed: the spare in its current
+    /// state, or a new file. It still has its temporary name.
     func take(for sequence: UInt64) throws(DiskError) -> (file: any DiskFile, filled: Int64) {
         let ready = state.wait { state -> State? in
             guard !state.isBusy else { return nil }
@@ -135,7 +134,7 @@ package final class SpareSegment: Sendable {
         return (try fresh(sequence), 0)
     }
 
-    /// Closes what is prepared. The file stays; `WAL.open` removes it.
+    /// Closes the prepared file. `WAL.open` removes it later.
     func discard() {
         stop()
         let file = state.wait { state -> (any DiskFile)?? in

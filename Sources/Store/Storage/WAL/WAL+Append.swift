@@ -2,8 +2,8 @@ import DiskIO
 package import Raft
 
 extension WAL {
-    /// Adds entries and the state that goes with them. They are durable after `sync`, and may be
-    /// so before. Entries continue the log or replace its end; their indexes count up by one.
+    /// Appends entries and their hard state, which are durable after `sync` at the latest. The
+    /// entries must be consecutive, and continue the log or overwrite its end.
     package func append(_ entries: [Entry], hardState: HardState?) throws(WALError) {
         try usable()
         if let first = entries.first {
@@ -25,7 +25,7 @@ extension WAL {
         }
     }
 
-    /// Notes, in the buffer, that the state up to the marker is kept elsewhere.
+    /// Buffers a snapshot marker.
     package func append(_ marker: Marker) throws(WALError) {
         try usable()
         encoder.append(marker)
@@ -39,7 +39,7 @@ extension WAL {
         try sync()
     }
 
-    /// Hands the buffer to the system, and begins a new segment when this one is full. Enough
+    /// Writes the buffer without a sync, and starts a new segment if this one is full. Sufficient
     /// when only the commit index changed.
     package func flush() throws(WALError) {
         try usable()
@@ -66,7 +66,7 @@ extension WAL {
         }
     }
 
-    /// Runs what must not fail: an error ends the log's life.
+    /// Runs a disk operation whose failure makes the WAL permanently unusable.
     private func poisoning<Result>(
         _ body: () throws(DiskError) -> Result
     ) throws(WALError) -> Result {
@@ -96,8 +96,8 @@ extension WAL {
         }
     }
 
-    /// When a write made the file grow, zeros go with it, so that the next ones only overwrite:
-    /// as much again as there is, within bounds, so that an idle member's log stays small.
+    /// When a write grows the file, zero-fills ahead so that later writes only overwrite. The file
+    /// size is doubled, within limits, so that an idle member's WAL stays small.
     private func fillAhead(from end: Int64) throws(DiskError) {
         guard end > filled else { return }
         filled = end

@@ -1,19 +1,19 @@
 package import Raft
 
 extension WAL {
-    /// What a log holds, read from a marker on.
+    /// A WAL's contents, from a marker on.
     package struct Contents: Sendable {
         package let metadata: [UInt8]
-        /// The last one; empty when none was written.
+        /// The last hard state; empty if none was written.
         package let hardState: HardState
         /// The marker that the reading started from.
         package let marker: Marker
-        /// All entries behind the marker.
+        /// All entries after the marker.
         package let entries: [Entry]
-        /// Every marker in the files read, in the order written; those with an index above the
-        /// commit index do not count (their writing was cut off by a crash).
+        /// Every marker in the files read, in write order. Those above the commit index are from an
+        /// interrupted installation and are not valid.
         package let snapshots: [Marker]
-        /// The writing that a power loss cut off, if one was found.
+        /// The write that a power loss tore, if one was found.
         package let tornTail: TornTail?
 
         /// The index of the last entry, or of the marker when nothing follows it.

@@ -3,11 +3,11 @@ package import DiskIO
 import Raft
 
 extension WAL {
-    /// Makes a log. After a crash it is there whole or not at all: the first segment is written in
-    /// `<directory>.tmp`, which then gets its name. A directory that holds other files cannot be
-    /// replaced, so there the segment is written in a subdirectory and then moved up.
+    /// Creates a WAL atomically: the first segment is written in `<directory>.tmp`, which is then
+    /// renamed. A directory that holds other files cannot be replaced, so there the segment is
+    /// written in a subdirectory and then moved up.
     ///
-    /// Only a small part of the segment is zeroed (see `append`), so that a new member starts in
+    /// Only a small part of the segment is zeroed (see `fillAhead`), so that a new member starts in
     /// milliseconds and an idle one stays small.
     package static func create(
         on disk: any Disk,
@@ -75,11 +75,10 @@ extension WAL {
     static let firstFill: Int64 = 64 << 10
 }
 
-/// Zeros for files.
 enum Zeros {
     private static let block = [UInt8](repeating: 0, count: 64 << 10)
 
-    /// Writes zeros from one offset up to another; nothing when it lies before.
+    /// Writes zeros to `start..<end`. Does nothing if `end` is not after `start`.
     static func write(
         to file: any DiskFile,
         from start: Int64,

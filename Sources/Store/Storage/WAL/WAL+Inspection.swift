@@ -3,13 +3,13 @@ package import DiskIO
 package import Raft
 
 extension WAL {
-    /// What a log's files hold, as far as it can be told, damage included. Nothing is changed.
+    /// A read-only report on a WAL's files, including any corruption.
     package struct Inspection: Sendable {
         /// One file, read on its own.
         package struct Segment: Sendable {
             package let name: String
             package let bytes: Int64
-            /// Where its last whole record ends.
+            /// The offset at which the last intact record ends.
             package let end: Int64
             package let records: Int
             /// The lowest and the highest index of its entries.
@@ -19,7 +19,7 @@ extension WAL {
         }
 
         package let segments: [Segment]
-        /// What a member would start with, or why it would not.
+        /// The contents that a member would start with, or the error that would stop it.
         package let verdict: Result<Contents, WALError>
     }
 
@@ -49,8 +49,8 @@ extension WAL {
         return Inspection(segments: segments, verdict: verdict)
     }
 
-    /// Walks over one segment until its end or its damage. `crc` goes from segment to segment;
-    /// behind damage it is unknown, and the next one's own word is taken.
+    /// Reads one segment up to its end or its first corruption. `crc` is carried between segments.
+    /// After corruption it is nil, and the next segment's own checksum record is trusted.
     private static func segment(
         _ name: SegmentName,
         _ path: String,

@@ -1,11 +1,11 @@
 package import DiskIO
 
 extension WAL {
-    /// Reads a log and makes it ready to go on. A torn write at the end is cut off; damage is an
-    /// error. What it returns is durable.
+    /// Reads a WAL and opens it for appending. A torn write at the end is truncated; corruption is
+    /// an error. The returned contents are durable.
     ///
-    /// - Parameter marker: where to start; it must be in the log. Without one: the newest that the
-    ///   commit index covers.
+    /// - Parameter marker: The marker to start from, which must be in the WAL. Defaults to the
+    ///   newest that the commit index covers.
     package static func open(
         on disk: any Disk,
         directory: String,
@@ -25,8 +25,8 @@ extension WAL {
                 try tail.truncate(to: reading.end)
                 filled = reading.end
             }
-            // A killed process may have left what the system holds but the disk does not; and one
-            // that ended because a sync failed, what the system shows but will never write.
+            // The page cache may hold data that is not on disk: unsynced after a kill, or marked
+            // clean after a failed sync.
             try writeAgain(tail, upTo: reading.end)
             try tail.truncate(to: filled)
             try tail.sync()
@@ -51,10 +51,10 @@ extension WAL {
         }
     }
 
-    /// Writes the end of a segment over itself. After a sync that failed the system takes the pages
-    /// that it could not write for written: it shows them, syncs them with success, and loses them
-    /// with the power. Only a new write makes a sync mean something again. Nothing but the writes
-    /// since the last sync can be so, and of those there are never more than a few megabytes.
+    /// Rewrites the end of a segment in place. After a failed sync, the kernel marks the unwritten
+    /// pages clean: reads return them and later syncs succeed, but a power loss drops them. Only
+    /// writing them again makes a sync effective. This affects only the few megabytes written since
+    /// the last sync.
     private static func writeAgain(
         _ tail: any DiskFile,
         upTo end: Int64
@@ -71,7 +71,7 @@ extension WAL {
     /// More than is ever written without a sync.
     private static let writeAgainBytes = 2 * unsyncedBytesMax
 
-    /// Reads a log and changes nothing.
+    /// Reads a WAL without modifying it.
     package static func read(
         on disk: any Disk,
         directory: String,

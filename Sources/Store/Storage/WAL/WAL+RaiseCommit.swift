@@ -2,30 +2,29 @@ package import DiskIO
 package import Raft
 
 extension WAL {
-    /// How far a log's commit index was raised.
+    /// The result of `raiseCommit`.
     package struct Raise: Hashable, Sendable {
         /// The hard state before.
         package let before: HardState
-        /// Index and term of the last entry, or of the marker that the log begins with: now all of
-        /// it is committed.
+        /// The index and term of the last entry, or of the marker if there is none. This is the new
+        /// commit index.
         package let lastIndex: LogIndex
         package let lastTerm: Term
 
-        /// The entries that were not known to be committed.
+        /// The number of entries that were not known to be committed.
         package var entries: UInt64 {
             lastIndex.rawValue - min(before.commit, lastIndex).rawValue
         }
     }
 
-    /// Counts every entry of a log as committed, by one more state at its end, as an election among
-    /// the survivors would commit them if this is the newest log of all.
+    /// Marks every entry as committed by appending a hard state, as an election among the survivors
+    /// would if this is their newest log.
     ///
-    /// Only for a copy of the log of a cluster whose majority is lost: where the majority lives, it
-    /// may have decided otherwise. Real etcd drops what is above the commit index when it is
-    /// started with `--force-new-cluster`, acknowledged or not; so this comes before.
+    /// Use it only on a copy of the WAL of a cluster that has lost quorum: a live majority may have
+    /// committed other entries. Run it before etcd's `--force-new-cluster`, which drops all entries
+    /// above the commit index, even acknowledged ones.
     ///
-    /// Durable when it returns, and nothing or all of it after a crash. A torn write at the end is
-    /// cut off, as by any opening of the log.
+    /// Atomic, and durable on return. As on any open, a torn write at the end is truncated.
     @discardableResult
     package static func raiseCommit(
         on disk: any Disk,
@@ -51,8 +50,8 @@ extension WAL {
 }
 
 extension WAL.Contents {
-    /// The state by which everything in the log is committed. A crash between an entry and the
-    /// state that goes with it leaves a term in which nobody was voted for yet.
+    /// A hard state that commits the whole log. If a crash lost the hard state of the last entry's
+    /// term, the node had not voted in that term yet.
     package var stateCommittingAll: HardState {
         var state = hardState
         let lastTerm = entries.last?.term ?? marker.term

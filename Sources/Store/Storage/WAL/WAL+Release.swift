@@ -2,11 +2,10 @@ import DiskIO
 package import Raft
 
 extension WAL {
-    /// Removes the segments in which every entry is below `index`, oldest first, never the one
-    /// written to. Nothing at or behind the newest durable marker goes, whatever `index` says: it
-    /// is where the next reading starts.
+    /// Removes the segments whose entries are all below `index`, oldest first. Never removes the
+    /// current segment, or anything from the newest durable marker on, where the next read starts.
     ///
-    /// An error does not end the log's life: what was not removed is removed the next time.
+    /// The WAL stays usable after an error, and the next call retries the removal.
     package func release(before index: LogIndex) throws(WALError) {
         let limit = min(index, marker.index)
         guard failure == nil, segments.count > 1, segments[1].firstIndex <= limit else { return }

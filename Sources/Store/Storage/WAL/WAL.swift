@@ -2,33 +2,32 @@ import Checksum
 package import DiskIO
 package import Raft
 
-/// The write-ahead log: what a member has promised, in etcd's own file format.
+/// The write-ahead log, in etcd's file format.
 ///
-/// A directory of segments, `0000000000000000-0000000000000000.wal` first, each a stream of frames
-/// (see `FrameEncoder`) that hold records (see `Record`), then zeros:
+/// It is a directory of segments, starting with `0000000000000000-0000000000000000.wal`. Each is a
+/// stream of frames (see `FrameEncoder`) that hold records (see `Record`), followed by zeros:
 ///
-///     segment 0:  crc 0 | metadata | marker 0 | entry 1 | state | entry 2 | entry 3 | state | 0 0
-///     segment 1:  crc c | metadata | state | entry 4 | marker 3 | ...
+/// - Segment 0: `crc 0 | metadata | marker 0 | entry 1 | state | entry 2 | entry 3 | state`
+/// - Segment 1: `crc c | metadata | state | entry 4 | marker 3 | ...`
 ///
-/// The checksum rolls over the data of all records, across segments: the `crc` record at the head
-/// of a segment repeats where the one before ended. An entry replaces an earlier one of its index
-/// and all behind that. Behind the last record a segment is zeros: those that were written ahead
-/// make a sync cheap, for then it changes no length and no block map.
+/// The checksum rolls over the data of all records, across segments: a segment's first record
+/// repeats the previous segment's final value. An entry overwrites any earlier entries from its
+/// index on. The zeros are written in advance, so that a sync changes neither the file's length nor
+/// its block map.
 ///
-/// Before a segment gets its name it is synced with its head, and the one before is synced whole;
-/// so only the last segment can end in a torn write.
+/// A segment gets its name only after its header and the whole previous segment are synced, so only
+/// the last segment can end in a torn write.
 ///
-/// A write or sync that failed is final: the log throws from then on. One thread at a time.
+/// After a failed write or sync, every later call throws. Not thread-safe.
 package final class WAL {
-    /// Where the segments are.
     package let directory: String
-    /// What identifies the log's owner, given when it was made; at the head of every segment.
+    /// Identifies the WAL's owner. Set at creation and repeated at the start of every segment.
     package let metadata: [UInt8]
     /// The index of the last entry appended, or of a later marker.
     package internal(set) var lastIndex: LogIndex
     /// The last state appended.
     package internal(set) var hardState: HardState
-    /// The segment after this one, made ready by another thread.
+    /// The next segment, prepared by another thread.
     let spare: SpareSegment
 
     let disk: any Disk
@@ -38,7 +37,7 @@ package final class WAL {
     var tail: any DiskFile
     /// The end of what has been written to the tail.
     var position: Int64
-    /// Up to here the tail has blocks, zeroed.
+    /// The offset up to which the last segment is allocated and zeroed.
     var filled: Int64
     var encoder: FrameEncoder
     /// Bytes written since the last sync.
@@ -47,16 +46,16 @@ package final class WAL {
     var writtenBytes: Int64 = 0
     /// The newest marker that is durable together with a commit index that covers it.
     var marker: Marker
-    /// Markers appended that are not yet so.
+    /// Appended markers that are not yet durable or not yet covered by the commit index.
     var laterMarkers: [Marker]
     var failure: WALError?
 
-    /// As etcd's: 64 million bytes.
+    /// The same as etcd's.
     package static let defaultSegmentSize: Int64 = 64_000_000
-    /// So much is written at most without a sync, plus one record: a hole further before the end
-    /// than that is no torn write.
+    /// The most that is written without a sync, plus one record. A hole further from the end cannot
+    /// be a torn write.
     static let unsyncedBytesMax: Int64 = 4 << 20
-    /// The buffer is written out when it holds more.
+    /// The buffer size that triggers a write.
     static let bufferedBytesMax = 1 << 20
 
     init(
@@ -86,7 +85,6 @@ package final class WAL {
         spare = SpareSegment(disk: disk, directory: directory, segmentSize: segmentSize)
     }
 
-    /// Whether there is a log in the directory.
     package static func exists(
         on disk: any Disk,
         directory: String
@@ -95,7 +93,7 @@ package final class WAL {
         return try disk.list(directory).contains { SegmentName($0) != nil }
     }
 
-    /// The segment that is written to, and the end of what has been written to it.
+    /// The name of the segment being written.
     package var tailName: String { segments[segments.count - 1].description }
     package var tailPosition: Int64 { position }
 
@@ -108,8 +106,8 @@ package final class WAL {
 }
 
 extension WAL {
-    /// Zeroes what is due of the next segment, on the caller's thread; `LogWriter` has a thread
-    /// for it.
+    /// Zeroes the due pieces of the next segment on the caller's thread. `LogWriter` uses a
+    /// background thread instead.
     package func prepareSpare() {
         while spare.prepareDuePiece() {}
     }

@@ -3,19 +3,16 @@ package import Raft
 
 /// Why the log cannot be read or written.
 package enum WALError: Error, Hashable, Sendable, CustomStringConvertible {
-    /// The disk failed. When it failed a write or a sync, the log takes nothing more.
+    /// A disk error. After a failed write or sync, the WAL rejects all further writes.
     case disk(DiskError)
-    /// No log in the directory.
     case absent(directory: String)
-    /// A log is there already.
     case exists(directory: String)
-    /// A record that was once whole is not any more; `index` is the entry that would follow.
+    /// A record that was completely written is damaged. `index` is the next expected entry.
     case corrupt(file: String, offset: Int64, index: LogIndex, reason: String)
-    /// No record of the marker asked for, or the entries behind it are not there.
+    /// The requested marker, or some of the entries after it, are missing.
     case noMarker(directory: String, index: LogIndex, term: Term)
-    /// A write failed before; `first` is what it said.
+    /// An earlier write failed with the error `first`.
     case poisoned(first: String)
-    /// The writer was stopped.
     case stopped
 
     package var description: String {
