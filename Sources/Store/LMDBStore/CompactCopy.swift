@@ -5,16 +5,12 @@ internal import Keyspace
 internal import Storage
 internal import Synchronization
 
-/// How LMDB's file loses what is not used any more: a copy without it takes its place.
+/// Defragments an LMDB store by replacing `data.mdb` with a compacted copy, `data.mdb.compact`.
 ///
-///     data.mdb            what the backend reads and writes
-///     data.mdb.compact    the copy in the making, of no meaning
-///     lock.mdb            LMDB's, who reads what; only of meaning for one `data.mdb`
-///
-/// The copy is synced, then given the name of the file, then the directory is synced. Nothing is
-/// committed in between, so whatever a crash leaves under the name `data.mdb` is the whole store.
-/// The lock file goes before that: the next to open the directory makes a new one, while those who
-/// still read the old file keep theirs.
+/// The copy is synced, renamed over the original, and the directory is synced. Nothing is committed
+/// in between, so `data.mdb` is complete after any crash. `lock.mdb`, LMDB's reader table, is valid
+/// for only one data file and is removed before the rename: the next open creates a new one, and
+/// readers of the old file keep theirs.
 struct CompactCopy {
     private let directory: String
     private let copy: String
@@ -24,7 +20,7 @@ struct CompactCopy {
         copy = directory + "/data.mdb.compact"
     }
 
-    /// Removes what a crash has left.
+    /// Removes an unfinished copy.
     func discard() throws(BackendError) {
         let failed = unsafe unlink(copy) != 0 && errno != ENOENT
         if failed { throw LMDBEnvironment.error(errno, "remove an unfinished copy", copy) }

@@ -12,11 +12,11 @@ package import Keyspace
 /// only. `commit` and `writeCompactCopy` run on the backend thread with transactions of their own;
 /// all other members of this class belong to the keyspace's owner.
 @safe
-package final class LMDBBackend: Backend, @unchecked Sendable {  // because LMDB locks by itself
+package final class LMDBBackend: Backend, @unchecked Sendable {  // LMDB does its own locking
     /// Nil once closed.
     private var environment: LMDBEnvironment?
     private var reader: OpaquePointer
-    /// On `reader`; opened by the first read that needs it.
+    /// A cursor on `reader`, opened by the first read that needs it.
     private var recordCursor: RecordCursor?
     private let path: String
     private let mapSize: Int
@@ -55,8 +55,7 @@ package final class LMDBBackend: Backend, @unchecked Sendable {  // because LMDB
 
     package func commit(_ batch: WriteBatch) throws(BackendError) {
         let environment = try checkOpen("commit")
-        // Who was killed while it read from outside keeps its place, and with it every page that
-        // was freed since.
+        // An external reader that was killed keeps its slot, which pins every page freed since.
         try unsafe LMDBEnvironment.check(
             mdb_reader_check(environment.pointer, nil),
             "clear stale readers",
@@ -134,7 +133,7 @@ package final class LMDBBackend: Backend, @unchecked Sendable {  // because LMDB
             var key = unsafe LMDBEnvironment.value(key)
             return unsafe mdb_del(transaction, table.number, &key, nil)
         }
-        // A row that the index deletes is there, or the files are not what was written.
+        // A missing `key` row means corruption, since the index only deletes rows that exist.
         guard code != MDB_NOTFOUND || table.bucket == .key else { return }
         try LMDBEnvironment.check(code, "delete from \(table.bucket.rawValue)", path)
     }
@@ -200,7 +199,7 @@ package final class LMDBBackend: Backend, @unchecked Sendable {  // because LMDB
         sizeInUse = try countUsedBytes(environment)
     }
 
-    // MARK: Giving space back
+    // MARK: Defragmentation
 
     package func writeCompactCopy() throws(BackendError) {
         try CompactCopy(in: path).write(try checkOpen("defragment"))
@@ -229,8 +228,8 @@ package final class LMDBBackend: Backend, @unchecked Sendable {  // because LMDB
         return unsafe Int64(info.me_last_pgno + 1) * Int64(statistics.ms_psize)
     }
 
-    /// The pages that tables occupy in the reader's view, with the table of tables and the two
-    /// pages at the front; the rest of the file is free for reuse.
+    /// The size of the pages in use in the reader's view, including the main table and the two meta
+    /// pages. The rest of the file is free for reuse.
     private func countUsedBytes(_ environment: LMDBEnvironment) throws(BackendError) -> Int64 {
         var main = MDB_stat()
         try unsafe LMDBEnvironment.check(

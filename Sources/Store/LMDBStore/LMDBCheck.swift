@@ -1,20 +1,18 @@
 internal import Glibc
 internal import Keyspace
 
-/// Looks through the pages of `data.mdb` before LMDB does.
+/// Validates the pages of `data.mdb` before LMDB opens it.
 ///
-/// LMDB trusts its pages: one that is not as it was written makes it abort, or read anywhere in
-/// memory. A process that ended by such a signal has told nobody that its data is damaged, and
-/// would be started on it again and again. So when a store is opened each page that a table reaches
-/// is looked at once: its number, its kind, and where its entries lie; and no page may be in use
-/// twice, or in use and free. What the entries say is checked by those who read them.
+/// LMDB trusts its pages, so a damaged one makes it abort or read arbitrary memory. The process
+/// would then crash-loop without ever reporting the corruption. This check visits each reachable
+/// page once and validates its number, type and entry bounds. No page may be used twice, or be both
+/// in use and free. The entries' contents are left to their readers.
 ///
-/// A page begins with its number (8 bytes), padding (2) and its kind (2). Then come two offsets:
-/// where the pointers to its entries end, and where the entries begin; of a page that holds one
-/// large value, the number of pages that it takes. Pages 0 and 1 are the heads, of which the one
-/// with the higher transaction counts. All numbers are little-endian.
+/// A page starts with its number (8 bytes), padding (2) and its type (2). Two offsets follow: the
+/// end of the entry pointers and the start of the entries. An overflow page has its page count
+/// there instead. Pages 0 and 1 are the meta pages ("heads"); the one with the higher transaction
+/// ID is current. All numbers are little-endian.
 struct LMDBCheck: ~Copyable {
-    /// The kinds of pages.
     private enum Kind {
         static let branch = 0x01
         static let leaf = 0x02
@@ -23,7 +21,7 @@ struct LMDBCheck: ~Copyable {
         static let all = 0x6F
     }
 
-    /// What an entry of a leaf is, beside plain bytes.
+    /// The flags of a leaf entry.
     private enum Flag {
         static let overflow = 0x01
         static let table = 0x02
@@ -53,9 +51,9 @@ struct LMDBCheck: ~Copyable {
         let offset: Int
         let keySize: Int
         let flags: Int
-        /// Of a branch: the page below it.
+        /// The child page. Branch entries only.
         let child: UInt64
-        /// Of a leaf.
+        /// Leaf entries only.
         let valueSize: Int
 
         var value: Int { offset + 8 + keySize }
@@ -65,15 +63,15 @@ struct LMDBCheck: ~Copyable {
     private let descriptor: Int32
     private var page: [UInt8] = []
     private var pageSize = 0
-    /// Pages of the file.
+    /// The number of pages in the file.
     private var fileCount: UInt64 = 0
-    /// Pages that the store has given out; the last of them may never have been written.
+    /// The number of pages allocated. The last ones may never have been written.
     private var pageCount: UInt64 = 0
     /// A bit for each page of the file that is in use or free.
     private var taken: [UInt64] = []
 
-    /// Throws `.corrupted` where LMDB would fall over something. A store that is not there yet, and
-    /// one whose heads LMDB itself refuses, are left to it.
+    /// Throws `.corrupted` for damage that would crash LMDB. A missing store, or one whose meta
+    /// pages LMDB itself rejects, is left to LMDB.
     static func run(on directory: String) throws(BackendError) {
         let descriptor = unsafe open(directory + "/data.mdb", O_RDONLY | O_CLOEXEC)
         guard descriptor >= 0 else {
@@ -97,9 +95,9 @@ struct LMDBCheck: ~Copyable {
         for table in try walk(tables, .tables) { _ = try walk(table, .rows) }
     }
 
-    // MARK: Heads
+    // MARK: Meta pages
 
-    /// The two tables that the newer head names.
+    /// Returns the free list and the main table from the newer meta page.
     private mutating func readHead() throws(BackendError) -> (free: Table, tables: Table)? {
         var info = stat()
         guard unsafe fstat(descriptor, &info) == 0 else {
@@ -111,12 +109,12 @@ struct LMDBCheck: ~Copyable {
             throw damage("invalid page size \(pageSize)")
         }
         guard let second = try transaction(at: pageSize) else { return nil }
-        // LMDB goes by the size that the newer one says.
+        // LMDB uses the page size from the newer meta page.
         let other = Int(number(UInt32.self, at: 40))
         guard other == pageSize else {
             throw damage("meta pages disagree on the page size: \(pageSize) and \(other) bytes")
         }
-        // And it finds the newer one by its number, not by comparing: even ones are in the first.
+        // LMDB selects the meta page by transaction ID parity: even IDs are in page 0.
         let isSecond = second > first
         guard (isSecond ? second : first) & 1 == (isSecond ? 1 : 0) else {
             throw damage("meta pages are swapped")
@@ -124,7 +122,7 @@ struct LMDBCheck: ~Copyable {
         if !isSecond { _ = try transaction(at: 0) }
         fileCount = UInt64(info.st_size) / UInt64(pageSize)
         let (count, overflow) = number(UInt64.self, at: 136).addingReportingOverflow(1)
-        // The last pages may have been given out and back again without being written.
+        // The last pages may have been allocated and freed without being written.
         guard !overflow, count >= 2, count <= fileCount + 65_536 else {
             throw damage("expected \(count) pages, but the file has \(fileCount)")
         }
@@ -134,7 +132,7 @@ struct LMDBCheck: ~Copyable {
         return (table(at: 40), table(at: 88))
     }
 
-    /// Reads a head; nil when it is none of this version.
+    /// Reads a meta page and returns its transaction ID; nil if its magic or version is wrong.
     private mutating func transaction(at offset: Int) throws(BackendError) -> UInt64? {
         guard try read(152, at: offset), number(UInt16.self, at: 10) & UInt16(Kind.head) != 0,
             number(UInt32.self, at: 16) == 0xBEEF_C0DE, number(UInt32.self, at: 20) == 1
@@ -153,7 +151,7 @@ struct LMDBCheck: ~Copyable {
 
     // MARK: Trees
 
-    /// Looks at all pages of a table; returns the tables that it names.
+    /// Checks all pages of a table and returns the tables that it lists.
     private mutating func walk(_ table: Table, _ content: Content) throws(BackendError) -> [Table] {
         try checkDescriptor(of: table, content)
         guard table.root != Table.none else { return [] }
@@ -173,7 +171,7 @@ struct LMDBCheck: ~Copyable {
                 open += entries.reversed().map { ($0.child, depth + 1) }
                 continue
             }
-            // The lists take the place of the page in memory.
+            // Collect these first, since reading them overwrites the page buffer.
             let large = entries.filter { $0.flags == Flag.overflow }
                 .map { (page: self.number(UInt64.self, at: $0.value), size: $0.valueSize) }
             switch content {
@@ -205,7 +203,7 @@ struct LMDBCheck: ~Copyable {
 
     private func checkDescriptor(of table: Table, _ content: Content) throws(BackendError) {
         let isEmpty = table.root == Table.none
-        // Free pages are listed under numbers, and the flags of the whole store are kept there too.
+        // The free list has integer keys, and its flags also hold those of the environment.
         let flags = content == .freePages ? table.flags & 0x76 : table.flags
         guard flags == 0, isEmpty ? table.depth == 0 : (1...32).contains(table.depth),
             table.pageCounts.allSatisfy({ $0 <= pageCount })
@@ -225,7 +223,7 @@ struct LMDBCheck: ~Copyable {
         }
     }
 
-    /// The entries of the page that was read, all of which lie within it.
+    /// Parses the entries of the current page and checks that they lie within it.
     private func entries(of page: UInt64, isLeaf: Bool) throws(BackendError) -> [Entry] {
         let (lower, upper) = (Int(number(UInt16.self, at: 12)), Int(number(UInt16.self, at: 14)))
         guard lower >= 16, lower % 2 == 0, lower <= upper, upper <= pageSize else {
@@ -258,7 +256,7 @@ struct LMDBCheck: ~Copyable {
         return entries
     }
 
-    /// The pages of a large value.
+    /// Checks the overflow pages of a large value and marks them as used.
     private mutating func takeLarge(_ page: UInt64, size: Int) throws(BackendError) {
         try take(page)
         guard try read(16, at: Int(page) * pageSize), number(UInt64.self, at: 0) == page,
@@ -271,7 +269,7 @@ struct LMDBCheck: ~Copyable {
         for other in page + 1..<page + count { try take(other) }
     }
 
-    /// A list of free pages: how many, then their numbers, the highest first.
+    /// Checks and marks a list of free pages: a count, then the page numbers in descending order.
     private mutating func takeList(
         at offset: Int,
         size: Int,
@@ -291,7 +289,7 @@ struct LMDBCheck: ~Copyable {
                 throw damage("page \(page) lists invalid free page \(free) after \(last)")
             }
             last = free
-            // Behind the end of the file there can be no conflict.
+            // Pages past the end of the file cannot conflict.
             if free < fileCount { try take(free) }
         }
     }
@@ -323,7 +321,7 @@ struct LMDBCheck: ~Copyable {
         }
     }
 
-    /// False where the file ends before.
+    /// Returns false if the file is too short.
     private mutating func read(_ count: Int, at offset: Int) throws(BackendError) -> Bool {
         if page.count < count { page = [UInt8](repeating: 0, count: count) }
         while true {
@@ -335,7 +333,7 @@ struct LMDBCheck: ~Copyable {
         }
     }
 
-    /// A number in what was read last.
+    /// Decodes a number from the page buffer.
     private func number<Number: FixedWidthInteger>(_: Number.Type, at offset: Int) -> Number {
         precondition(offset + MemoryLayout<Number>.size <= page.count)
         return unsafe page.withUnsafeBytes { bytes in

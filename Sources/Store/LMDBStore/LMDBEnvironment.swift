@@ -2,9 +2,9 @@ internal import CLMDB
 internal import Glibc
 internal import Keyspace
 
-/// An open directory of LMDB's, shared by a backend and its views: closed by the last of them.
+/// An open LMDB environment, shared by a backend and its views and closed with the last of them.
 @safe
-final class LMDBEnvironment: @unchecked Sendable {  // because LMDB locks by itself
+final class LMDBEnvironment: @unchecked Sendable {  // LMDB does its own locking
     let path: String
     let pointer: OpaquePointer
     let tables: [MDB_dbi]
@@ -20,7 +20,8 @@ final class LMDBEnvironment: @unchecked Sendable {  // because LMDB locks by its
             throw error
         }
         if !isInStep {
-            // Somebody has opened the files to read them just while others took their place.
+            // A reader opened the files just as they were being replaced, leaving a stale lock
+            // file.
             unsafe mdb_env_close(opened)
             _ = unsafe unlink(directory + "/lock.mdb")
             unsafe opened = try Self.open(directory, mapSize)
@@ -62,7 +63,6 @@ final class LMDBEnvironment: @unchecked Sendable {  // because LMDB locks by its
 
     deinit { unsafe mdb_env_close(pointer) }
 
-    /// Begins a transaction.
     func begin(_ flags: Int32, _ operation: String) throws(BackendError) -> OpaquePointer {
         unsafe try Self.begin(pointer, flags, operation, path)
     }
@@ -119,8 +119,8 @@ final class LMDBEnvironment: @unchecked Sendable {  // because LMDB locks by its
         return unsafe created
     }
 
-    /// `lock.mdb` tells of the last transaction in `data.mdb`. Where it tells of another file's the
-    /// older of the two heads may be taken for the newest, and written over it.
+    /// Whether `lock.mdb` records the last transaction of this `data.mdb`. With another file's
+    /// lock, LMDB could take the older meta page for the newer and overwrite the newer.
     private static func isInStep(
         _ environment: OpaquePointer,
         _ directory: String
@@ -197,7 +197,7 @@ final class LMDBEnvironment: @unchecked Sendable {  // because LMDB locks by its
         return unsafe transaction
     }
 
-    // MARK: The library's types
+    // MARK: C interop
 
     func table(_ bucket: Bucket) -> MDB_dbi {
         switch bucket {

@@ -1,8 +1,8 @@
 internal import CLMDB
 package import Keyspace
 
-/// A read transaction of its own. With `MDB_NOTLS` such a transaction belongs to no thread, so one
-/// may begin it and another may scan.
+/// A view with its own read transaction. With `MDB_NOTLS` the transaction is not tied to a thread,
+/// so one thread may begin it and another may scan.
 @safe
 package final class LMDBView: BackendView, @unchecked Sendable {  // one thread at a time
     /// Nil once closed, so that the thread that closes the last view also closes the files.
@@ -17,8 +17,8 @@ package final class LMDBView: BackendView, @unchecked Sendable {  // one thread 
         unsafe transaction = try environment.begin(MDB_RDONLY, "begin a view")
     }
 
-    /// The rows in a directory that another process may be writing, or that nobody has open. LMDB
-    /// does not guard against damaged pages: reading them can end the process.
+    /// Opens a store read-only, even while another process writes to it. The pages are not checked,
+    /// so a damaged one can crash the process.
     package convenience init(readingOnly directory: String) throws(BackendError) {
         try self.init(LMDBEnvironment(readingOnly: directory))
     }
