@@ -1,20 +1,21 @@
 import Storage
 
 extension MemoryDisk {
-    /// How finely a power loss cuts what was being written.
+    /// How a power loss tears the unsynced writes.
     package enum Tear: Hashable, Sendable, CaseIterable {
         /// Nothing that was not synced survives.
         case nothing
         /// Everything survives: only the process was lost.
         case everything
-        /// Any set of 512-byte sectors and any set of names; a file's size is the old or the new.
+        /// Any subset of 512-byte sectors and of name changes survives. A file has its old or new
+        /// size.
         case sectors
-        /// What was written first, up to some byte; and what was named first.
+        /// A prefix of the writes survives, cut at any byte, and a prefix of the name changes.
         case bytes
     }
 
-    /// The disk that a machine finds after losing power now. Which unsynced writes and names
-    /// survive is decided by `seed`; `tear` fixes the manner, which else the seed chooses too.
+    /// The disk after a power loss now. `seed` decides which unsynced writes and names survive, and
+    /// also chooses `tear` if that is nil.
     package func afterPowerLoss(seed: UInt64, tear: Tear? = nil) -> MemoryDisk {
         var chance = Chance(state: seed)
         let tear = tear ?? Tear.allCases[chance.below(Tear.allCases.count)]
@@ -50,7 +51,7 @@ extension MemoryDisk {
 }
 
 extension MemoryTree {
-    /// The same tree on a machine that has just started.
+    /// The tree after a reboot.
     func restarted() -> MemoryTree {
         var tree = MemoryTree(syncsLeft: nil, capacity: capacity)
         tree.nodes = nodes

@@ -1,29 +1,29 @@
 import Storage
 
 extension MemoryDisk {
-    /// How finely the writes that were not synced are cut.
+    /// The granularity at which unsynced writes are cut.
     package enum Grain: Hashable, Sendable {
         /// At every boundary of a 512-byte sector.
         case sectors
-        /// Also at every byte; of a write of more than 2048, at those near a sector's or its own
-        /// ends.
+        /// Also at every byte. A write of over 2048 bytes is cut only near its ends and sector
+        /// boundaries.
         case bytes
     }
 
-    /// Calls `body` with each disk that a machine may find that loses power now, and a few words
-    /// on what is lost. Disks on which every path holds the same bytes are shown once.
+    /// Calls `body` with each distinct disk that a power loss now could leave, and a description of
+    /// the loss.
     ///
-    /// Of a file's unsynced changes these survive:
+    /// Of a file's unsynced changes, one of these survives:
     ///
-    ///     any number in order
-    ///     any number in order, and the next one cut at every sector (or byte)
-    ///     of any two such states, any set of sectors of the one and the rest of the other, with
-    ///         the size of either (of more than five sectors: any number of the first or last,
-    ///         each alone, all but each)
+    /// - Any prefix.
+    /// - Any prefix, plus the next change cut at any sector (or byte).
+    /// - A sector-by-sector mix of any two prefixes, with the size of either. Above five sectors,
+    ///   only prefixes, suffixes, single sectors and all but one are tried.
     ///
-    /// and of the unsynced names any set (of more than four: the same as for sectors). Each file's
-    /// cases meet all of the names and, of the other files, all and nothing. A sector is never
-    /// older in one half than in the other, because it is written as the system's cache holds it.
+    /// Any subset of the unsynced name changes survives (above four, sampled like sectors). Each
+    /// file's cases are combined with every subset of names, and with the other files keeping all
+    /// or none of their changes. A sector is never a mix of two versions, because the page cache
+    /// writes it whole.
     package func forEachPowerLoss(
         _ grain: Grain,
         _ body: (MemoryDisk, String) throws -> Void
@@ -39,16 +39,16 @@ extension MemoryDisk {
     }
 }
 
-/// What survives of everything that was not synced.
+/// The unsynced changes that survive one power loss.
 private struct PowerLoss: CustomStringConvertible {
-    /// Which of the name changes.
+    /// Whether each name change survives.
     var names: [Bool]
     /// The content of changed files.
     var contents: [(node: Int, content: [UInt8])]
     var description: String
 }
 
-/// One outcome for one thing, and its name.
+/// A labelled outcome.
 private typealias Case<Value> = (label: String, value: Value)
 
 extension MemoryTree {
@@ -184,7 +184,7 @@ extension MemoryTree.Node {
         }
     }
 
-    /// The contents in which each sector is one's or the other's.
+    /// The contents in which each sector comes from either `old` or `new`.
     private func mixtures(of old: [UInt8], _ new: [UInt8]) -> [Case<[UInt8]>] {
         func sector(_ content: [UInt8], _ start: Int) -> ArraySlice<UInt8> {
             start < content.count ? content[start..<min(start + 512, content.count)] : []
@@ -209,8 +209,8 @@ extension MemoryTree.Node {
     }
 }
 
-/// Which of `count` things survive: every set of up to `limit` things; of more, any number of the
-/// first, any number of the last, all but one, and just one.
+/// Every subset of `count` items if there are at most `limit`. Otherwise every prefix, every
+/// suffix, each single item, and all but each item.
 private func subsets(_ count: Int, enumeratedUpTo limit: Int) -> [[Bool]] {
     if count <= limit {
         return (0..<(1 << count)).map { bits in (0..<count).map { bits >> $0 & 1 == 1 } }

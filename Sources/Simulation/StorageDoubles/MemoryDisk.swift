@@ -1,20 +1,18 @@
 package import DiskIO
 import Storage
 
-/// A disk in memory that loses power.
+/// An in-memory disk that simulates power loss.
 ///
-/// What was synced is kept apart from what was written: a file's content is durable after `sync` of
-/// the file, its name after `syncDirectory` of the directory that holds it. `afterPowerLoss` is the
-/// disk as a machine finds it that lost power now.
+/// Synced state is tracked separately from written state. A file's content is durable after `sync`,
+/// and its name after `syncDirectory` of its directory. See `afterPowerLoss`.
 package final class MemoryDisk: Disk {
     let tree: Monitor<MemoryTree>
-    /// The disk before each change since `recordMoments`; nil when nobody wants it.
+    /// The disk's state before each change since `recordMoments`; nil if not recording.
     private let before = Monitor<[MemoryTree]?>(nil)
 
-    /// - Parameters:
-    ///   - crashAfterSyncs: the power fails when a sync begins after so many were done: it throws
-    ///     `.crashed`, and so does everything after it.
-    ///   - capacity: bytes of content that fit; writing more throws `.noSpace`.
+    /// - Parameter crashAfterSyncs: The power fails at the next sync after this many. That sync and
+    ///   every later operation throw `.crashed`.
+    /// - Parameter capacity: The bytes of content that fit. Writing more throws `.noSpace`.
     package init(crashAfterSyncs: Int? = nil, capacity: Int64 = .max) {
         tree = Monitor(MemoryTree(syncsLeft: crashAfterSyncs, capacity: capacity))
     }
@@ -23,28 +21,28 @@ package final class MemoryDisk: Disk {
         self.tree = Monitor(tree)
     }
 
-    /// Syncs (of files and directories) that were done.
+    /// The number of file and directory syncs so far.
     package var syncs: Int { tree.withLock { $0.syncs } }
 
     /// Whether the power has failed.
     package var isCrashed: Bool { tree.withLock { $0.isCrashed } }
 
-    /// From now on keeps the disk as it is before each change and each sync.
+    /// Starts recording the disk's state before each change and each sync.
     package func recordMoments() {
         before.withLock { $0 = [] }
     }
 
-    /// So many changes and syncs were begun since `recordMoments`.
+    /// The number of changes and syncs since `recordMoments`.
     package var momentCount: Int { before.withLock { $0?.count ?? 0 } }
 
-    /// The disk as it was before each change and sync since `recordMoments`, and as it is now: all
-    /// that a process leaves which is killed at some moment. No power is lost yet.
+    /// The recorded states and the current one: every state that a killed process could leave,
+    /// without a power loss.
     package var moments: [MemoryDisk] {
         (before.withLock { $0 ?? [] } + [tree.withLock { $0 }]).map { MemoryDisk($0) }
     }
 
-    /// The sync after `count` more fails with `.ioFailure`. As on Linux, what it should have made
-    /// durable of a file never will be, although later syncs succeed and reading shows it.
+    /// Makes the sync after `count` more fail with `.ioFailure`. As on Linux, the file data it
+    /// covered never becomes durable, although later syncs succeed and reads return it.
     package func failSync(after count: Int = 0) {
         tree.withLock { $0.syncsUntilFailure = count }
     }
@@ -54,7 +52,7 @@ package final class MemoryDisk: Disk {
         tree.withLock { $0.syncsLeft = count }
     }
 
-    /// Takes back every failure and limit that is still to come.
+    /// Cancels all pending failures and the capacity limit.
     package func heal() {
         tree.withLock { tree in
             tree.syncsLeft = nil
@@ -63,7 +61,6 @@ package final class MemoryDisk: Disk {
         }
     }
 
-    /// Bytes that fit from now on.
     package func setCapacity(_ bytes: Int64) {
         tree.withLock { $0.capacity = bytes }
     }

@@ -1,10 +1,10 @@
 import DiskIO
 
-/// The files and directories of a `MemoryDisk`, as they are and as they would be without power.
+/// The files and directories of a `MemoryDisk`, in both their current and their durable state.
 struct MemoryTree {
-    /// A change of names that survives a power loss whole or not at all.
+    /// An atomic change of directory entries.
     struct NameChange {
-        /// Directory, name, and the node it stands for from then on (nil: nothing).
+        /// The directory, the name, and its new node; nil removes the name.
         let assignments: [(directory: Int, name: String, node: Int?)]
     }
 
@@ -16,7 +16,7 @@ struct MemoryTree {
 
     struct Node {
         let isDirectory: Bool
-        /// Of a symbolic link.
+        /// Set for a symbolic link.
         var target: String?
         var content: [UInt8] = []
         var durableContent: [UInt8] = []
@@ -45,7 +45,7 @@ struct MemoryTree {
         self.capacity = capacity
     }
 
-    /// Counts the bytes in use afresh, from the names that are left.
+    /// Recomputes the bytes in use from the reachable files.
     mutating func recountUse() {
         var waiting = [Self.root]
         used = 0
@@ -57,11 +57,11 @@ struct MemoryTree {
 
     var freeBytes: Int64 { max(0, capacity - used) }
 
-    /// - Parameter followsLast: Whether a link at the very path is followed, as one on the way is.
+    /// - Parameter followsLast: Whether to follow a symbolic link in the last path component.
     func find(_ path: String, followsLast: Bool = true) -> Int? {
         func isSlash(_ byte: UInt8) -> Bool { byte == UInt8(ascii: "/") }
         var node = Self.root
-        // By bytes, and without a list of the names: simulations spend much of their time here.
+        // Scan bytes without building a list of components: this is a hot path in simulations.
         var rest = path.utf8.drop(while: isSlash)
         while !rest.isEmpty {
             let name = rest.prefix { !isSlash($0) }
@@ -125,7 +125,7 @@ struct MemoryTree {
     @discardableResult
     private mutating func add(_ node: Node, at path: String) throws(DiskError) -> Int {
         let parent = try directory(Path.parent(of: path))
-        // A link that leads nowhere is in the way, too.
+        // A dangling link also occupies the name.
         guard nodes[parent]?.names[Path.name(of: path)] == nil else {
             throw DiskError(.alreadyExists, "make", path, reason: "already exists")
         }
@@ -183,8 +183,8 @@ struct MemoryTree {
                 rest.append(change)
                 continue
             }
-            // A file system that cannot write its own structures ends in a way that later syncs
-            // do not hide, so a name is not lost by a failed sync, only not yet durable.
+            // A file system that cannot write its metadata fails visibly. So a failed sync does not
+            // lose a name change; it only leaves it unsynced.
             if isLost { rest.append(change) } else { makeDurable(change) }
         }
         nameChanges = rest
@@ -289,7 +289,7 @@ struct MemoryTree {
         nodes[node]?.modified = clock
     }
 
-    /// Crashes when the time has come; true when this sync is to fail.
+    /// Fails the power if that is due. Returns true if this sync should fail.
     private mutating func beginSync(
         _ operation: String,
         _ path: String
