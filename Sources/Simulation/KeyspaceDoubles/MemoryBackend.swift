@@ -1,8 +1,8 @@
 package import Keyspace
 
-/// A backend in memory, for tests and the simulator.
+/// An in-memory backend for tests and the simulator.
 ///
-/// What it holds lives as long as the object, so opening a second keyspace on it is a restart.
+/// Its data lives as long as the object, so opening a second keyspace on it simulates a restart.
 package final class MemoryBackend: Backend {
     private struct State {
         var committed = Tables()
@@ -22,7 +22,7 @@ package final class MemoryBackend: Backend {
 
     package init() {}
 
-    /// A backend that begins with what this one has committed, and goes its own way from there.
+    /// An independent copy of the committed data.
     package func copy() -> MemoryBackend {
         let (tables, byteCount) = state.withLock { ($0.committed, $0.byteCount) }
         let copy = MemoryBackend()
@@ -84,12 +84,12 @@ package final class MemoryBackend: Backend {
     package var sizeOnDisk: Int64 { Int64(state.withLock { $0.byteCount }) }
     package var sizeInUse: Int64 { sizeOnDisk }
 
-    /// Ends this use; `reopen` starts the next.
+    /// Call `reopen` to use the backend again.
     package func close() {
         state.withLock { $0.isClosed = true }
     }
 
-    /// What a restarted process would find: all that was committed, and nothing else.
+    /// Reopens the backend with exactly the committed data, as after a restart.
     package func reopen() {
         state.withLock { state in
             state.isClosed = false
