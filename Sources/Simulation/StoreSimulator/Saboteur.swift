@@ -3,31 +3,31 @@ import SeededRandom
 import SimulationKit
 import StorageDoubles
 
-/// A world as the saboteur sees it: machines in which something can be broken.
+/// A simulated cluster into which faults can be injected.
 protocol Sabotaged: AnyObject {
     var stage: Stage { get }
     var machineCount: Int { get }
     /// The machine that leads with the highest term.
     var leader: Int? { get }
     func isRunning(_ index: Int) -> Bool
-    /// It will never run again.
+    /// Whether the machine will never run again.
     func isGone(_ index: Int) -> Bool
     func crash(_ index: Int, tear: MemoryDisk.Tear)
     func restart(_ index: Int)
     func cut(_ from: Int, _ to: Int)
     func join(_ from: Int, _ to: Int)
-    /// Injects a fault that is this world's own; false when it cannot be now.
+    /// Injects a fault specific to this simulation. Returns false if that is not possible now.
     func inject(_ fault: Fault, _ generator: inout Generator) -> Bool
 }
 
-/// Breaks machines, and whatever else a world offers, as the schedule says.
+/// Injects process, disk and network faults according to the schedule.
 final class Saboteur {
     private unowned let world: any Sabotaged
     private lazy var schedule = FaultSchedule(world.stage, rates) { [unowned self] in
         inject($0, &$1)
     }
     private let rates: FaultRates
-    /// How long an ended process stays down, in milliseconds.
+    /// How long a crashed process stays down, in milliseconds.
     private let downtime: ClosedRange<Int>
     private var restarts: Generator
 
@@ -40,10 +40,10 @@ final class Saboteur {
 
     func start() { schedule.start() }
 
-    /// Injects nothing any more. What it has broken for a time heals at its time.
+    /// Stops injecting faults. Timed pauses and disk faults still end on schedule.
     func stop() { schedule.stop() }
 
-    /// A process has ended; it will be started again.
+    /// Schedules the restart of a process that exited.
     func processEnded(_ index: Int) {
         let pause = restarts.within(downtime)
         world.stage.plan(in: pause * 1_000) { [unowned self] in
@@ -66,7 +66,7 @@ final class Saboteur {
             .forgetLeader, .reconfiguration, .compaction, .snapshotCrash:
             world.inject(fault, &generator)
         default:
-            // The operator's worlds inject the others.
+            // The operator simulations inject the others.
             false
         }
     }
@@ -76,7 +76,7 @@ final class Saboteur {
 extension Saboteur {
     private func running(_ generator: inout Generator) -> Int? {
         let running = (0..<world.machineCount).filter(world.isRunning)
-        // The leader is the most rewarding victim.
+        // Prefer the leader, where faults are most likely to expose bugs.
         if let leader = world.leader, generator.chance(0.3) { return leader }
         return running.isEmpty ? nil : generator.pick(running)
     }
@@ -111,7 +111,7 @@ extension Saboteur {
         let factor = generator.pick([10, 100, 0])
         let time = generator.within(200...5_000)
         if factor == 0 {
-            // Up to the end of the faults, and sometimes on every machine.
+            // A stall may last until the faults stop, and sometimes hits every machine.
             let length = time * generator.pick([1, 4, 1_000])
             let victims = generator.chance(0.1) ? Array(0..<world.machineCount) : [victim]
             for victim in victims {

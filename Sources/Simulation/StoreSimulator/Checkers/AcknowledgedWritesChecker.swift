@@ -3,8 +3,8 @@ import FoundationEssentials
 import Keyspace
 import SimulationKit
 
-/// No write that was acknowledged is ever lost: what a put wrote is found at its revision, on every
-/// member, for as long as that revision is not compacted.
+/// Checks that no acknowledged write is lost: every member has each put at its revision until that
+/// revision is compacted.
 struct AcknowledgedWritesChecker {
     static let name = "acknowledged writes never lost"
     private(set) var writes: [(key: String, value: String, revision: Int64)] = []

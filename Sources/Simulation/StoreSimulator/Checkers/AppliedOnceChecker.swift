@@ -1,8 +1,8 @@
 import Raft
 import SimulationKit
 
-/// Each entry is applied once: a process goes on in its state exactly where the state ends, and the
-/// state never goes back behind what was made durable.
+/// Checks that each entry is applied exactly once and in order, and that a restart never falls
+/// behind the durable state.
 struct AppliedOnceChecker {
     static let name = "no entry applied twice"
     private struct Progress {
@@ -16,7 +16,7 @@ struct AppliedOnceChecker {
         while machines.count <= machine { machines.append(Progress()) }
     }
 
-    /// A process begins with a state that holds everything up to this index.
+    /// Records that a process started with this applied index.
     mutating func started(_ machine: Int, _ name: String, at index: LogIndex) -> Violation? {
         reach(machine)
         let durable = machines[machine].durable
@@ -29,7 +29,7 @@ struct AppliedOnceChecker {
         )
     }
 
-    /// A process has applied an entry.
+    /// Records that a process applied an entry.
     mutating func note(_ machine: Int, _ name: String, _ index: LogIndex) -> Violation? {
         reach(machine)
         let expected = machines[machine].applied + 1
@@ -38,14 +38,14 @@ struct AppliedOnceChecker {
         return Violation(Self.name, "\(name) applied index \(index), expected \(expected)")
     }
 
-    /// A snapshot has taken the place of the state.
+    /// Records that a snapshot replaced the state.
     mutating func installed(_ machine: Int, at index: LogIndex) {
         reach(machine)
         machines[machine].applied = max(machines[machine].applied, index)
         machines[machine].durable = max(machines[machine].durable, index)
     }
 
-    /// The state up to this index is durable.
+    /// Records that the state up to this index is durable.
     mutating func persisted(_ machine: Int, upTo index: LogIndex) {
         reach(machine)
         machines[machine].durable = max(machines[machine].durable, index)

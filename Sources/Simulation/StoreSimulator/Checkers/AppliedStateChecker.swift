@@ -2,29 +2,28 @@ import Keyspace
 import Raft
 import SimulationKit
 
-/// At the same index all members have the same revision, and at the same revision the same hash.
+/// Checks that all members have the same revision at each index and the same hash at each revision.
 ///
-/// The revision is compared whenever a member pauses between entries, which costs nothing. The
-/// hash takes a walk over all rows, so it is taken at a few revisions: of those that are multiples
-/// of `interval`, each member gives the last one that it has passed.
+/// Revisions are cheap and are compared whenever a member pauses between entries. A hash scans all
+/// rows, so each member is hashed only at the latest multiple of `interval` that it has passed.
 struct AppliedStateChecker {
     static let name = "applied state equal"
     private let interval: Int64
-    /// By index; 0: not known.
+    /// The revision at each index; 0 if unknown.
     private var revisions: [Int64] = []
     private struct Point: Hashable {
         let revision: Int64
         let compacted: Int64
     }
     private var hashes: [Point: UInt32] = [:]
-    /// By machine: the last revision of which it gave the hash.
+    /// The last revision hashed on each machine.
     private var sampled: [Int64] = []
 
     init(interval: Int64) {
         self.interval = interval
     }
 
-    /// A member has applied everything up to an index, and nothing else.
+    /// Checks a member that is between entries.
     mutating func note(_ keyspace: Keyspace, of name: String, _ machine: Int) -> Violation? {
         let index = Int(keyspace.consistentIndex)
         while revisions.count <= index { revisions.append(0) }
@@ -44,7 +43,7 @@ struct AppliedStateChecker {
         return compareHash(of: keyspace, at: point, name)
     }
 
-    /// Compares the hash at a revision with that of others there, compacted as far.
+    /// Compares the hash at a revision with those of members at the same compact revision.
     mutating func compareHash(
         of keyspace: Keyspace,
         at revision: Int64,
@@ -63,7 +62,7 @@ struct AppliedStateChecker {
         )
     }
 
-    /// A machine's process ended; its next one shows its state anew.
+    /// Call when a machine's process exits, so that its next process is hashed again.
     mutating func forget(_ machine: Int) {
         if machine < sampled.count { sampled[machine] = 0 }
     }

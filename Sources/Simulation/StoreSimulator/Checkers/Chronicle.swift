@@ -6,11 +6,10 @@ import Raft
 import SimulationKit
 import SwiftProtobuf
 
-/// What the committed log comes to: every change of every key, in the order of revisions.
+/// The reference history: every key change in the committed log, in revision order.
 ///
-/// The world carries out each committed entry once, in order, on a store of its own, which never
-/// ends, is never cut short and forgets nothing. What members tell watchers, and what becomes of
-/// leases, is held against it.
+/// The simulation applies each committed entry once, in order, to a separate keyspace that never
+/// crashes, and keeps all changes. Watch events and lease behavior are checked against it.
 struct Chronicle {
     static let name = "changes are those of the log"
 
@@ -19,13 +18,13 @@ struct Chronicle {
         let revision: Revision
         let isTombstone: Bool
         let key: [UInt8]
-        /// A tombstone's has only the key.
+        /// A tombstone's record has only the key.
         let record: [UInt8]
-        /// Where the change before of the same key is.
+        /// The position in `rows` of the key's previous change.
         let previous: Int?
     }
 
-    /// What an entry was, and what came of it.
+    /// An entry's request and its outcome.
     struct Step {
         let request: InternalRaftRequest
         let outcome: Outcome
@@ -34,21 +33,21 @@ struct Chronicle {
     private let keyspace: Keyspace
     private(set) var rows: [Row] = []
     private var newest: [[UInt8]: Int] = [:]
-    /// The furthest compaction in the log; -1 for none.
+    /// The highest compaction revision in the log; -1 if there is none.
     private(set) var compacted: Int64 = -1
 
     init() throws {
         keyspace = try Keyspace(backend: MemoryBackend())
     }
 
-    /// How members are configured.
+    /// Adopts the members' lease rules.
     func follow(_ rules: LeaseRules) {
         keyspace.leaseRules = rules
     }
 
     var revision: Int64 { keyspace.revision }
 
-    /// Notes an entry that has just been seen to be committed. Nil: it does not concern keys.
+    /// Applies a newly committed entry. Returns nil if it is not a keyspace request.
     mutating func note(_ entry: Entry) -> Step? {
         guard entry.kind == .normal, !entry.data.isEmpty,
             let request = try? InternalRaftRequest(serializedBytes: entry.data),
@@ -83,7 +82,7 @@ struct Chronicle {
         newest[key] = rows.count - 1
     }
 
-    /// Where the first change of this revision, or of a later one, is.
+    /// The position of the first change at or after this revision.
     func position(of revision: Int64) -> Int {
         var low = 0
         var high = rows.count
@@ -94,7 +93,7 @@ struct Chronicle {
         return low
     }
 
-    /// Looks at what a member says that the entries it has just applied did.
+    /// Compares the changes that a member reported with the reference history.
     func check(_ transactions: [[Change]], of name: String) -> Violation? {
         for changes in transactions {
             guard let main = changes.first?.revision.main else {

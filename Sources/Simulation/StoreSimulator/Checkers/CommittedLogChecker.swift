@@ -1,18 +1,17 @@
 import Raft
 import SimulationKit
 
-/// All machines commit the same entries: index by index, term by term, byte by byte.
-///
-/// The first machine that applies an entry decides what it is, for all others and for ever.
+/// Checks that all machines commit identical entries. The first machine to apply an index defines
+/// its entry.
 struct CommittedLogChecker {
     static let name = "committed prefixes equal"
-    /// The committed log: the entry of index 1 first.
+    /// The committed log, starting at index 1.
     private(set) var entries: [Entry]
-    /// In which term each was committed, or in an earlier one: the term of who applied it first.
-    /// It never falls from entry to entry.
+    /// An upper bound on the term in which each entry was committed: the term of the node that
+    /// applied it first. Never decreases.
     private var terms: [Term]
 
-    /// Entries that all have from the start.
+    /// `first` holds the entries that all machines start with.
     init(_ first: [Entry] = []) {
         entries = first
         terms = first.map(\.term)
@@ -23,7 +22,7 @@ struct CommittedLogChecker {
         LogIndex(rawValue: UInt64(entries.count))
     }
 
-    /// A machine has applied an entry, when its node was in this term.
+    /// Records that a machine applied an entry while its node was in `term`.
     mutating func note(
         _ entry: Entry,
         appliedBy machine: String,
@@ -52,8 +51,8 @@ struct CommittedLogChecker {
         )
     }
 
-    /// A node has begun to lead a term: nothing that was committed in terms before may be missing
-    /// in its log. (It may learn only later that a later term has begun, and committed more.)
+    /// Checks leader completeness: a new leader's log has every entry committed in earlier terms.
+    /// Later terms are excluded, since the node may not know of them yet.
     func check(
         leader: String,
         of leaderTerm: Term,
@@ -69,7 +68,7 @@ struct CommittedLogChecker {
                     + " \(last.index) was committed in an earlier term"
             )
         }
-        // Nil: compacted away, which only applied entries are.
+        // A nil term means compacted, and only applied entries are compacted.
         guard let own = term(last.index), own != last.term else { return nil }
         return Violation(
             Self.name,

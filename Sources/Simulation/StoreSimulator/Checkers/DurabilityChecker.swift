@@ -1,15 +1,15 @@
 import Raft
 import SimulationKit
 
-/// What a machine has on its disk, as its world knows, without asking it.
+/// A machine's durable state, as tracked independently by the simulation.
 struct DurableState: Hashable {
     var term = Term.zero
     var vote = NodeID.none
     var lastIndex = LogIndex.zero
 }
 
-/// Nothing reaches the backend, and nothing is promised to others, before it is durable in the own
-/// log. In the core world, nothing is applied before that either.
+/// Checks that nothing reaches the backend or is acknowledged to a peer before it is durable in the
+/// WAL. In the core world, nothing may be applied before that either.
 enum DurabilityChecker {
     static let name = "durable before applied or promised"
 
@@ -38,7 +38,7 @@ enum DurabilityChecker {
         )
     }
 
-    /// A message leaves the machine: what it promises must survive the machine.
+    /// Checks that the state that an outgoing message acknowledges is durable.
     static func check(
         sent message: Message,
         by machine: String,
@@ -56,9 +56,8 @@ enum DurabilityChecker {
                     + " a vote for \(durable.vote) in term \(durable.term)"
             )
         case .appendResponse where !message.reject:
-            // One sync may make durable what a later term has replaced since, together with what
-            // replaced it. The late answer harms nobody: who voted in the later term had this
-            // entry by then.
+            // One sync may persist an entry together with its replacement from a later term. The
+            // late response is harmless: the node had this entry when it voted in the later term.
             if message.term < durable.term { return nil }
             if message.index <= durable.lastIndex, message.term == durable.term { return nil }
             return Violation(
@@ -67,7 +66,7 @@ enum DurabilityChecker {
                     + " persisted only index \(durable.lastIndex) and term \(durable.term)"
             )
         case .vote, .append, .heartbeat:
-            // Who asks for a term, or leads one, must know after a power loss that it had it.
+            // A candidate or leader must have persisted its term.
             if message.term <= durable.term { return nil }
             return Violation(
                 name,

@@ -1,12 +1,12 @@
 import Raft
 import SimulationKit
 
-/// At most one leader in a term.
+/// Checks that each term has at most one leader.
 struct LeaderChecker {
     static let name = "one leader per term"
     private var leaders: [Term: NodeID] = [:]
 
-    /// Who led the term before this, if it is news that this node leads it.
+    /// Whether an observed leader is already known, is new, or conflicts with another.
     enum News {
         case known
         case first

@@ -3,13 +3,13 @@ import Keyspace
 import Raft
 import SimulationKit
 
-/// Leases end neither early nor never, whole, and alike everywhere.
+/// Checks that leases never expire early, do expire eventually, take exactly their keys with them,
+/// and are equal on all members.
 ///
-/// What a lease is and what goes with it is found out from the committed log alone. The bounds of
-/// time are the world's true time. A promise of so many seconds, given to a request that was sent
-/// at some time, is kept until that many seconds of the world's fastest clock after it: whoever
-/// leads counts by a clock of its own. (Nobody counts from before the request; who leads anew gives
-/// the whole time again, or what a checkpoint left, which the fastest clock may have measured.)
+/// Leases and their keys are derived from the committed log alone, and times are the simulation's
+/// true time. Each leader counts by its own clock, so a TTL must last, from when its request was
+/// sent, at least as long as on the fastest clock. A new leader restarts the full TTL, or the
+/// checkpointed remainder, which the fastest clock may have measured.
 struct LeaseChecker {
     static let earlyName = "leases never end early"
     static let lateName = "leases do not live for ever"
@@ -18,28 +18,28 @@ struct LeaseChecker {
     static let foundName = "leases are found while they live"
     static let replacedName = "a replaced leader does not go on renewing"
 
-    /// Who served a request about a lease, and as whom.
+    /// The machine that served a lease request, and its term.
     struct Server: Hashable {
         let machine: Int
         let term: Term
     }
 
-    /// A lease that was granted to its client or renewed, for so many seconds.
+    /// A TTL that a grant or renewal returned to a client.
     private struct Promise {
         let sent: Int
         let ttl: Int64
-        /// Of a renewal: who gave it, and when.
+        /// For a renewal, the leader that served it and when.
         var renewal: (by: Server, at: Int)?
     }
 
     private struct End {
-        /// Nil: a client asked for it.
+        /// The leader that expired the lease; nil if a client revoked it.
         let by: Server?
-        /// When the leader decided.
+        /// When the leader appended the revocation.
         let decided: Int
-        /// When that leader had come to decide about leases.
+        /// When that leader became the primary lessor.
         let promoted: Int
-        /// When it was first carried out anywhere.
+        /// When the revocation was first applied on any member.
         let applied: Int
     }
 
@@ -51,24 +51,25 @@ struct LeaseChecker {
     }
 
     private var leases: [Int64: Known] = [:]
-    /// The numbers of those that live, in order.
+    /// The IDs of the live leases, sorted.
     private(set) var living: [Int64] = []
-    /// Which lease a key goes with.
+    /// The lease of each attached key.
     private var attached: [[UInt8]: Int64] = [:]
-    /// By index: what all leases and their keys were.
+    /// The digest of all leases and their keys at each index.
     private var digests: [UInt64] = [0]
     private var promotions: [(server: Server, at: Int)] = []
-    /// By index: who first had the entry of which term in its log, and when. Several were there if
-    /// the first ones were not committed.
+    /// For each index and term, the machine that first appended the entry, and when. An index has
+    /// several if earlier entries there were overwritten.
     private var appended: [[(server: Server, at: Int)]] = [[]]
-    /// Of the last committed entry.
+    /// The term of the last committed entry.
     private var committedTerm = Term.zero
     /// Renewals given by a leader that had been replaced without knowing it.
     private(set) var staleRenewals = 0
 
     // MARK: The log
 
-    /// A machine puts entries into its log. The first that has one is the leader of its term.
+    /// Records entries that a machine appended. The first to have an entry is the leader of its
+    /// term.
     mutating func appended(_ entries: [Entry], on machine: Int, at time: Int) {
         for entry in entries {
             let index = Int(entry.index.rawValue)
@@ -78,14 +79,14 @@ struct LeaseChecker {
         }
     }
 
-    /// A leader has applied the first entry of its term.
+    /// Records that a leader has applied the first entry of its term.
     mutating func promoted(_ server: Server, at time: Int) {
         if !promotions.contains(where: { $0.server == server }) {
             promotions.append((server, time))
         }
     }
 
-    /// An entry has been seen to be committed. `isClients`: a client asked for it.
+    /// Records a newly committed entry. `isClients` is true if a client requested it.
     mutating func note(
         _ entry: Entry,
         _ step: Chronicle.Step?,
@@ -140,7 +141,7 @@ struct LeaseChecker {
         return nil
     }
 
-    /// A lease ends, with all its keys in one revision.
+    /// Checks that a revocation deletes all of the lease's keys in one revision, and is not early.
     private mutating func end(
         _ step: Chronicle.Step,
         _ entry: Entry,
@@ -203,9 +204,9 @@ struct LeaseChecker {
         attached[Array(record.key)] = lease == 0 ? nil : lease
     }
 
-    // MARK: What clients are told
+    // MARK: Responses to clients
 
-    /// A client was told that its grant is made, which it had sent at this time.
+    /// Checks the response to a grant that was sent at `sent`.
     mutating func granted(
         _ id: Int64,
         ttl: Int64,
@@ -221,8 +222,8 @@ struct LeaseChecker {
         return add(Promise(sent: sent, ttl: ttl), to: id, fastestClock)
     }
 
-    /// A member has renewed a lease for a request that was sent at this time. `ignorance`: how long
-    /// a leader may not know that it was replaced, in microseconds.
+    /// Checks the response to a renewal that was sent at `sent`. `ignorance` is how long a deposed
+    /// leader may keep serving, in microseconds.
     mutating func renewed(
         _ id: Int64,
         ttl: Int64,
@@ -257,14 +258,14 @@ struct LeaseChecker {
         return add(Promise(sent: sent, ttl: ttl, renewal: (server, time)), to: id, fastestClock)
     }
 
-    /// A member has said that there is no such lease, to a request that was sent at this time.
+    /// Checks a "lease not found" response to a request that was sent at `sent`.
     func notFound(_ id: Int64, sent: Int, by server: Server) -> Violation? {
         guard let known = leases[id], known.granted < sent, known.end == nil, !isReplaced(server)
         else { return nil }
         return Violation(Self.foundName, "live lease \(id) was reported as not found")
     }
 
-    /// A member has said how many seconds a lease has left, of how many.
+    /// Checks a TimeToLive response of `left` seconds out of `ttl`.
     func told(
         _ id: Int64,
         left: Int64,
@@ -287,8 +288,7 @@ struct LeaseChecker {
         return nil
     }
 
-    /// Whether others have gone on without this leader, as far as the world can see. What it says
-    /// then is as old as it is, in etcd too.
+    /// Whether a later leader exists. This one's responses may then be stale, as in etcd.
     private func isReplaced(_ server: Server) -> Bool {
         committedTerm > server.term || promotions.contains { $0.server.term > server.term }
     }
@@ -308,10 +308,10 @@ struct LeaseChecker {
         if let renewal = promise.renewal, renewal.by.term < leader.term,
             renewal.at > end.promoted
         {
-            // Given by a leader that had been replaced: its successor knows nothing of it.
+            // A deposed leader served this renewal, so its successor does not know of it.
             start = min(start, end.promoted)
         }
-        // Seconds, each of so many thousandths of a true one, in microseconds.
+        // `fastestClock` is the length of that clock's second in true milliseconds.
         let kept = start + Int(promise.ttl) * 1_000 * fastestClock
         if end.decided >= kept { return nil }
         return Violation(
@@ -324,7 +324,7 @@ struct LeaseChecker {
 
     // MARK: Members
 
-    /// Compares what a member knows with what all know at its index.
+    /// Compares a member's leases with the expected ones at its applied index.
     func check(_ keyspace: Keyspace, of name: String) -> Violation? {
         let index = Int(keyspace.consistentIndex)
         guard index < digests.count else { return nil }
@@ -342,7 +342,7 @@ struct LeaseChecker {
         return digest.value
     }
 
-    /// FNV-1a; 0 of no leases.
+    /// An FNV-style hash; 0 for no leases.
     private struct Digest {
         private(set) var value: UInt64 = 0
 

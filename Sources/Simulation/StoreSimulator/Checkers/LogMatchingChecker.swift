@@ -1,8 +1,8 @@
 import Raft
 import SimulationKit
 
-/// If two logs hold an entry of the same index and term, they are the same up to there: so an entry
-/// of an index and term is always the same, and so is the term of the one before it.
+/// Checks Raft's log matching property: an index and term always identify the same entry, preceded
+/// by an entry of the same term in every log.
 struct LogMatchingChecker {
     static let name = "logs match"
     private struct Place: Hashable {
@@ -15,8 +15,8 @@ struct LogMatchingChecker {
     }
     private var contents: [Place: Content] = [:]
 
-    /// A machine writes entries to its log; `previousTerm` is that of the entry before them, if it
-    /// is known.
+    /// Records entries that a machine writes. `previousTerm` is the preceding entry's term, if
+    /// known.
     mutating func note(
         _ entries: [Entry],
         after previousTerm: Term?,

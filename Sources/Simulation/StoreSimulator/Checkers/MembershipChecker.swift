@@ -3,9 +3,10 @@ import Member
 import Raft
 import SimulationKit
 
-/// At the same index all members know the same members, and Raft's group of the same nodes.
+/// Checks that all members have the same membership and conf state at each index.
 ///
-/// What is between two indexes of equal membership was so too, because members never come back.
+/// If two indexes have equal membership, so does every index between, because removed members never
+/// return.
 struct MembershipChecker {
     static let name = "equal membership"
 
@@ -19,7 +20,7 @@ struct MembershipChecker {
     /// In ascending order.
     private var stretches: [Stretch] = []
 
-    /// A member has applied everything up to its applied index, and nothing else.
+    /// Checks a member that is between entries.
     mutating func note(_ member: Member, of machine: String) -> Violation? {
         let index = member.appliedIndex
         guard let end = stretches.last?.last, index <= end else {

@@ -1,15 +1,14 @@
 import Raft
 import SimulationKit
 
-/// A leader commits only what a quorum has on disk: more than half of the voters, and in a joint
-/// configuration more than half of either set. Learners do not count. And what it commits ends with
-/// an entry of its own term, for anything else could still be replaced.
+/// Checks that a leader commits only entries that a quorum of voters has on disk (of both halves,
+/// in a joint configuration). The committed entry must also be of the leader's own term, since any
+/// other could still be overwritten.
 enum QuorumChecker {
     static let name = "quorum has what is committed"
 
-    /// - Parameters:
-    ///   - configuration: as the leader that has just committed `index` knows it.
-    ///   - has: whether a node has the entry on its disk.
+    /// - Parameter configuration: The configuration of the leader that has just committed `index`.
+    /// - Parameter has: Whether a node has the entry on its disk.
     static func check(
         leader: NodeID,
         term: Term,

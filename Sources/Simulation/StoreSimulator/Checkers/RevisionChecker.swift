@@ -1,8 +1,8 @@
 import SimulationKit
 
-/// Revisions never go back: an operation that begins after another has ended sees a revision at
-/// least as high, and a change gets a higher one. So it is for every client, and for every member
-/// through all its restarts, in what it acknowledges.
+/// Checks that revisions never decrease: an operation that begins after another has returned sees
+/// at least its revision, and a change gets a higher one. The same holds for each client's
+/// responses, and for each member's across restarts.
 struct RevisionChecker {
     static let name = "revisions never go back"
     /// The highest revision that any client has seen.
@@ -10,7 +10,7 @@ struct RevisionChecker {
     private var byClient: [Int64] = []
     private var byMachine: [Int64] = []
 
-    /// Notes an answer, of an operation that began when `floor` was `seen`.
+    /// Records a response. `floor` is the value of `seen` when the operation began.
     mutating func note(
         _ revision: Int64,
         isChange: Bool,
@@ -30,8 +30,8 @@ struct RevisionChecker {
             ?? Self.raise(&byMachine, machine, to: revision, isChange, "machine n\(machine + 1)")
     }
 
-    /// Operations that overlap may be answered out of order only by different members to different
-    /// clients.
+    /// Checks the order for one client or member. Overlapping operations may return out of order
+    /// only to different clients from different members.
     private static func raise(
         _ marks: inout [Int64],
         _ position: Int,

@@ -2,25 +2,25 @@ import Keyspace
 import KeyspaceDoubles
 import SimulationKit
 
-/// A watch as its client knows it, through all its connections: exactly the history of its keys, in
-/// order, whole revisions, nothing twice and nothing left out; and what is said about how far it
-/// has come is true.
+/// Checks one watch from the client's side, across reconnections. It must deliver exactly the
+/// history of its keys: in order, in whole revisions, with no duplicates or gaps, and with correct
+/// progress notifications.
 struct WatchChecker {
     static let name = "watches tell the history"
     static let endName = "watches catch up"
 
     let range: KeyRange
     let options: Watch.Options
-    /// Who has it, for people.
+    /// The watch's owner, for messages.
     let owner: String
-    /// All before this revision is known, or was compacted before it could be told. 0: it has not
-    /// begun.
+    /// The next revision expected; all before it were delivered or compacted. 0 until the watch
+    /// starts.
     private(set) var position: Int64
-    /// The first change that is not known.
+    /// The position in the reference history of the next change expected.
     private var row = 0
     private(set) var isBegun = false
 
-    /// - Parameter start: the first revision to be told of; 0: the next one, once it has begun.
+    /// - Parameter start: The first revision to deliver; 0 means the next one after creation.
     init(_ range: KeyRange, _ options: Watch.Options, from start: Int64, owner: String) {
         self.range = range
         self.options = options
@@ -28,7 +28,7 @@ struct WatchChecker {
         position = start
     }
 
-    /// A member has begun to serve it, at this revision.
+    /// Checks the response that the watch was created at this revision.
     mutating func created(at revision: Int64, _ chronicle: Chronicle) -> Violation? {
         if revision > chronicle.revision {
             return violation("was created at revision \(revision), which does not exist yet")
@@ -39,7 +39,7 @@ struct WatchChecker {
         return nil
     }
 
-    /// What it would be told next is compacted.
+    /// Checks a cancellation because the next revision is compacted.
     mutating func compacted(at revision: Int64, _ chronicle: Chronicle) -> Violation? {
         guard position < revision, revision <= chronicle.compacted else {
             return violation(
@@ -52,7 +52,7 @@ struct WatchChecker {
         return nil
     }
 
-    /// All up to this revision is said to have been told.
+    /// Checks a progress notification for this revision.
     mutating func progressed(to revision: Int64, _ chronicle: Chronicle) -> Violation? {
         guard revision <= chronicle.revision else {
             return violation("received progress for revision \(revision), which does not exist yet")
@@ -64,7 +64,7 @@ struct WatchChecker {
         return passOver(before: Revision(main: revision + 1), chronicle)
     }
 
-    /// Events have come, with this revision in their header.
+    /// Checks events that arrived with `header` as their header revision.
     mutating func take(
         _ events: [WatchEvent],
         header: Int64,
@@ -80,11 +80,11 @@ struct WatchChecker {
             if let found = take(event, chronicle) { return found }
         }
         position = last + 1
-        // Whole revisions.
+        // The last revision must be complete.
         return passOver(before: Revision(main: position), chronicle)
     }
 
-    /// Nothing more is to come.
+    /// Checks that the watch has received everything by the end of the run.
     mutating func checkEnd(_ chronicle: Chronicle) -> Violation? {
         isComplete(chronicle)
             ? nil : Violation(Self.endName, "\(self) missed \(text(of: row, chronicle))")
@@ -115,7 +115,7 @@ struct WatchChecker {
         return checkPrevious(event, expected, chronicle)
     }
 
-    /// What the key was before the event's transaction, unless that is compacted.
+    /// Checks `prev_kv`: the key's value before the event's transaction, unless that is compacted.
     private func checkPrevious(
         _ event: WatchEvent,
         _ expected: Chronicle.Row,
@@ -135,7 +135,7 @@ struct WatchChecker {
         return violation("received a wrong or missing prev_kv at \(event.revision)")
     }
 
-    /// Leaves out changes that do not concern it; one that does has been withheld.
+    /// Skips the changes before `revision`, and reports any that the watch should have delivered.
     private mutating func passOver(before revision: Revision, _ chronicle: Chronicle) -> Violation?
     {
         while row < chronicle.rows.count, chronicle.rows[row].revision < revision {

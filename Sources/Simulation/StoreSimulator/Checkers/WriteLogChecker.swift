@@ -2,11 +2,11 @@ import Keyspace
 import Member
 import SimulationKit
 
-/// Holds the members' write logs, which cover all keys, against the committed log: a revision is
-/// logged whole and at most once, and every acknowledged put is logged.
+/// Checks the members' write logs, which cover all keys, against the committed log: a revision is
+/// logged in full and at most once, and every acknowledged put is logged.
 struct WriteLogChecker {
     private var logged: Set<Int64> = []
-    /// The puts of the turn that is being taken.
+    /// The revisions of the puts acknowledged in the current turn.
     var acknowledged: [Int64] = []
 
     mutating func check(_ writes: [LoggedWrite], of name: String, _ chronicle: Chronicle)

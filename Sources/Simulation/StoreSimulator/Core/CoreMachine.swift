@@ -1,9 +1,9 @@
 import Raft
 
-/// One machine of a world of bare consensus: a disk, a state machine, and at times a node.
+/// One machine of the Raft-only simulation: a disk, a state machine and, while running, a node.
 ///
-/// The state machine is a chain of checksums over all that was applied. It is in memory only: what
-/// is durable is a snapshot now and then, and the log behind it.
+/// The state machine is an in-memory hash chain over all applied entries. Only occasional snapshots
+/// and the log after them are durable.
 final class CoreMachine {
     let id: NodeID
     let name: String
@@ -33,7 +33,6 @@ final class CoreMachine {
 
     var isRunning: Bool { node != nil }
 
-    /// What is durable, as promises to others need it.
     var durable: DurableState {
         DurableState(
             term: store.hardState.term,
@@ -42,13 +41,13 @@ final class CoreMachine {
         )
     }
 
-    /// Whether an entry, or what it came to, is on this disk.
+    /// Whether the disk has this entry, in the log or covered by the snapshot.
     func has(_ index: LogIndex, _ term: Term) -> Bool {
         if index < store.firstIndex { return index <= store.snapshot.index }
         return (try? store.term(at: index)) == term
     }
 
-    /// Puts the state machine where the newest snapshot says.
+    /// Resets the state machine to the latest snapshot.
     func restoreState() {
         applied = store.snapshot.index
         chain = Self.number(store.snapshot.data)
@@ -61,7 +60,7 @@ final class CoreMachine {
         isTurnPlanned = false
     }
 
-    /// Does on disk what a message to the append thread says.
+    /// Performs the writes of a `.storageAppend` message.
     func persist(_ message: Message) {
         if let snapshot = message.snapshot { install(snapshot) }
         store.append(message.entries)
@@ -76,7 +75,6 @@ final class CoreMachine {
         confState = snapshot.confState
     }
 
-    /// The state as it is.
     var currentSnapshot: Snapshot {
         Snapshot(
             data: Self.bytes(chain),
@@ -86,7 +84,7 @@ final class CoreMachine {
         )
     }
 
-    /// Saves the state as it is, and cuts the log behind it.
+    /// Saves a snapshot and compacts the log, keeping the last `entries` entries.
     func saveSnapshot(keeping entries: UInt64, forgetting: Bool) -> Bool {
         let state = forgetting ? store.snapshot.confState : confState
         let data = Self.bytes(chain)

@@ -4,7 +4,7 @@ package import SimulationKit
 import Storage
 import StorageDoubles
 
-/// A run of a world of bare consensus.
+/// One run of the Raft-only simulation.
 package final class CoreSimulation {
     private let options: Options
     private let world: CoreWorld
@@ -45,7 +45,7 @@ package final class CoreSimulation {
 
     private var patience: Int { 30 * 2 * 10 * options.world.tick * 2 + 20_000 }
 
-    /// A client that proposes or reads, now and then.
+    /// Runs a client that proposes or reads at random intervals.
     private func ask() {
         let pause = clients.below(options.thinking * 1_000 + 1)
         world.stage.plan(in: pause) { [unowned self] in
@@ -57,7 +57,7 @@ package final class CoreSimulation {
     }
 
     private func propose(on index: Int) {
-        // Who proposes more than is applied only makes the log longer.
+        // Proposing faster than entries are applied would only lengthen the log.
         let leader = world.leader.map { world.machines[$0] } ?? world.machines[index]
         let end = leader.node?.lastLogIndex ?? .zero
         if end > world.committed.lastIndex + 100 { return }
@@ -105,8 +105,8 @@ package final class CoreSimulation {
         }
     }
 
-    /// A leader that has applied its own removal can propose nothing; it goes on leading until its
-    /// owner ends it. The owner lets it do so for a while, so that others learn what is committed.
+    /// Restarts a leader that has applied its own removal, since it keeps leading but cannot
+    /// propose. Waits a while first, so that the others learn the commit index.
     private func retireRemovedLeader() {
         guard let leader = world.leader, !world.isInGroup(leader) else {
             removedLeader = nil
@@ -122,10 +122,9 @@ package final class CoreSimulation {
         world.restart(leader)
     }
 
-    /// A leader that steps down as soon as it applies its own removal may leave the others unable
-    /// to elect anybody: they do not know yet that it is removed and need its vote, and it does not
-    /// give it, because its log goes on behind theirs. So etcd's algorithm is, and members do not
-    /// use this option.
+    /// A leader that steps down as soon as it applies its own removal can block elections: the
+    /// others do not know of the removal yet and need its vote, which it refuses because its log is
+    /// longer. etcd's Raft has the same problem, and members do not use this option.
     private var isProgressPromised: Bool {
         !options.core.stepsDownOnRemoval || options.faults[.reconfiguration] == 0
     }
@@ -145,8 +144,8 @@ package final class CoreSimulation {
         world.restart(index)
     }
 
-    /// Whoever is not of the core is down or cut off. It may still hear, if it cannot disturb by
-    /// new terms.
+    /// Crashes, pauses or isolates a machine outside `core`. It may still receive messages if it
+    /// cannot disrupt the others with higher terms.
     private func leaveOut(_ index: Int, _ core: [Int]) {
         let isHarmless = options.core.preVote && options.core.checkQuorum
         switch generator.below(isHarmless ? 4 : 3) {
@@ -172,8 +171,8 @@ package final class CoreSimulation {
         }
     }
 
-    /// Everybody whom the leader knows has applied almost all that is committed; a little is always
-    /// on its way.
+    /// Whether every node in the leader's configuration has applied all but the last two committed
+    /// entries, which may be in flight.
     private var isConverged: Bool {
         guard let leader = world.leader, let node = world.machines[leader].node else {
             return false

@@ -18,7 +18,7 @@ extension CoreWorld: Sabotaged {
 
     func isRunning(_ index: Int) -> Bool { machines[index].isRunning }
 
-    /// Whether a machine is of the group, as far as it knows itself.
+    /// Whether a machine is in its own configuration.
     func isInGroup(_ index: Int) -> Bool {
         let machine = machines[index]
         let group = machine.confState
@@ -75,8 +75,7 @@ extension CoreWorld: Sabotaged {
         return true
     }
 
-    /// Proposes some change of the group, of one node or of several at once; or, where a joint
-    /// configuration waits for it, the end of that.
+    /// Proposes a random change of one or more nodes, or leaves an explicit joint configuration.
     private func reconfigure(_ generator: inout Generator) -> Bool {
         let count = generator.pick([1, 1, 2, 3])
         let transition = generator.pick([
@@ -106,7 +105,7 @@ extension CoreWorld: Sabotaged {
         return true
     }
 
-    /// Asks a leader to leave a joint configuration that it does not leave by itself.
+    /// Proposes leaving a joint configuration that the leader does not leave automatically.
     func leaveJoint(_ leader: Int) -> Bool {
         guard let configuration = machines[leader].node?.status.configuration,
             configuration.voters.isJoint, !configuration.autoLeave

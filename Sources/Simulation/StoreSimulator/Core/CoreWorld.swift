@@ -4,20 +4,21 @@ import SimulationKit
 import Storage
 import StorageDoubles
 
-/// A group of bare `RaftNode`s on simulated machines, network and time: with everything that
-/// members do not use, joint changes, leases, snapshots of any state, synchronous storage.
+/// A group of bare `RaftNode`s on simulated machines, network and time. It covers the features that
+/// members do not use: joint changes, lease-based reads, arbitrary snapshots and synchronous
+/// storage.
 ///
-/// Stage, network, saboteur and checkers are those of the world of members.
+/// It shares its scheduler, network, fault injector and checkers with the member simulation.
 final class CoreWorld {
     let stage: Stage
     let options: Options
     private(set) var machines: [CoreMachine] = []
     var processEnded: ((Int) -> Void)?
-    /// Reads that were asked for: how far the group had applied by then.
+    /// For each pending read, the highest applied index when it was requested.
     private var reads: [UInt64: LogIndex] = [:]
     private var nextRead: UInt64 = 0
     private(set) var readCount = 0
-    /// The group as of the newest index that anybody has applied.
+    /// The configuration at the highest index that any node has applied.
     private(set) var knownConfState = ConfState()
 
     // Checkers.
@@ -111,7 +112,7 @@ extension CoreWorld {
         let machine = machines[index]
         stage.nextRun(of: index)
         machine.node = nil
-        // Of what was being written the first part may be there, without anybody having been told.
+        // A prefix of the unacknowledged writes may survive.
         let survivors =
             switch tear {
             case .nothing: 0
@@ -132,7 +133,7 @@ extension CoreWorld {
         stage.plan(for: index, in: period, isTick: true) { [unowned self] in tick(index) }
     }
 
-    /// Does something with a running node, and looks at what that has changed.
+    /// Runs `body` on a running node, then checks the result and schedules a turn.
     func update(_ index: Int, _ body: (inout RaftNode) -> Void) {
         guard machines[index].node != nil else { return }
         let before = machines[index].node?.basicStatus.commit ?? .zero
@@ -197,7 +198,7 @@ extension CoreWorld {
         while machine.node != nil, let ready = machine.node?.ready() {
             for state in ready.readStates { answer(state, index) }
             if options.core.asyncStorage {
-                // See `Ready`: a vote is asked for when the own one is on disk.
+                // Vote requests wait until the node's own vote is on disk; see `Ready`.
                 let requests = ready.messages.filter { $0.kind == .vote }
                 for var message in ready.messages where message.kind != .vote {
                     if message.kind == .storageAppend { message.responses += requests }
@@ -241,7 +242,7 @@ extension CoreWorld {
         }
     }
 
-    /// The append thread: all that is queued in one go, then the next.
+    /// Simulates the append thread, which writes everything queued as one batch.
     private func append(_ index: Int) {
         let machine = machines[index]
         guard !machine.isAppending, !machine.appends.isEmpty else { return }
@@ -295,7 +296,7 @@ extension CoreWorld {
         }
     }
 
-    /// The apply thread: all that is queued in one go, then the next.
+    /// Simulates the apply thread, which applies everything queued as one batch.
     private func applyNext(_ index: Int) {
         let machine = machines[index]
         guard !machine.isApplying, !machine.applies.isEmpty else { return }
@@ -346,7 +347,7 @@ extension CoreWorld {
         checkGroup(index)
     }
 
-    /// At the same index all nodes know the same group.
+    /// Checks that all nodes have the same configuration at the same index.
     private func checkGroup(_ index: Int) {
         let machine = machines[index]
         let position = Int(machine.applied.rawValue)
@@ -374,7 +375,7 @@ extension CoreWorld {
             now: stage.now
         )
         if message.kind == .snapshot {
-            // Who sends a state sends the newest: an older one may not know its receiver yet.
+            // Send the current state: an older snapshot may not include the receiver yet.
             var message = message
             message.snapshot = machine.currentSnapshot
             return sendSnapshot(message.encoded(), arrivals.0, from: index, to: to)
@@ -386,7 +387,7 @@ extension CoreWorld {
         stage.planArrival(at: to, in: second) { [unowned self] in receive(bytes, to) }
     }
 
-    /// A snapshot takes its time, and its sender learns whether it has arrived.
+    /// Delivers a snapshot slowly, and reports the result to its sender.
     private func sendSnapshot(_ bytes: [UInt8], _ arrival: Int?, from index: Int, to: Int) {
         let delay = (arrival ?? 5_000) * 5
         let peer = machines[to].id
@@ -441,7 +442,7 @@ extension CoreWorld {
             return
         }
         readCount += 1
-        // Leases are as good as clocks, which are not good here.
+        // Lease-based reads may be stale here, because the simulated clocks drift.
         if options.core.leaseBasedReads || state.index >= floor { return }
         stage.report(
             RevisionChecker.name,

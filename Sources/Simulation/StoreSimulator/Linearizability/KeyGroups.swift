@@ -1,7 +1,7 @@
-/// Keys that operations of unknown outcome tie together. How one group's gaps are filled has no
-/// influence on another group's keys.
+/// Partitions the keys into groups linked by operations of unknown outcome. Filling one group's
+/// revision gaps does not affect another group's keys.
 struct KeyGroups {
-    /// All keys that stand in the history, in the order of their bytes.
+    /// All keys in the history, in byte order.
     private let keys: [String]
     private var parents: [Int]
 

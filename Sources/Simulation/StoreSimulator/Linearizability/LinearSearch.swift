@@ -1,10 +1,10 @@
-/// What a search has to know of the system that gave the answers.
+/// The sequential specification that a history is checked against.
 protocol SequentialModel {
     associatedtype State: Hashable
 
     var initial: State { get }
 
-    /// The states in which the operation may leave the system. None: its answer does not fit.
+    /// The possible states after the operation; empty if its response is impossible in `state`.
     func states(after operation: Operation, in state: State) -> [State]
 }
 
@@ -24,10 +24,10 @@ protocol SequentialModel {
 struct LinearSearch<Model: SequentialModel> {
     enum Outcome {
         case linearizable
-        /// No order exists; the longest that was found, and the operation that then had to take
-        /// effect and could not.
+        /// No order exists. Carries the longest order found and the operation that had to come
+        /// next.
         case contradiction(longest: [Int], blocked: Int?)
-        /// The steps ran out.
+        /// The step limit was reached.
         case undecided(longest: [Int])
     }
 
@@ -38,7 +38,7 @@ struct LinearSearch<Model: SequentialModel> {
 
     private struct Choice {
         let event: Int
-        /// The state before, and where it may lead.
+        /// The state before the operation; `states` holds its possible successors.
         let state: Model.State
         let states: [Model.State]
         var position: Int
@@ -46,7 +46,7 @@ struct LinearSearch<Model: SequentialModel> {
 
     private let model: Model
     private let operations: [Operation]
-    /// For each event its operation; the head of the list is behind the last one.
+    /// The operation of each event. The list head has the index after the last event.
     private var operationOf: [Int] = []
     private var isReturn: [Bool] = []
     private var returnOf: [Int?]
@@ -68,7 +68,7 @@ struct LinearSearch<Model: SequentialModel> {
         done = [UInt64](repeating: 0, count: operations.count / 64 + 1)
         returnOf = [Int?](repeating: nil, count: operations.count)
         openReturns = operations.count { $0.returned != nil }
-        // At one time the calls come first: the operations overlap.
+        // At equal times calls sort first, so that the operations overlap.
         var events: [(time: Int, isReturn: Bool, operation: Int)] = []
         for (number, operation) in operations.enumerated() {
             events.append((operation.invoked, false, number))
@@ -88,7 +88,7 @@ struct LinearSearch<Model: SequentialModel> {
         previous = (0..<count).map { $0 == 0 ? count : $0 - 1 } + [max(0, count - 1)]
     }
 
-    /// Searches until there is an answer, or `steps` tries were made; takes off what it used.
+    /// Searches until there is a verdict or `steps` is used up. Subtracts the steps taken.
     mutating func run(steps: inout Int) -> Outcome {
         let head = operationOf.count
         var event = next[head]
@@ -105,7 +105,7 @@ struct LinearSearch<Model: SequentialModel> {
             steps -= 1
             let operation = operations[operationOf[event]]
             let states = model.states(after: operation, in: state).filter {
-                // What is not known to have happened is tried only where it matters.
+                // Try an operation of unknown outcome only where it changes the state.
                 operation.returned != nil || $0 != state
             }
             let choice = Choice(event: event, state: state, states: states, position: 0)
@@ -114,7 +114,7 @@ struct LinearSearch<Model: SequentialModel> {
         return .linearizable
     }
 
-    /// Lets the choice's operation take effect, in the first way not reached before; false when
+    /// Applies the choice's operation with the first result not visited before. Returns false if
     /// there is none.
     private mutating func take(_ choice: Choice) -> Bool {
         let operation = operationOf[choice.event]
@@ -142,7 +142,7 @@ struct LinearSearch<Model: SequentialModel> {
         return false
     }
 
-    /// Takes the last choice back; gives the event to go on with, nil when there is no choice.
+    /// Backtracks one choice. Returns the event to continue with, or nil if no choice is left.
     private mutating func goBack() -> Int? {
         guard let choice = choices.popLast() else { return nil }
         let operation = operationOf[choice.event]
@@ -161,7 +161,7 @@ struct LinearSearch<Model: SequentialModel> {
         previous[next[event]] = previous[event]
     }
 
-    /// Undoes `unlink`, when all that was unlinked later is linked again.
+    /// Undoes `unlink`. Events must be relinked in reverse order.
     private mutating func link(_ event: Int) {
         next[previous[event]] = event
         previous[next[event]] = event

@@ -1,19 +1,16 @@
 package import SimulationKit
 
-/// Whether a history of clients can be explained by one store that does one thing at a time, each
-/// between its invocation and its return.
+/// Checks whether a client history is linearizable, by three methods:
 ///
-///     way          needs                    looks at           complete
-///     .revisions   nothing                  everything         yes, within its steps
-///     .keys        one key per operation    no header's        yes for what it looks at; an
-///                                           revision           acceptance says no more than that
-///     .search      nothing                  everything         yes, within its steps
+/// - `.revisions` (see `RevisionOrder`) checks everything. It takes linear time, unless many
+///   changes of unknown outcome are interchangeable.
+/// - `.keys` searches each key's operations separately, since a history is linearizable exactly
+///   when each key's is. It requires single-key operations, and ignores header revisions and thus
+///   the order between keys.
+/// - `.search` (see `LinearSearch`) checks everything. It is exponential in the number of
+///   overlapping operations.
 ///
-/// `.revisions` (see `RevisionOrder`) takes time in proportion to the history, unless many changes
-/// of unknown outcome could stand in each other's place. `.keys` searches each key's operations on
-/// their own, because a history is linearizable exactly when that of each key is; it neither uses
-/// nor checks the order between keys. `.search` (see `LinearSearch`) is exponential in the number
-/// of operations that overlap.
+/// Each is complete for what it checks, within the step limit.
 package enum LinearizabilityChecker {
     package enum Way: Hashable, Sendable, CaseIterable {
         case revisions
@@ -24,19 +21,18 @@ package enum LinearizabilityChecker {
     package enum Verdict: Hashable, Sendable {
         case linearizable
         case violation(Violation)
-        /// The steps ran out, or (`.keys`) there are operations on several keys.
+        /// The step limit was reached, or `.keys` met a multi-key operation.
         case undecided(String)
     }
 
-    /// The name of the violations found here.
     package static let name = "linearizability"
-    /// The name of the violation that says that there is no verdict.
+    /// The violation name used when no method reaches a verdict.
     package static let undecidedName = "linearizability undecided"
-    /// Tries of one operation on one state; a few seconds.
+    /// The limit on attempts to apply an operation to a state; takes a few seconds.
     package static let stepsMax = 2_000_000
 
-    /// The contradiction in a history, or that none was found but not all ways were looked at. The
-    /// store is empty and at revision 1 when the history begins.
+    /// Returns a violation if the history is not linearizable or no method can decide. The store
+    /// starts empty, at revision 1.
     package static func check(_ history: [Operation]) -> Violation? {
         var reasons: [String] = []
         for way in Way.allCases {
@@ -51,7 +47,6 @@ package enum LinearizabilityChecker {
         return Violation(undecidedName, reasons.joined(separator: "\n"))
     }
 
-    /// The verdict that one way comes to.
     package static func verdict(
         on history: [Operation],
         by way: Way,
@@ -103,7 +98,7 @@ package enum LinearizabilityChecker {
         }) {
             return .violation(Violation(name, "\(misfit)\nthis response does not fit the request"))
         }
-        // Each step may remember one set of operations: half a gigabyte of them at most.
+        // Each step may cache one set of operations. Limit that to 512 MiB.
         let bytes = operations.count / 8 + 256
         var allowed = min(steps, (512 << 20) / bytes)
         steps -= allowed
@@ -139,7 +134,7 @@ package enum LinearizabilityChecker {
 }
 
 extension Operation {
-    /// Without return or without answer: the outcome is not known.
+    /// The operation with an unknown outcome if it lacks either its return time or its response.
     fileprivate var withoutHalfKnownOutcome: Operation {
         guard returned == nil || response == nil else { return self }
         var operation = self

@@ -1,8 +1,7 @@
-/// One key, for a search that does not look at the store's revisions.
+/// A model of one key that ignores the store's revision.
 ///
-/// Of the key's own revisions it knows those that writers were told. A write of unknown outcome
-/// leaves the key with a revision that is not known: then any is believed, and a comparison with
-/// it may go either way.
+/// It knows the key's revisions only from write responses. After a write of unknown outcome, any
+/// revision is accepted, and a comparison with it may go either way.
 struct OneKey: SequentialModel {
     struct State: Hashable {
         var row: Row?
@@ -81,7 +80,7 @@ struct OneKey: SequentialModel {
             && first.modRevision == row.modRevision ?? first.modRevision
     }
 
-    /// Whether all compares may hold, whether one may fail: true first.
+    /// The possible results of the compares, with true first.
     private func outcomes(_ compares: [Operation.Compare], _ row: Row?) -> [Bool] {
         var mayHold = true
         var mayFail = false

@@ -1,5 +1,5 @@
 extension Operation.Response {
-    /// Whether what the client was told is a change; nil when it is no answer to the request.
+    /// Whether the response reports a change; nil if it does not match the request.
     func isChange(by request: Operation.Request) -> Bool? {
         result.isChange(by: request)
     }
@@ -24,7 +24,7 @@ extension Operation.Result {
         }
     }
 
-    /// The rows that were shown, also inside a transaction.
+    /// The rows returned, including those inside a transaction.
     var rows: [Operation.Row] {
         switch self {
         case .put, .delete: []
@@ -35,7 +35,7 @@ extension Operation.Result {
 }
 
 extension Operation.Request {
-    /// Every range of keys that it may look at or change.
+    /// Every key range that the request may read or change.
     var ranges: [Operation.KeyRange] {
         switch self {
         case .put(let key, _): [Operation.KeyRange(key)]
@@ -46,7 +46,6 @@ extension Operation.Request {
         }
     }
 
-    /// Whether it can change anything at all.
     var mayChange: Bool {
         switch self {
         case .put, .delete: true
@@ -55,7 +54,7 @@ extension Operation.Request {
         }
     }
 
-    /// The one key that it looks at or changes; nil when there may be several, or none.
+    /// The only key that the request reads or changes; nil if there may be several, or none.
     var onlyKey: String? {
         guard let first = ranges.first?.key,
             ranges.allSatisfy({ $0.end == nil && $0.key == first })

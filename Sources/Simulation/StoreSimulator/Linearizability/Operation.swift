@@ -1,8 +1,8 @@
-/// One request of a simulated client: what it asked, when, and what it was told.
+/// One request of a simulated client, with its times and its response.
 ///
-/// Times are the world's; two operations are ordered only when one has returned before the other
-/// was invoked. A client has one operation at a time, but it goes on after one whose outcome it
-/// never learned: such an operation stays open for ever.
+/// Times are simulated. Two operations are ordered only if one returned before the other was
+/// invoked. A client has one operation at a time, but continues after one whose outcome it never
+/// learned; such an operation stays open forever.
 package struct Operation: Hashable, Sendable {
     package var client: Int
     package var invoked: Int
@@ -48,7 +48,7 @@ extension Operation {
     }
 
     package indirect enum Request: Hashable, Sendable {
-        /// Values are unique in a world, so a value tells who wrote it.
+        /// Values are unique in a run, so a value identifies its write.
         case put(key: String, value: String)
         /// Linearizable, at the current revision.
         case range(KeyRange)
@@ -87,7 +87,7 @@ extension Operation {
         }
     }
 
-    /// A key as a range shows it.
+    /// A key as returned by a range.
     package struct Row: Hashable, Sendable {
         package var key: String
         package var value: String
@@ -120,8 +120,8 @@ extension Operation {
         case txn(succeeded: Bool, results: [Result])
     }
 
-    /// What the client was told. `revision` is the header's: of a change its own revision (or, if
-    /// nothing changed, the store's at that point), of a read the store's at that point.
+    /// `revision` is the header's: the change's own revision, or the store's current one for a read
+    /// or a write that changed nothing.
     package struct Response: Hashable, Sendable {
         package var revision: Int64
         package var result: Result

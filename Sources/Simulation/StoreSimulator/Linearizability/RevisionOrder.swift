@@ -1,41 +1,36 @@
 import SimulationKit
 
-/// Checks a history with the order that etcd's revisions give: the fast path.
+/// The fast linearizability check, which orders a history by etcd's revisions.
 ///
-/// Every answer carries a revision. A change has one of its own; what changes nothing stands
-/// behind the change that made its revision. So the order is known, but for the changes whose
-/// outcome no client learned: each fills one of the gaps.
+/// Every response carries a revision. A change has its own, and a read or no-op follows the change
+/// that created its revision. That fixes the order except for changes of unknown outcome, each of
+/// which may fill a gap in the revisions.
 ///
-///     revision  1        2          3         4             5
-///               range    put a=1    ?         delete a      (nothing)
-///                        range a              range a
-///
-/// Three things are checked: the order agrees with time (nothing stands before what had returned
-/// when it was invoked), each answer is what a store gives at that point, and each gap can be
-/// filled. Candidates for a gap are tried in turn; a contradiction goes back to the last gap whose
-/// candidates have anything to do with the keys concerned.
+/// It checks that the order agrees with real time, that each response matches the model at that
+/// point, and that each gap can be filled. A gap's candidates are tried in turn; a conflict
+/// backtracks to the last gap whose candidates touch the keys concerned.
 ///
 /// This decides every history, unless too many gaps can be filled in too many ways.
 struct RevisionOrder {
     enum Outcome {
         case linearizable
         case violation(String)
-        /// The steps ran out.
+        /// The step limit was reached.
         case undecided
     }
 
-    /// A gap that has been filled, and what else could fill it.
+    /// A filled gap and its remaining candidates.
     private struct Gap {
         let revision: Int64
         let position: Int
         let store: StoreModel
         var candidates: ArraySlice<Int>
         var chosen: Int
-        /// The groups of keys on which a better choice here depends.
+        /// The key groups whose conflicts another choice here could resolve.
         var concerned: Set<Int>
     }
 
-    /// Why it cannot go on.
+    /// A dead end in the search, with the key groups involved.
     private struct Conflict {
         let concerned: Set<Int>
     }
@@ -43,9 +38,9 @@ struct RevisionOrder {
     private let operations: [Operation]
     private let timeline: RevisionTimeline
     private let groups: KeyGroups
-    /// Operations of unknown outcome that may have changed something, by their invocation.
+    /// The possible writes of unknown outcome, by invocation time.
     private let unknown: [Int]
-    /// For each of them the groups of its keys; empty for the others.
+    /// The key groups of each operation in `unknown`; empty for other operations.
     private let touched: [Set<Int>]
     private let evidence: RevisionEvidence
 
@@ -54,7 +49,7 @@ struct RevisionOrder {
     private var gaps: [Gap] = []
     private var isUsed: [Bool]
     private var steps: Int
-    /// The contradiction furthest on, which says most about a history that is wrong.
+    /// The contradiction that got furthest, which is the most useful to report.
     private var furthest: (position: Int, revision: Int64, text: String)?
 
     static func check(_ operations: [Operation], steps: inout Int) -> Outcome {
@@ -101,7 +96,7 @@ struct RevisionOrder {
         }
     }
 
-    /// Takes the operations whose place is known, up to the next gap or the end.
+    /// Applies the operations whose position is known, up to the next gap or the end.
     private mutating func advance() -> Conflict? {
         while position < timeline.order.count {
             let number = timeline.order[position]
@@ -161,7 +156,8 @@ struct RevisionOrder {
         return nil
     }
 
-    /// Fills the last gap that the conflict concerns otherwise; false when there is none.
+    /// Backtracks to the last gap relevant to the conflict and tries its next candidate. Returns
+    /// false if there is none.
     private mutating func goBack(_ conflict: Conflict) -> Bool {
         var concerned = conflict.concerned
         while var gap = gaps.popLast() {
@@ -170,7 +166,7 @@ struct RevisionOrder {
             concerned.formUnion(gap.concerned)
             guard let next = gap.candidates.popFirst() else { continue }
             gap.chosen = next
-            // What made the choice before this one fail counts when this one fails too.
+            // Keep the earlier choice's conflict, in case this one fails too.
             gap.concerned = concerned
             store = gap.store
             position = gap.position
@@ -188,7 +184,7 @@ struct RevisionOrder {
     }
 }
 
-// What is said about a contradiction.
+// Messages that describe a contradiction.
 extension RevisionOrder {
     private var isFurthest: Bool {
         furthest.map { ($0.revision, $0.position) < (store.revision, position) } ?? true

@@ -1,21 +1,21 @@
-/// The operations with an answer, in the order of their revisions.
+/// The operations that have a response, in revision order.
 struct RevisionTimeline {
     struct Contradiction: Error {
         let text: String
     }
 
-    /// By revision, the change first; the others, which commute, by their invocation.
+    /// Sorted by revision. Within one, the change comes first, then the reads by invocation time.
     let order: [Int]
-    /// For each operation, whether its answer says that it changed something.
+    /// For each operation, whether its response reports a change.
     let isChange: [Bool]
     /// The operation that made a revision.
     let change: [Int64: Int]
-    /// For each place of `order`, and its end: when the first operation from there on returned.
+    /// For each position in `order`, and its end, the earliest return time from that position on.
     let earliestReturn: [Int]
     /// The highest revision that was seen; 1 in an empty history.
     let last: Int64
 
-    /// Revisions that no known operation made.
+    /// The number of revisions that no known operation created.
     var gapCount: Int { Int(clamping: last - 1) - change.count }
 
     static func order(_ operations: [Operation]) -> Result<RevisionTimeline, Contradiction> {
@@ -58,7 +58,7 @@ struct RevisionTimeline {
         try agreesWithTime(operations)
     }
 
-    /// Nothing stands before what had returned when it was invoked.
+    /// Checks that no operation is ordered before one that had returned when it was invoked.
     private func agreesWithTime(_ operations: [Operation]) throws(Contradiction) {
         var latest: Int?
         for number in order {
@@ -92,10 +92,10 @@ struct RevisionTimeline {
     }
 }
 
-/// What rows that were shown say about the changes of unknown outcome.
+/// The rows that reads returned, which narrow down the changes of unknown outcome.
 struct RevisionEvidence {
     private var byRevision: [Int64: [Operation.Row]] = [:]
-    /// For key and value the revision that wrote it.
+    /// The revision that wrote each key and value.
     private var written: [Written: Int64] = [:]
 
     private struct Written: Hashable {
@@ -120,7 +120,7 @@ struct RevisionEvidence {
         byRevision[revision] ?? []
     }
 
-    /// Puts those last whose values were seen with another revision.
+    /// Sorts last the candidates whose values were observed at another revision.
     func mostLikelyFirst(
         _ candidates: [Int],
         _ operations: [Operation],

@@ -1,6 +1,6 @@
-/// etcd's keyspace as a client knows it: the simplest program that answers as etcd must.
+/// A minimal sequential model of etcd's keyspace, as clients see it.
 ///
-/// It begins empty at revision 1. A request that changes something raises the revision by one.
+/// It starts empty at revision 1. A request that changes something raises the revision by one.
 package struct StoreModel: Hashable, Sendable {
     package private(set) var revision: Int64 = 1
     /// In the order of the keys' bytes.
@@ -8,7 +8,6 @@ package struct StoreModel: Hashable, Sendable {
 
     package init() {}
 
-    /// Does what is asked and gives the answer.
     package mutating func apply(_ request: Operation.Request) -> Operation.Response {
         var hasChanged = false
         let result = perform(request, &hasChanged)
@@ -50,7 +49,7 @@ package struct StoreModel: Hashable, Sendable {
         }
     }
 
-    /// All changes of one request carry the revision that follows.
+    /// All changes of one request get the next revision.
     private mutating func put(_ key: String, _ value: String) {
         let position = position(of: key)
         if position < rows.count, rows[position].key == key {
@@ -94,7 +93,7 @@ package struct StoreModel: Hashable, Sendable {
 }
 
 extension Operation.Compare {
-    /// Whether it holds for a key that has this row, or none.
+    /// Whether the comparison holds for this row; nil means that the key does not exist.
     package func holds(_ row: Operation.Row?) -> Bool {
         switch operand {
         case .modRevision(let operand): compare(row?.modRevision ?? 0, operand)
@@ -113,7 +112,7 @@ extension Operation.Compare {
         }
     }
 
-    /// A text in the order of its bytes.
+    /// A string that compares bytewise.
     private struct Bytes: Comparable {
         let text: String
 

@@ -4,12 +4,12 @@ import Member
 import SeededRandom
 import SimulationKit
 
-/// Changes who belongs to a cluster, one change at a time, as an operator of it would: it never
-/// asks for a change after which the members that still work are no majority.
+/// Changes the cluster's membership one step at a time, as an operator would. It never requests a
+/// change that leaves the working members without a majority.
 final class Administrator {
     private unowned let world: World
     private let membersMax: Int
-    /// A change was asked for, and what became of it is not known.
+    /// Whether a requested change has no known outcome yet.
     private(set) var isBusy = false
     private var added = 0
 
@@ -18,7 +18,7 @@ final class Administrator {
         membersMax = min(7, world.options.members + 2)
     }
 
-    /// Asks for some change; false when there is none to ask for now.
+    /// Requests a random change. Returns false if none is possible now.
     func reconfigure(_ generator: inout Generator) -> Bool {
         let choice = generator.below(4)
         let position = generator.next()
@@ -26,7 +26,7 @@ final class Administrator {
             return false
         }
         let members = world.knownMembership.members
-        // Mostly asked of the leader: only it knows who has caught up.
+        // Ask the leader, since only it knows whether a learner has caught up.
         if let learner = members.first(where: \.isLearner), choice < 3 {
             return promote(learner, member, leader)
         }
@@ -91,7 +91,7 @@ final class Administrator {
     private func begin(_ leader: Int, _ code: UInt64, _ what: String) {
         isBusy = true
         world.stage.note(.fault, leader, code) { what }
-        // The process that was asked may die with the answer.
+        // Time out, since the member may crash before it responds.
         world.stage.plan(in: 12_000_000) { [unowned self] in isBusy = false }
     }
 
@@ -106,13 +106,13 @@ final class Administrator {
             world.stage.count(change)
             isBusy = false
         }
-        // What failed may have been refused at once, or may still be under way.
+        // A change that timed out may still be in progress; any other failure is final.
         if case .failure(let error) = result, !error.message.contains("timed out") {
             isBusy = false
         }
     }
 
-    /// A new member's machine is started when the cluster knows of it, however late that is.
+    /// Starts a new member's machine once the member has been added, however long that takes.
     private func startOnceKnown(_ index: Int) {
         world.stage.plan(in: 200_000) { [unowned self] in
             let id = world.machines[index].id

@@ -2,7 +2,7 @@ import Keyspace
 import Member
 import Raft
 
-/// A planted bug: a view that shows a group which was once, instead of the present one.
+/// An injected bug: a view that shows an earlier conf state instead of the current one.
 final class ForgetfulView: BackendView {
     private let view: any BackendView
     private let former: [UInt8]

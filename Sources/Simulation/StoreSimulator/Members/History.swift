@@ -1,22 +1,21 @@
 package import Keyspace
 import SimulationKit
 
-/// What clients asked and were told.
+/// The clients' requests and responses.
 package final class History {
-    /// What became of a request.
     enum Outcome {
         case done(Operation.Response)
-        /// It had no effect.
+        /// The request had no effect.
         case failed(EtcdError)
-        /// It may have an effect, now or later. Nil: the process that was asked has ended, or the
-        /// client did not want to wait any longer.
+        /// The request may take effect, now or later. The error is nil if the member's process
+        /// exited or the client timed out.
         case unknown(EtcdError?)
     }
 
-    /// Operations with their outcome, in the order in which that was known; see `Operation`. Those
-    /// that failed for certain are not in it, and neither are reads that were never answered.
+    /// The operations in order of completion; see `Operation`. Excludes definite failures and
+    /// unanswered reads.
     package private(set) var operations: [Operation] = []
-    /// Where in it those without an outcome are, and their numbers.
+    /// The positions in `operations`, and the tokens, of those with an unknown outcome.
     private var unknown: [(position: Int, token: Int)] = []
     package private(set) var readCount = 0
     package private(set) var answerCount = 0
@@ -28,7 +27,7 @@ package final class History {
         let token: Int
         let operation: Operation
         let machine: Int
-        /// The highest revision that had been seen when it began.
+        /// The highest revision observed when the operation began.
         let floor: Int64
         let finish: (Outcome) -> Void
     }
@@ -43,7 +42,7 @@ package final class History {
     /// Operations begun and not answered.
     package var pending: Int { open.count }
 
-    /// Begins an operation; what it gives has to be given back at its end.
+    /// Begins an operation and returns the token with which to complete it.
     func begin(
         _ request: Operation.Request,
         by client: Int,
@@ -65,7 +64,7 @@ package final class History {
         return nextToken
     }
 
-    /// A put that is not one of the operations here was acknowledged.
+    /// Records an acknowledged put that is not among `operations`.
     func acknowledge(_ key: String, _ value: String, at revision: Int64) {
         acknowledgedWrites.note(key, value, at: revision)
     }
@@ -74,7 +73,7 @@ package final class History {
         open.contains { $0.token == token }
     }
 
-    /// The operation has been answered; nothing happens if nobody waits for that any more.
+    /// Completes an operation with its response. Ignored if the operation was abandoned.
     func answer(_ token: Int, _ response: Operation.Response, at time: Int) -> Violation? {
         guard let ended = take(token) else { return nil }
         var operation = ended.operation
@@ -109,7 +108,7 @@ package final class History {
         }
     }
 
-    /// The client does not wait any longer.
+    /// Records that the client stopped waiting.
     func abandon(_ token: Int) {
         guard let ended = take(token) else { return }
         if !ended.operation.request.isRead { leaveOpen(ended) }
@@ -121,20 +120,19 @@ package final class History {
         operations.append(ended.operation)
     }
 
-    /// The operations without those that had no effect, as it turned out when all was over: a
-    /// checker need not try them everywhere.
+    /// The operations without those of unknown outcome that turned out to have no effect, which a
+    /// checker then need not try.
     func operations(ofWhich hadEffect: (_ token: Int) -> Bool) -> [Operation] {
         var kept = Array(repeating: true, count: operations.count)
         for (position, token) in unknown { kept[position] = hadEffect(token) }
         return zip(operations, kept).filter(\.1).map(\.0)
     }
 
-    /// The process is gone, and with it the answers of what it was asked.
+    /// Abandons the open operations of a machine whose process exited.
     func processEnded(_ machine: Int) {
         for ended in open.filter({ $0.machine == machine }) { abandon(ended.token) }
     }
 
-    /// Nobody will wait any longer for anything.
     func abandonAll() {
         for ended in open { abandon(ended.token) }
     }
@@ -143,8 +141,8 @@ package final class History {
         open.firstIndex { $0.token == token }.map { open.remove(at: $0) }
     }
 
-    /// Errors after which a change has certainly not been made and will not be. All others leave it
-    /// open: a timeout, and also `noSpace`, which is said of a change that was made.
+    /// Whether the error guarantees that the change was not and will not be applied. A timeout does
+    /// not, nor does `noSpace`, which is also returned for applied writes.
     private static func hadNoEffect(_ error: EtcdError) -> Bool {
         [
             .tooManyRequests, .requestTooLarge, .compacted, .futureRev, .notSupportedForLearner,
@@ -153,7 +151,6 @@ package final class History {
 }
 
 extension Operation.Request {
-    /// Whether it can change nothing.
     var isRead: Bool {
         switch self {
         case .range: true
@@ -162,7 +159,7 @@ extension Operation.Request {
         }
     }
 
-    /// Whether it changed something, going by its answer.
+    /// Whether the response reports a change.
     func changes(with response: Operation.Response) -> Bool {
         changes(with: response.result)
     }
@@ -179,7 +176,7 @@ extension Operation.Request {
         }
     }
 
-    /// The puts among what was carried out.
+    /// The puts that were executed.
     func writes(of response: Operation.Response) -> [(key: String, value: String)] {
         switch self {
         case .put(let key, let value): return [(key, value)]

@@ -4,10 +4,10 @@ import Keyspace
 import SeededRandom
 import SimulationKit
 
-/// A client that holds a lease for a while, with keys that go with it, and then revokes it or lets
-/// it end.
+/// A client that holds a lease for a while, attaches keys to it, and then revokes it or lets it
+/// expire.
 final class Holder {
-    /// In seconds; the shortest that is granted may be longer.
+    /// The longest TTL requested, in seconds. The server's minimum TTL may be longer.
     static let longestTTL: Int64 = 8
 
     private let id: Int
@@ -15,10 +15,10 @@ final class Holder {
     private var generator: Generator
     private var isStopped = false
     private var lease: (id: Int64, ttl: Int64)?
-    /// One that it had before.
+    /// A lease that this client held before.
     private var former: Int64?
     private var count = 0
-    /// Of the request that it waits for.
+    /// Identifies the pending request.
     private var token = 0
     private let patience: Int
     private let longest: Int
@@ -33,7 +33,7 @@ final class Holder {
 
     func start() { rest() }
 
-    /// Asks nothing any more: its lease has to end.
+    /// Stops sending requests, so that the lease must expire.
     func stop() { isStopped = true }
 
     private func rest() {
@@ -80,7 +80,7 @@ final class Holder {
         world.stage.plan(in: patience * 1_000) { [unowned self] in end(token) {} }
     }
 
-    /// An answer, or the end of patience, whichever comes first.
+    /// Completes a request on its response or its timeout, whichever comes first.
     private func end(_ token: Int, _ learn: () -> Void) {
         guard token == self.token else { return }
         self.token += 1

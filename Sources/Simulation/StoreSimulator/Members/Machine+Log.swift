@@ -24,16 +24,16 @@ extension Machine {
 
     var hasWork: Bool { !queue.isEmpty }
 
-    /// What beginning to write comes to.
+    /// The result of `beginWriting`.
     enum Begun {
         case nothing
         /// A sync has to follow.
         case needsSync
-        /// Only a commit index was written, up to this batch, which needs none.
+        /// The batches up to `number` held only commit indexes and need no sync.
         case done(number: UInt64)
     }
 
-    /// Writes what is queued, up to the next removal of old segments; nothing may be unsynced.
+    /// Writes the queued batches, up to the next segment release. No write may be unsynced.
     func beginWriting() throws(WALError) -> Begun {
         guard let wal else { return .nothing }
         while case .release(let index)? = queue.first {
@@ -55,7 +55,7 @@ extension Machine {
         return .done(number: last.number)
     }
 
-    /// A place in the log whose damage must be noticed: synced, and not by the last sync.
+    /// Picks a WAL bit whose corruption must be detected: one synced before the last sync.
     func spotToRot(_ random: UInt64) -> (path: String, offset: Int64, bit: Int)? {
         guard let wal, let names = try? disk.list(Self.logDirectory) else { return nil }
         let segments = names.filter { $0.hasSuffix(".wal") }
@@ -89,7 +89,7 @@ extension Machine {
         disk.setCapacity(.max)
     }
 
-    /// Syncs what was written; gives the number of the last batch that is durable by that.
+    /// Syncs the WAL and returns the number of the last batch that this made durable.
     func sync() throws(WALError) -> UInt64? {
         guard let wal, let number = unsynced.last?.number else { return nil }
         let before = syncedEnd
@@ -102,7 +102,7 @@ extension Machine {
                 durable.vote = state.vote
             }
             if let marker = batch.marker {
-                // One that was taken stands for the whole log.
+                // An installed snapshot replaces the whole log.
                 durable.lastIndex =
                     marker.index == taken ? marker.index : max(durable.lastIndex, marker.index)
             }

@@ -10,7 +10,7 @@ import SimulationKit
 package import Storage
 package import StorageDoubles
 
-/// A damaged log was opened, and holds something else than was synced.
+/// A corrupted WAL opened without error, but with other contents than were synced.
 struct UnnoticedDamage: Error, CustomStringConvertible {
     let found: DurableState
     let durable: DurableState
@@ -20,43 +20,42 @@ struct UnnoticedDamage: Error, CustomStringConvertible {
     }
 }
 
-/// One simulated machine: a disk, a backend, and at times a running member, with the log written as
-/// the log's thread does it: all that is queued in one go, one sync for it, then the next.
+/// One simulated machine: a disk, a backend and, while running, a member. Like `LogWriter`, it
+/// writes all queued WAL batches with one sync.
 package final class Machine {
     package let name: String
     package let id: MemberID
     package private(set) var disk = MemoryDisk()
-    /// What the files of its backends stand for.
+    /// The rows that its backend files refer to.
     let rows = RowArchive()
     package private(set) var backend: RowFile?
     package private(set) var member: Member?
     package private(set) var wal: WAL?
-    /// What is durable in the log.
     var durable = DurableState()
     var isBackendDue = false
-    /// A bit of its log was flipped: if it does not start any more, that is right.
+    /// Whether a WAL bit was flipped, in which case a failed start is correct.
     var isRotten = false
-    /// It has not been started since.
+    /// Whether the machine has not started since its WAL was corrupted.
     var wasJustDamaged = false
-    /// It will never run again: its log is damaged, or its member was removed.
+    /// Whether the machine will never run again: its WAL is corrupt, or its member was removed.
     var isGone = false
     private var runCount = 0
-    /// What its log held when it was last opened.
+    /// The WAL's contents when it was last opened.
     private(set) var found: WAL.Contents?
 
     /// The snapshot that is being received.
     var receiving: Transfer?
-    /// The index of the snapshot that Raft has taken, until the member is opened with it.
+    /// The index of the snapshot that Raft has accepted, until the member is reopened with it.
     var taken: LogIndex?
-    /// The member is of no more use, and its files are about to be closed and opened again.
+    /// Whether the member is about to be closed and reopened from disk.
     var isReopening = false
     private var spoolCount = 0
 
-    /// Those who watch its member; it outlives the opening of a snapshot.
+    /// The member's watch streams, which survive a snapshot installation.
     var watches: WatchPost?
     /// When the next tick is due.
     var tickDue = 0
-    /// A planted bug is to tell the lessor of time before its member was elected.
+    /// An injected bug: the lessor will count time from before the member was elected.
     var countsPast = false
 
     enum Work {
@@ -78,7 +77,7 @@ package final class Machine {
     private static let spoolDirectory = directory + "/snapshot"
     static let logDirectory = directory + "/wal"
 
-    /// A machine on which nothing has run. `first` is what a member without a log is to do.
+    /// Creates an empty machine. `first` says how its member starts without a WAL.
     init(_ name: String, _ id: MemberID, _ first: Startup.First, _ options: WorldOptions) {
         self.name = name
         self.id = id
@@ -86,11 +85,11 @@ package final class Machine {
         self.options = options
     }
 
-    /// The end of what the log has synced in this run.
+    /// The last index that is durable in the WAL.
     package var syncedIndex: LogIndex { durable.lastIndex }
     package var syncedTerm: Term { durable.term }
 
-    /// The places of its keyspace, on the disk as it is now.
+    /// The backend directories on the current disk.
     var store: StoreDirectories {
         StoreDirectories(in: Self.directory, on: disk) {
             [disk, rows] directory throws(BackendError) in
@@ -98,7 +97,7 @@ package final class Machine {
         }
     }
 
-    /// Starts a member on what the disks hold.
+    /// Starts a member from the disk's contents.
     func start(at milliseconds: Int) throws {
         runCount += 1
         receiving = nil
@@ -175,8 +174,8 @@ package final class Machine {
         return configuration
     }
 
-    /// Ends the run: the process is killed, or the power goes too. A killed process leaves what it
-    /// wrote with the system: not yet durable, but there for the next run.
+    /// Simulates a kill (`.everything`) or a power loss. After a kill, unsynced writes stay in the
+    /// page cache: visible to the next run, but not durable.
     func crash(_ tear: MemoryDisk.Tear, seed: UInt64) {
         close()
         if tear != .everything || disk.isCrashed {
@@ -184,7 +183,7 @@ package final class Machine {
         }
     }
 
-    /// Lets go of the member and its files.
+    /// Releases the member and closes its files.
     func close() {
         member = nil
         wal?.close()
@@ -195,7 +194,7 @@ package final class Machine {
         isReopening = false
     }
 
-    /// A planted bug: the index of the last applied entry is lost, the state is not.
+    /// An injected bug: loses the consistent index but keeps the state.
     private func forgetApplied() {
         var batch = WriteBatch(number: 1)
         batch.writes.append(
@@ -207,7 +206,7 @@ package final class Machine {
         rows.close()
     }
 
-    /// A planted bug: leases are not there any more, their keys are.
+    /// An injected bug: loses the leases but keeps their keys.
     private func forgetLeases() {
         guard let rows = try? store.open() else { return }
         defer { rows.close() }
@@ -223,13 +222,13 @@ package final class Machine {
 
 // MARK: - Snapshots
 extension Machine {
-    /// A new file for a snapshot on its way.
+    /// Creates a temporary file for a snapshot in transit.
     func createSpoolFile() throws(DiskError) -> any DiskFile {
         spoolCount += 1
         return try disk.open(Self.spoolDirectory + "/\(spoolCount).db", .create)
     }
 
-    /// What cannot be removed goes at the next start.
+    /// Closes and removes a temporary file. If that fails, the next start removes it.
     func discard(_ file: any DiskFile) {
         file.close()
         _ = try? disk.remove(file.path)

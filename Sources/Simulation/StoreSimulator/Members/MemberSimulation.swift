@@ -6,7 +6,7 @@ package import SeededRandom
 package import SimulationKit
 import StorageDoubles
 
-/// A run of a world of members.
+/// One run of the simulation of full members.
 package final class MemberSimulation {
     private let options: Options
     private let world: World
@@ -45,7 +45,8 @@ package final class MemberSimulation {
         return Report(world.stage, operations: world.history.answerCount)
     }
 
-    /// A tenth of a second or so; a history that needs more has too many open ends to tell much.
+    /// About a tenth of a second. A history that needs more has too many unknown outcomes to be
+    /// useful.
     private static let linearizabilitySteps = 100_000
 
     private var isViolated: Bool { !world.stage.violations.isEmpty }
@@ -102,7 +103,7 @@ package final class MemberSimulation {
         return voters.prefix(size).sorted()
     }
 
-    /// A change of members that is under way could make any of them indispensable.
+    /// A membership change in progress could make any member necessary for quorum.
     private var needsEverybody: Bool { world.administrator != nil }
 
     private func heal(_ index: Int) {
@@ -115,7 +116,7 @@ package final class MemberSimulation {
         world.restart(index)
     }
 
-    /// Whoever is not of the core can be anything, but it cannot come between.
+    /// Crashes, pauses or isolates a machine outside `core`, so that it cannot interfere.
     private func leaveOut(_ index: Int, _ core: [Int]) {
         if needsEverybody { return heal(index) }
         switch generator.below(4) {
@@ -130,7 +131,7 @@ package final class MemberSimulation {
         }
     }
 
-    /// Nobody renews any lease: each must end in time, on every member.
+    /// Checks that every lease expires in time on every member, once renewals have stopped.
     private func checkLeases() {
         phase("waiting for leases to expire")
         let quiet = world.stage.now
@@ -156,7 +157,7 @@ package final class MemberSimulation {
         }
     }
 
-    /// Who watches is told everything in the end.
+    /// Checks that every watch eventually receives all its events.
     private func checkWatches() {
         phase("waiting for watches to catch up")
         let hasAll = world.run(atMost: 20_000) { workload.haveObserversSeenAll || isViolated }

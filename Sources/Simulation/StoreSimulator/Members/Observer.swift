@@ -3,17 +3,17 @@ import Keyspace
 import SeededRandom
 import SimulationKit
 
-/// A client that watches, on one member after the other, and believes nothing.
+/// A client that watches keys and verifies every response.
 ///
-/// Its watches outlive its connections: with a new one, perhaps to another member, each goes on
-/// behind the last revision that it was told of.
+/// When it reconnects, possibly to another member, each watch resumes after the last revision that
+/// it received.
 final class Observer {
-    /// A watch of its own, on the present connection.
+    /// One of the client's watches, on the current connection.
     private final class Subject {
         var checker: WatchChecker
-        /// The number asked for; 0: any.
+        /// The requested watch ID; 0 lets the member choose.
         let number: Int64
-        /// The client does not want it any more, or it was compacted.
+        /// Whether the client canceled the watch or its history was compacted.
         var isOver = false
 
         init(_ checker: WatchChecker, number: Int64) {
@@ -27,22 +27,22 @@ final class Observer {
     private let keys: Int
     private var generator: Generator
     private let readingDelays: ClosedRange<Int>
-    /// How many replies it takes at once.
+    /// The number of replies that the client reads at once.
     private(set) var appetite: Int
-    /// How long it hears nothing before it tries another member, in milliseconds.
+    /// The silence after which the client tries another member, in milliseconds.
     private let patience: Int
-    /// How long it does nothing, in milliseconds.
+    /// The longest pause between actions, in milliseconds.
     private let rest: Int
 
     private var subjects: [Subject] = []
     private var connection: WatchConnection?
-    /// Asked for, in order, and not answered.
+    /// Watches requested but not yet confirmed, in order.
     private var asked: [Subject] = []
-    /// By the number that the member uses.
+    /// The created watches, by the member's watch ID.
     private var known: [Int64: Subject] = [:]
     private var lastHeard = 0
     private var count = 0
-    /// Nothing more is to be tried out; everything is to be heard.
+    /// Set at the end of the run: the client stops its random actions and only drains events.
     private var isFinal = false
 
     init(_ id: Int, _ world: World, _ options: Options) {
@@ -64,7 +64,7 @@ final class Observer {
         planAction()
     }
 
-    /// Hears all there is, as fast as it comes.
+    /// Switches to reading all remaining events as fast as they arrive.
     func finish() {
         isFinal = true
         appetite = .max
@@ -153,7 +153,7 @@ final class Observer {
         known = [:]
     }
 
-    /// The connection broke; the client will notice.
+    /// Reconnects after `delay`, when the client notices that the connection broke.
     func lost(_ connection: WatchConnection, after delay: Int) {
         world.stage.plan(in: delay) { [unowned self] in
             guard self.connection === connection else { return }
@@ -162,7 +162,7 @@ final class Observer {
         }
     }
 
-    // MARK: What it does by itself
+    // MARK: Random actions
 
     private func planAction() {
         let pause = generator.within(20...rest)
@@ -187,7 +187,7 @@ final class Observer {
         }
     }
 
-    /// Ends a watch and begins another one.
+    /// Cancels a watch and creates another.
     private func exchange(_ connection: WatchConnection) {
         let position = generator.below(subjects.count)
         let subject = subjects[position]
@@ -200,7 +200,7 @@ final class Observer {
         create(subjects[position])
     }
 
-    // MARK: What it is told
+    // MARK: Responses
 
     func receive(_ reply: WatchReply) {
         lastHeard = world.now
@@ -251,7 +251,7 @@ final class Observer {
         return subject
     }
 
-    /// What was compacted has to be looked up; what comes then is watched again.
+    /// Replaces a compacted watch with one that resumes at the compact revision.
     private func goOn(_ subject: Subject, _ number: Int64) {
         guard let connection, !subject.isOver else { return }
         subject.isOver = true
@@ -265,9 +265,9 @@ final class Observer {
         world.stage.report(WatchChecker.name, "a watch of observer \(id) \(text)")
     }
 
-    // MARK: The end
+    // MARK: End of the run
 
-    /// Whether it was told everything.
+    /// Whether every watch has received all its events.
     var isComplete: Bool {
         guard connection?.isOpen == true, asked.isEmpty else { return false }
         return subjects.allSatisfy { $0.checker.isComplete(world.chronicle) }

@@ -2,7 +2,7 @@ import EtcdProto
 import FoundationEssentials
 import Keyspace
 
-// The clients' requests as etcd's messages, and etcd's answers as theirs.
+// Converts between the simulated clients' operations and etcd's messages.
 
 extension Operation.Request {
     /// The command to be replicated, for a request that may change something.
@@ -44,7 +44,7 @@ extension Operation.Request {
         return operation
     }
 
-    /// A read's answer from a member's state, which is known to be new enough.
+    /// Serves a read from a member's keyspace, which must be up to date.
     func answer(
         from keyspace: Keyspace
     ) -> Swift.Result<Operation.Response?, EtcdError> {
@@ -60,7 +60,7 @@ extension Operation.Request {
         }
     }
 
-    /// In one line, for people.
+    /// A one-line description for the trace.
     var summary: String {
         switch self {
         case .put(let key, let value): "put \(key)=\(value)"
@@ -128,7 +128,7 @@ extension Operation.Compare {
 }
 
 extension Operation.Response {
-    /// Nil when the answer is none to this request.
+    /// Returns nil if the response does not match the request.
     init?(_ response: ApplyResponse, to request: Operation.Request) {
         switch (response, request) {
         case (.put(let response), .put):

@@ -3,17 +3,12 @@ package import Keyspace
 import KeyspaceDoubles
 import StorageDoubles
 
-/// A backend as LMDB is one, as far as crashes can tell: a commit is durable whole or not at all,
-/// and when it is depends on the disk.
+/// A backend with LMDB's crash behavior: a commit is atomic, and durable once the disk syncs it.
 ///
-/// The rows are in memory, in an archive; the file has the numbers of the last two commits, each in
-/// a sector of its own and followed by its complement:
-///
-///     0     number of one commit | complement
-///     512   number of the other  | complement
-///
-/// The higher one counts, if its complement fits; a commit writes over the lower one and syncs.
-package final class RowFile: Backend, @unchecked Sendable {  // because a world has one thread
+/// The rows are in a `RowArchive` in memory. The file holds the numbers of the last two commits, at
+/// offsets 0 and 512, each followed by its complement. The higher valid number is current; a commit
+/// overwrites the lower one and syncs.
+package final class RowFile: Backend, @unchecked Sendable {  // runs are single-threaded
     private let archive: RowArchive
     private let file: any DiskFile
     private let rows: MemoryBackend
@@ -84,7 +79,7 @@ package final class RowFile: Backend, @unchecked Sendable {  // because a world 
             try file.sync()
             archive.forget(former)
         } catch {
-            // As LMDB does: what may or may not be on the disk is not to be seen.
+            // As in LMDB, a commit that may not be durable must not become visible.
             try? write(former, slot)
             throw BackendError(error)
         }

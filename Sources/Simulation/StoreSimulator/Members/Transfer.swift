@@ -7,11 +7,11 @@ import StorageDoubles
 final class Transfer {
     let from: Int
     let to: Int
-    /// Who ordered it, and is told how it went.
+    /// The member that requested the transfer and gets its result.
     let sender: Member
-    /// What Raft wants to say; its snapshot is completed with what the file holds.
+    /// Raft's message. Its snapshot metadata is filled in from the file.
     var message: Message
-    /// On the disk of who sends, and on that of who receives.
+    /// The snapshot file on the sender's disk; `received` is the copy on the receiver's.
     var file: (any DiskFile)?
     var received: (any DiskFile)?
     var size: Int64 = 0
@@ -21,9 +21,9 @@ final class Transfer {
     enum Progress {
         /// The rows are copied into a file.
         case sealing
-        /// The file is sent and written down.
+        /// The file is being sent, and the receiver writes it to disk.
         case sending
-        /// The same, but the receiver has no use for it, or no place.
+        /// The file is being sent, but the receiver does not need it or has no space.
         case wasting(isTaken: Bool)
         /// It has arrived, and its rows are loaded.
         case loading
@@ -37,7 +37,7 @@ final class Transfer {
         self.sender = sender
     }
 
-    /// The rest of it can be cut off.
+    /// Whether the transfer can still be interrupted.
     var isSending: Bool {
         switch progress {
         case .sealing, .sending, .wasting: true
@@ -46,9 +46,9 @@ final class Transfer {
     }
 }
 
-/// Something that waits for a machine at some moment of a snapshot's way.
+/// A fault that strikes a machine at a chosen step of a snapshot transfer.
 struct Ambush {
-    /// Where a process may end.
+    /// The steps at which the fault can strike.
     enum Moment: CaseIterable {
         case ordered
         case sealed
@@ -57,7 +57,7 @@ struct Ambush {
         case received
         case loaded
         case taken
-        /// The marker is durable; the member is about to be opened anew.
+        /// The marker is durable, and the member is about to be reopened.
         case marked
         case closed
         case opened
@@ -71,7 +71,7 @@ struct Ambush {
     }
 
     let moment: Moment
-    /// So many of these moments pass before.
+    /// The number of times that the step passes before the fault strikes.
     var count: Int
     let fate: Fate
 }

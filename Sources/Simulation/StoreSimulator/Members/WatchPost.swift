@@ -1,7 +1,7 @@
 import Keyspace
 import SimulationKit
 
-/// Those who watch one member: what `WatchService` is in the shipped program.
+/// The simulation's counterpart of `WatchService`: one member's watch streams.
 final class WatchPost {
     var hub: WatchHub
     var connections: [WatchConnection] = []
@@ -16,7 +16,7 @@ final class WatchPost {
     }
 }
 
-/// A client's stream of watches, as its member and the sockets between them have it.
+/// A client's watch stream, including the data buffered in the sockets.
 final class WatchConnection {
     enum Call {
         case create(Watch)
@@ -27,15 +27,15 @@ final class WatchConnection {
     let machine: Int
     var stream: WatchStreamID
     unowned let client: Observer
-    /// Told, and not taken by the client yet.
+    /// Replies that the client has not read yet.
     var unsent: [WatchReply] = []
-    /// Asked, while the stream was full.
+    /// Requests that arrived while the stream was full.
     var calls: [Call] = []
     var isOpen = true
-    /// The client is about to take something.
+    /// Whether a read by the client is scheduled.
     var isReading = false
     var hasReports = false
-    /// What was asked for and not yet begun, and what goes on, by its number: for a planted bug.
+    /// The pending watches; `begun` has the active ones by ID. Used by an injected bug.
     var asked: [Watch] = []
     var begun: [Int64: Watch] = [:]
 

@@ -1,9 +1,8 @@
 import SeededRandom
 import SimulationKit
 
-/// Clients of a world of members: each asks one thing after another, of a member that it likes,
-/// about few keys, so that they get into each other's way. Beside them are those who watch
-/// (`Observer`) and those who hold leases (`Holder`).
+/// The simulated clients. Each `Client` sends one request at a time to a preferred member, on few
+/// keys so that they conflict. `Observer`s watch keys, and `Holder`s hold leases.
 final class Workload {
     private let world: World
     private let clients: [Client]
@@ -23,7 +22,7 @@ final class Workload {
         for holder in holders { holder.start() }
     }
 
-    /// No client asks anything any more; observers only listen.
+    /// Stops all requests. Observers keep receiving events.
     func stop() {
         for client in clients { client.isStopped = true }
         for holder in holders { holder.stop() }
@@ -34,7 +33,7 @@ final class Workload {
         observers.allSatisfy(\.isComplete)
     }
 
-    /// What an observer was never told.
+    /// Reports an event that an observer never received.
     func checkObservers() -> Violation? {
         observers.lazy.compactMap { $0.checkEnd() }.first
     }
@@ -64,7 +63,7 @@ private final class Client {
         weights = generator.pick([[30, 30, 5, 5, 30], [70, 20, 0, 2, 8], [10, 80, 2, 2, 6]])
     }
 
-    /// Thinks for a while, and then asks.
+    /// Schedules the next request after a random pause.
     func rest() {
         let pause = generator.below(thinking * 1_000 + 1)
         world.stage.plan(in: pause) { [unowned self] in ask() }
@@ -141,7 +140,7 @@ extension Client {
             default: [.range(Operation.KeyRange("k\(key)"))]
             }
         if generator.chance(0.05) {
-            // Only reads: it takes the way of a read.
+            // A read-only transaction, which takes the read path.
             let read = Operation.Request.range(Operation.KeyRange("k\(key)"))
             return .txn(
                 compares: [compare(key)],

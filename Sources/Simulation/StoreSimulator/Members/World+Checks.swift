@@ -6,7 +6,7 @@ import SimulationKit
 import Storage
 
 extension World {
-    /// Looks at a member that has just taken a turn.
+    /// Runs the checkers on a member that has just taken a turn.
     func check(_ member: Member, _ index: Int, appliedBefore: LogIndex) {
         let name = machines[index].name
         if member.isLeader { checkLeader(member, name) }
@@ -41,7 +41,7 @@ extension World {
         }
     }
 
-    /// Looks at a member that has just started: what it found must be what the others had there.
+    /// Checks that a member's recovered state matches that of the others at the same index.
     func checkStart(_ member: Member, _ index: Int) {
         let name = machines[index].name
         applied.forget(index)
@@ -77,15 +77,14 @@ extension World {
         }
     }
 
-    /// Stops all faults, and checks what must be true once all is quiet: every member has applied
-    /// the same, holds the same, and nothing acknowledged is missing. False when it never got
-    /// quiet.
+    /// Stops all faults, waits for the members to converge, and checks that their state is equal
+    /// and has every acknowledged write. Returns false if they did not converge in time.
     package func converges(within milliseconds: Int) -> Bool {
         drops = nil
         ambush = nil
         healNetwork()
         for index in machines.indices { restart(index) }
-        // A new leader knows what is committed only when an entry of its own term is.
+        // A new leader knows the commit index only once an entry of its own term is committed.
         let end = now + milliseconds
         var barrier = Answer<Int64>()
         while !barrier.isSuccess, now < end {
@@ -100,13 +99,13 @@ extension World {
         return true
     }
 
-    /// Whether all members have what the leader has.
+    /// Whether all members have caught up with the leader.
     var isAlike: Bool {
         guard let leader, let member = machines[leader].member else { return false }
         return machines.indices.allSatisfy { isUpToDate($0, leader: leader, member) }
     }
 
-    /// Whether a machine has all that the leader has, or need not have it.
+    /// Whether a machine has caught up with the leader, or is not required to.
     private func isUpToDate(_ index: Int, leader: Int, _ leading: Member) -> Bool {
         if !mustConverge(index, leader: leader) { return true }
         let member = machines[index].member
@@ -114,19 +113,19 @@ extension World {
             && member?.leader == leading.memberID
     }
 
-    /// Whether who watches a machine's member must come to see everything there.
+    /// Whether a watch on this machine must eventually see every event.
     func isCurrent(_ index: Int) -> Bool {
         leader.map { mustConverge(index, leader: $0) } ?? false
     }
 
-    /// Machines that are gone need not, nor those whose member is not in the cluster any more.
+    /// False for machines that are permanently down or whose member was removed.
     func mustConverge(_ index: Int, leader: Int) -> Bool {
         let machine = machines[index]
         guard !machine.isGone, let leading = machines[leader].member else { return false }
         return leading.membership.member(machine.id) != nil
     }
 
-    /// Where every member is, in one line.
+    /// A one-line summary of every member's progress.
     var summary: String {
         let parts = machines.map { machine in
             guard let member = machine.member else {

@@ -8,7 +8,7 @@ import SimulationKit
 import SwiftProtobuf
 
 extension World {
-    /// What became of a request, once it is known.
+    /// Holds a request's result once it is known.
     package final class Answer<Value> {
         package var result: Swift.Result<Value, EtcdError>?
 
@@ -52,8 +52,8 @@ extension World {
         return answer
     }
 
-    /// Has a client ask the member of a machine. Gives the operation's number in the history; nil
-    /// when no member runs there.
+    /// Sends a client's request to a machine's member. Returns the operation's token in the
+    /// history, or nil if no member runs there.
     @discardableResult
     func perform(
         _ request: Operation.Request,
@@ -71,7 +71,7 @@ extension World {
         )
         stage.note(.ask, index, UInt64(token)) { "client \(client) requests \(request.summary)" }
         if stage.isPaused(index) {
-            // It waits in a socket.
+            // The request waits in a socket while the process is paused.
             stage.plan(for: index, in: 0) { [unowned self] in
                 if history.isOpen(token) { take(request, token, member, index) }
             }
@@ -81,7 +81,7 @@ extension World {
         return token
     }
 
-    /// The request has come to the member.
+    /// Handles a request that has reached the member.
     private func take(
         _ request: Operation.Request,
         _ token: Int,
@@ -89,7 +89,7 @@ extension World {
         _ index: Int
     ) {
         if member.isLearner {
-            // A server does not pass a client's request on to a learner.
+            // A learner rejects client requests.
             conclude(token, index, .failure(.notSupportedForLearner))
         } else if request.isRead {
             read(request, token, member, index)
@@ -110,12 +110,12 @@ extension World {
         wake(index)
     }
 
-    /// The id of a client's command in the log, by which it is known again.
+    /// The request ID that identifies a client's command in the log.
     private static func requestID(_ token: Int) -> UInt64 {
         0x0101 << 48 | UInt64(token)
     }
 
-    /// The history for a checker, when the members are alike and nothing more will happen.
+    /// The history to check, once the members have converged.
     var finalOperations: [Operation] {
         var applied: Set<UInt64> = []
         for entry in committed.entries where entry.kind == .normal && !entry.data.isEmpty {
@@ -127,9 +127,8 @@ extension World {
         return history.operations { applied.contains(World.requestID($0)) } + leaseOperations
     }
 
-    /// Leased keys are judged by the committed log and are kept apart from those that clients ask
-    /// about. In the history each revision that only they have is one of an unknown client's puts
-    /// of one further key, at any time.
+    /// Stand-in operations for the revisions that changed only leased keys, which the lease checker
+    /// covers. Each becomes a put of one extra key that may take effect at any time.
     private var leaseOperations: [Operation] {
         var operations: [Operation] = []
         var isLeases: [Int64: Bool] = [:]

@@ -49,9 +49,8 @@ extension World: Sabotaged {
         return true
     }
 
-    /// Flips a bit of what is synced in the log of a member, while its process is down. Never with
-    /// so many machines that no majority is left, and never in the last synced batch, of which
-    /// damage cannot be told from a torn write.
+    /// Kills a member and flips a synced bit of its WAL. Always leaves a healthy majority, and
+    /// spares the last synced batch, where corruption is indistinguishable from a torn write.
     private func rot(_ generator: inout Generator) -> Bool {
         let index = generator.below(machines.count)
         let place = generator.next()
@@ -69,8 +68,8 @@ extension World: Sabotaged {
         return true
     }
 
-    /// Whether those voters that are neither damaged nor gone are still a majority when this one is
-    /// lost too, even if a change of the members that is under way makes them one fewer.
+    /// Whether the healthy voters remain a majority without this one, allowing for one more that a
+    /// membership change in progress may add or remove.
     func canLose(_ index: Int) -> Bool {
         let voters = knownMembership.voters
         let isLost = voters.filter { voter in

@@ -5,10 +5,10 @@ import Raft
 import SeededRandom
 import SimulationKit
 
-// What `LeaseAsker` and `LeaseEndpoints` do around members: grants and ends of leases go through
-// the log, questions about them to whoever leads, by way of the member that was asked.
+// Simulates `LeaseAsker` and `LeaseEndpoints`: grants and revocations go through the log, and the
+// member that receives a renewal or TimeToLive request forwards it to the leader.
 
-/// Something about a lease that only the leader can answer.
+/// A lease request that only the leader can serve.
 struct LeaseQuestion {
     enum Kind {
         case renewal
@@ -23,22 +23,22 @@ struct LeaseQuestion {
 
     fileprivate enum Outcome {
         case answer(Answer)
-        /// Who was asked does not know.
+        /// No primary lessor was reached, so the request is retried.
         case unclear
     }
 
     let kind: Kind
     let id: Int64
-    /// When the client asked, in microseconds.
+    /// When the client sent the request, in microseconds.
     let sent: Int
-    /// When the member that was asked gives up.
+    /// When the member that received the request times it out.
     let deadline: Int
     let reply: (Answer) -> Void
 }
 
 extension World {
-    /// Has a client put a command about leases, or about a key of one, through a member. Nothing
-    /// comes back when the member ends.
+    /// Proposes a client's command about a lease or a leased key. There is no reply if the member's
+    /// process exits.
     func proposeForLease(
         _ request: InternalRaftRequest,
         on index: Int,
@@ -51,14 +51,14 @@ extension World {
             if member.isLearner { return reply(.failure(.notSupportedForLearner)) }
             member.propose(request, timeoutTicks: options.requestTimeoutTicks) { [unowned self] in
                 let result = $0
-                // The world looks at what was applied when the turn is over.
+                // Reply after the turn, once the checkers have seen the applied entries.
                 stage.plan(in: 0) { reply(result) }
             }
             wake(index)
         }
     }
 
-    /// Has a client ask a member about a lease.
+    /// Sends a client's lease request to a member.
     func askAboutLease(
         _ kind: LeaseQuestion.Kind,
         _ id: Int64,
@@ -127,7 +127,7 @@ extension World {
         }
     }
 
-    /// A member answers, if it leads.
+    /// Serves the request if the member leads.
     private func answer(
         _ question: LeaseQuestion,
         _ member: Member,
@@ -166,7 +166,7 @@ extension World {
         wake(index)
     }
 
-    // MARK: What the checker is told, once the world has looked at what was applied
+    // MARK: Reports to the checker, deferred until it has seen the applied entries
 
     private func noteRenewal(
         _ question: LeaseQuestion,
@@ -228,7 +228,7 @@ extension World {
         }
     }
 
-    /// An entry is committed that was not known to be.
+    /// Records a newly committed entry.
     func noteCommitted(_ entry: Entry) {
         let step = chronicle.note(entry)
         let isClients = step.map { World.isLeaseRequest($0.request.header.id) } ?? false
@@ -254,16 +254,16 @@ extension World {
         )
     }
 
-    /// A leader has applied the first entry of its term: it decides about leases now.
+    /// Records that a leader has applied the first entry of its term and is now the primary lessor.
     func noteLessor(_ member: Member, _ index: Int) {
         leases.promoted(LeaseChecker.Server(machine: index, term: member.term), at: stage.now)
         lastPromotion = stage.now
         if options.bugs.contains(.countsTimeBeforeElection) { machines[index].countsPast = true }
     }
 
-    /// How long a leader may not know that it was replaced: it looks whether it hears a quorum once
-    /// in an election timeout, by its clock, and answers may come late. A process that stood still
-    /// for three ticks has to ask; shorter stalls it does not notice.
+    /// How long a deposed leader may keep serving, in microseconds. CheckQuorum runs once per
+    /// election timeout by its own clock, and responses may be delayed. A stall of three ticks
+    /// forces a quorum check; shorter ones go unnoticed.
     private var leaderIgnorance: Int {
         (2 * 10 + 10) * options.tick * slowestClock + 600_000
     }
@@ -272,10 +272,10 @@ extension World {
         machines.indices.map { stage.clock(of: $0) }.max() ?? 1_000
     }
 
-    /// In the quiet after all faults: the time in which every lease ends that nobody renews, by the
-    /// slowest clock. A leader that has just been elected gives each its whole time, an election
-    /// timeout, and what ticks need to be whole; a revocation that got lost is tried again after
-    /// three seconds, and must get through the log.
+    /// The time in milliseconds within which an unrenewed lease must expire after the faults stop,
+    /// by the slowest clock. A new leader restarts the TTL and adds an election timeout and
+    /// rounding to ticks. A lost revocation is retried after three seconds and must then be
+    /// committed.
     func leaseBound(ttl: Int64) -> Int {
         let ticks = 10 + 5
         let milliseconds = Int(ttl) * 1_000 + ticks * options.tick + 2 * 3_000

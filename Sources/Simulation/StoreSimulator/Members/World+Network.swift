@@ -62,7 +62,7 @@ extension World {
         machines[right].member?.peerDisconnected(machines[left].id)
     }
 
-    /// Splits the network: nobody of one side hears anybody of the other.
+    /// Partitions `side` from the other machines, in both directions.
     package func partition(_ side: [Int]) {
         for left in machines.indices where side.contains(left) {
             for right in machines.indices where !side.contains(right) {
@@ -72,7 +72,7 @@ extension World {
         }
     }
 
-    /// Keeps one machine from hearing another.
+    /// Drops the messages from one machine to another.
     func cut(_ from: Int, _ to: Int) {
         stage.network.cut(from, to)
         disconnect(from, to)
@@ -92,7 +92,7 @@ extension World {
 }
 
 extension Message {
-    /// What matters of it, in one line.
+    /// A one-line description for the trace.
     package var summary: String {
         var text = "\(kind) term \(term)"
         if index > .zero || logTerm > .zero { text += " at \(index)/\(logTerm)" }

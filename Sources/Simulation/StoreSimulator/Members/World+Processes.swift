@@ -9,7 +9,7 @@ import SimulationKit
 import Storage
 package import StorageDoubles
 
-// MARK: - Starting and ending
+// MARK: - Starting and stopping
 extension World {
     /// Starts the process of a machine; throws when the member refuses to start.
     package func start(_ index: Int, isReopening: Bool = false) throws {
@@ -47,8 +47,8 @@ extension World {
         machines[index].member != nil
     }
 
-    /// Starts a process that a fault had ended. What its disk makes of that ends it again; that a
-    /// damaged log is refused is right; every other refusal is a violation.
+    /// Restarts a process after a fault. A disk error makes it exit again, and rejecting a
+    /// corrupted WAL is correct. Any other failure to start is a violation.
     func restart(_ index: Int) {
         bringUp(index, isReopening: false)
     }
@@ -76,7 +76,7 @@ extension World {
         }
     }
 
-    /// The process is killed, or the machine loses power.
+    /// Kills the process (`.everything`) or cuts the machine's power.
     package func crash(_ index: Int, tear: MemoryDisk.Tear = .everything) {
         breakOff(transfersOf: index, isSilent: tear != .everything)
         stage.nextRun(of: index)
@@ -91,7 +91,7 @@ extension World {
         }
     }
 
-    /// The process ends itself, because of what its disk did.
+    /// Makes the process exit because of a disk error.
     func endProcess(_ index: Int, _ why: String) {
         let isPowerLost = machines[index].disk.isCrashed
         stage.note(.fault, index, 2) { "exits: \(why)" }
@@ -99,7 +99,7 @@ extension World {
         processEnded?(index)
     }
 
-    /// Takes a machine away for good.
+    /// Removes a machine permanently.
     package func removeMachine(_ index: Int) {
         crash(index)
         machines[index].isGone = true
@@ -148,7 +148,7 @@ extension World {
         stage.duration(options.tick * 1_000, on: index)
     }
 
-    /// Tells a member how many ticks are due that have not come; see `MemberLoop`.
+    /// Reports overdue ticks to a member, as `MemberLoop` does.
     func noticeLateness(_ index: Int) {
         if options.bugs.contains(.alwaysLate) {
             machines[index].member?.noticeLateness(ticks: 1_000_000)
@@ -167,7 +167,7 @@ extension World {
         }
     }
 
-    /// Has a member take a turn once all that happens at this moment has happened.
+    /// Schedules a turn for a member, after the other events at the current time.
     package func wake(_ index: Int) {
         guard isRunning(index), !machines[index].isReopening, !pendingTurns[index] else { return }
         pendingTurns[index] = true
@@ -242,7 +242,7 @@ extension World {
 
 // MARK: - Disks
 extension World {
-    /// Begins to write what is queued, unless a sync is under way.
+    /// Starts writing the queued batches, unless a sync is in progress.
     private func write(_ index: Int) {
         let machine = machines[index]
         while !machine.isWriting, machine.hasWork, isRunning(index), !machine.isReopening {
@@ -277,7 +277,7 @@ extension World {
     private func sync(_ index: Int) {
         do {
             guard let number = try machines[index].sync() else { return }
-            // What the log's second thread does when it gets to it.
+            // Stands in for the thread that prepares the next WAL segment.
             if stage.generator.chance(0.2) { machines[index].wal?.prepareSpare() }
             if machines[index].disk.isCrashed { return endProcess(index, "power loss") }
             let end = machines[index].durable.lastIndex
@@ -322,7 +322,7 @@ extension World {
 }
 
 extension WriteBatch {
-    /// The last entry in it; nil when it applies none.
+    /// The index of the last entry applied in this batch, if any.
     fileprivate var consistentIndex: LogIndex? {
         for write in writes.reversed() where write.key == MetaKey.consistentIndex {
             guard let value = write.value else { continue }

@@ -8,16 +8,16 @@ import SeededRandom
 import SimulationKit
 import StorageDoubles
 
-// What `MemberLoop+Snapshots`, `SnapshotTransfer` and `SnapshotReceiver` do around a member. The
-// connection is like TCP: what is lost is sent again, and when nothing gets through for long, or
-// one side's process ends, it breaks, which both sides learn on their own.
+// Simulates `MemberLoop+Snapshots`, `SnapshotTransfer` and `SnapshotReceiver`. The connection
+// behaves like TCP: lost data is resent, and it breaks after a long silence or when either process
+// exits, which each side notices separately.
 
 // MARK: - Sending
 extension World {
-    /// After so long a connection through which nothing goes is given up.
+    /// The idle timeout of a connection, in microseconds.
     private static let patience = 5_000_000
 
-    /// A follower needs more than the log has.
+    /// Starts a snapshot transfer to a follower that needs compacted entries.
     func sendSnapshot(_ message: Message, from index: Int) {
         guard let member = machines[index].member else { return }
         stage.count(.snapshotOrdered)
@@ -102,7 +102,7 @@ extension World {
         }
     }
 
-    /// The sender learns how it went.
+    /// Reports the transfer's result to the sender.
     private func tell(_ transfer: Transfer, hasFailed: Bool) {
         transfer.progress = .over
         transfers.removeAll { $0 === transfer }
@@ -116,14 +116,14 @@ extension World {
         wake(transfer.from)
     }
 
-    // MARK: Breaking
+    // MARK: Broken connections
 
-    /// A process ends. Who was connected hears of it at once from a system that lives on, and from
-    /// a silent machine nothing.
+    /// Breaks the transfers of a process that exits. Its peers notice at once after a kill, but
+    /// only by timeout after a power loss (`isSilent`).
     func breakOff(transfersOf index: Int, isSilent: Bool) {
         for transfer in transfers where transfer.from == index || transfer.to == index {
             switch transfer.progress {
-            // Not connected yet; and who has all of it goes on without the sender.
+            // Unaffected: not connected yet, or the receiver already has the whole file.
             case .sealing where transfer.from != index, .loading where transfer.to != index: break
             case .over: break
             default: breakOff(transfer, after: isSilent ? Self.patience : 1_000)
@@ -186,7 +186,7 @@ extension World {
         }
     }
 
-    /// All of it has arrived.
+    /// Handles a transfer whose last byte has arrived.
     private func finish(_ transfer: Transfer) {
         if case .wasting(let isTaken) = transfer.progress {
             stage.count(isTaken ? .snapshotUnwanted : .snapshotRefused)
@@ -214,7 +214,7 @@ extension World {
         stage.plan(for: transfer.to, in: delay) { [unowned self] in install(transfer) }
     }
 
-    /// The rows are durable: Raft is asked.
+    /// Offers the snapshot to Raft, now that its rows are durable.
     private func install(_ transfer: Transfer) {
         let machine = machines[transfer.to]
         guard let member = machine.member, !machine.isReopening else { return }
@@ -252,7 +252,7 @@ extension World {
         }
     }
 
-    /// Makes room for another one.
+    /// Frees the receiver for another transfer.
     private func release(_ transfer: Transfer) {
         let machine = machines[transfer.to]
         guard machine.receiving === transfer else { return }
@@ -260,14 +260,14 @@ extension World {
         if let file = transfer.received { machine.discard(file) }
     }
 
-    // MARK: Opening anew
+    // MARK: Reopening
 
-    /// The log begins with a snapshot: closes the files and opens them again.
+    /// Closes the member and reopens it from disk, to install a snapshot.
     func reopen(_ index: Int) {
         let machine = machines[index]
         machine.member?.abandon()
         machine.isReopening = true
-        // Rows and marker are durable: the member has promised to be at this index.
+        // The rows and the marker are durable, so the member must restart at this index.
         if let taken = machine.taken { appliedOnce.persisted(index, upTo: taken) }
         guard reaches(.marked, index) else { return }
         let delay = stage.diskDelay(options.syncDelay.micros, on: index)
@@ -276,7 +276,7 @@ extension World {
             do {
                 try machine.finishWriting()
             } catch {
-                // What was not written is as if it had never been queued: nobody was told of it.
+                // Unwritten batches were never acknowledged, so losing them is safe.
                 if machine.disk.isCrashed { return endProcess(index, "power loss") }
             }
             guard reaches(.closed, index) else { return }
@@ -298,9 +298,9 @@ extension World {
     }
 }
 
-// MARK: - Ambushes
+// MARK: - Faults during a transfer
 extension World {
-    /// Waits for some machine to get to some moment of a snapshot's way.
+    /// Arms a fault for a random step of a later snapshot transfer.
     func lieInWait(_ generator: inout Generator) -> Bool {
         let moment = generator.pick(Ambush.Moment.allCases)
         let pieces = generator.below(8)
@@ -322,7 +322,7 @@ extension World {
         return false
     }
 
-    /// A machine gets to this moment; false when its process ends there.
+    /// Reports that a machine reached this step. Returns false if a fault crashed it there.
     func reaches(_ moment: Ambush.Moment, _ index: Int) -> Bool {
         guard ambush?.moment == moment, let fate = ambush?.fate else { return true }
         if let count = ambush?.count, count > 0 {

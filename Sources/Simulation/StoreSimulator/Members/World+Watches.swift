@@ -4,13 +4,12 @@ import Raft
 import SeededRandom
 import SimulationKit
 
-// What `WatchService` does around a hub, and what goes on between it and clients. A connection is
-// like TCP: what was told arrives in order, as fast as the client reads it, or is lost with the
-// connection.
+// Simulates `WatchService` and its clients' connections. A connection behaves like TCP: replies
+// arrive in order, as fast as the client reads them, or are lost with the connection.
 
 // MARK: - The member's side
 extension World {
-    /// A process has started, or a running member was opened anew with a snapshot.
+    /// Sets up the watch hub after a process starts, or after a member is reopened with a snapshot.
     func openWatches(_ member: Member, _ index: Int) {
         let machine = machines[index]
         guard let post = machine.watches else {
@@ -46,7 +45,8 @@ extension World {
         _ = post.hub.takeReplies()
     }
 
-    /// The process has ended. From a system that lives on clients hear of it at once.
+    /// Breaks the watch connections of a process that exited. Clients notice at once unless
+    /// `isSilent`.
     func endWatches(_ index: Int, isSilent: Bool) {
         guard let post = machines[index].watches else { return }
         machines[index].watches = nil
@@ -56,7 +56,7 @@ extension World {
         }
     }
 
-    /// The member has applied transactions.
+    /// Publishes a turn's changes to the watches.
     func publish(_ turn: Turn, _ member: Member, _ index: Int) {
         guard let post = machines[index].watches else { return }
         post.hub.publish(turn.changes, member.keyspace)
@@ -66,7 +66,7 @@ extension World {
 
     private func catchUp(_ index: Int) {
         let machine = machines[index]
-        // One that is being opened anew catches up when that is done.
+        // A member that is being reopened catches up afterwards.
         guard let post = machine.watches, let member = machine.member, !machine.isReopening else {
             return
         }
@@ -80,7 +80,7 @@ extension World {
         }
     }
 
-    /// Sends what the hub has to tell, and sees to it that it catches up.
+    /// Sends the hub's replies, and schedules a catch-up if it is behind.
     private func sendReplies(_ index: Int, losing: Bool = false) {
         guard let post = machines[index].watches else { return }
         var replies = post.hub.takeReplies()
@@ -126,7 +126,7 @@ extension World {
         }
     }
 
-    /// Requests of a client that does not read wait.
+    /// Processes a client's requests. They wait while the client is not reading its replies.
     private func takeCalls(_ connection: WatchConnection) {
         guard let hub = machines[connection.machine].watches?.hub else { return }
         while !connection.calls.isEmpty, !hub.isFull(connection.stream) {
@@ -157,7 +157,7 @@ extension World {
         return connection
     }
 
-    /// The client hangs up.
+    /// Closes a connection from the client's side.
     func close(_ connection: WatchConnection) {
         guard connection.isOpen else { return }
         connection.isOpen = false
@@ -166,7 +166,7 @@ extension World {
         post.connections.removeAll { $0 === connection }
     }
 
-    /// The client asks something.
+    /// Sends a client's request to the member.
     func ask(_ call: WatchConnection.Call, _ connection: WatchConnection) {
         stage.planArrival(at: connection.machine, in: 100) { [unowned self] in
             guard connection.isOpen else { return }
@@ -187,7 +187,7 @@ extension World {
         }
     }
 
-    /// The client takes what it wants of what was sent.
+    /// Lets the client read as many buffered replies as it wants.
     private func read(_ connection: WatchConnection) {
         let count = min(connection.client.appetite, connection.unsent.count)
         let taken = connection.unsent.prefix(count)
@@ -211,7 +211,7 @@ extension World {
 }
 
 extension WatchReply {
-    /// In one line, for people.
+    /// A one-line description for the trace.
     fileprivate var summary: String {
         let what =
             switch content {

@@ -7,40 +7,40 @@ package import SimulationKit
 /// A cluster of real members on simulated machines, network and time. One seed decides everything,
 /// so a run can be repeated exactly.
 ///
-/// Everything of a member is what the shipped program runs, but for its ports: disk, backend and
-/// transport are simulated, and the shell around it (`MemberLoop`) is this. What must always hold
-/// is checked while it runs; a breach ends up in `violations`.
+/// The members run production code. Disk, backend and transport are simulated, and this class takes
+/// the place of `MemberLoop`. Invariants are checked during the run, and failures are collected in
+/// `violations`.
 ///
-/// Where to read on: `+Processes` (a member's life), `+Network`, `+Clients`, `+Checks`; who
-/// disturbs it is `Saboteur`, who uses it `Workload` and `Administrator`.
+/// Start reading at `World+Processes`. `Saboteur` injects the faults; `Workload` and
+/// `Administrator` send the requests.
 package final class World {
     package let stage: Stage
     package let options: WorldOptions
     package internal(set) var machines: [Machine] = []
     package let clusterID: ClusterID
     package let history = History()
-    /// The machines whose members have said that they serve, once for each run.
+    /// The machines whose members became ready, once per process.
     package internal(set) var readyMembers: [Int] = []
     /// The members that have learned of their removal.
     package internal(set) var removedMembers: [MemberID] = []
-    /// Messages for which this says true are lost.
+    /// Messages for which this returns true are dropped.
     package var drops: ((Message) -> Bool)?
-    /// Somebody who starts ended processes again.
+    /// Called when a process exits, to schedule its restart.
     var processEnded: ((Int) -> Void)?
-    /// Somebody who takes away the machines of removed members.
+    /// Called when a member learns of its removal, to remove its machine.
     var memberRemoved: ((Int) -> Void)?
 
-    /// Who changes the members, if anybody does.
+    /// Changes the membership; nil if the run has no reconfiguration.
     var administrator: Administrator?
-    /// As of the newest index that anybody has applied.
+    /// The membership at the highest index that any member has applied.
     var knownMembership: Membership
 
     var pendingTurns: [Bool] = []
-    /// Snapshots on their way.
+    /// Snapshot transfers in progress.
     var transfers: [Transfer] = []
     var ambush: Ambush?
     var clockGenerator: Generator
-    /// Of what happens to watches on a member.
+    /// The random source for the members' watch scheduling.
     var watchGenerator: Generator
     private var nextLeaseCall: UInt64 = 0
 
@@ -54,7 +54,7 @@ package final class World {
     var chronicle: Chronicle
     var writeLog = WriteLogChecker()
     var leases = LeaseChecker()
-    /// When a leader last came to decide about leases.
+    /// When a leader last became the primary lessor.
     var lastPromotion = 0
 
     package init(_ seed: Seed, _ options: WorldOptions, trace: Trace = Trace()) throws {
@@ -85,7 +85,7 @@ package final class World {
 
     static let token = "world"
 
-    /// A new machine for a member that the cluster has been told of; gives its position.
+    /// Creates a machine for a joining member and returns its index.
     package func addMachine(_ name: String, _ id: MemberID) -> Int {
         add(Machine(name, id, .join(clusterID, member: id), options))
         return machines.count - 1
@@ -99,18 +99,18 @@ package final class World {
         stage.addMachine(clock: clock)
     }
 
-    /// The length of the shortest second that any machine has, in thousandths of a true one.
+    /// The length of the fastest machine's second, in true milliseconds.
     var fastestClock: Int {
         machines.indices.map { stage.clock(of: $0) }.min() ?? 1_000
     }
 
-    /// A number for a client's command about leases.
+    /// A request ID for a client's lease command.
     func nextLeaseRequest() -> UInt64 {
         nextLeaseCall += 1
         return 0x0102 << 48 | nextLeaseCall
     }
 
-    /// Whether a command of the log is a client's about leases.
+    /// Whether a request ID came from `nextLeaseRequest`.
     static func isLeaseRequest(_ id: UInt64) -> Bool {
         id >> 48 == 0x0102
     }
@@ -124,12 +124,11 @@ package final class World {
         stage.report(violation)
     }
 
-    /// Lets this much time pass.
     package func run(milliseconds: Int) {
         _ = stage.run(atMost: milliseconds * 1_000) { false }
     }
 
-    /// Lets time pass until the condition holds; false when it did not in time.
+    /// Runs until the condition holds. Returns false on timeout.
     @discardableResult
     package func run(atMost milliseconds: Int, until condition: () -> Bool) -> Bool {
         stage.run(atMost: milliseconds * 1_000, until: condition)
@@ -147,6 +146,6 @@ package final class World {
 }
 
 extension MemberConfiguration {
-    /// What simulated members say about themselves.
+    /// The version that simulated members report.
     static let announced = ServerVersion(major: 3, minor: 6, patch: 0)
 }
