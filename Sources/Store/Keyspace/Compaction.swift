@@ -1,17 +1,18 @@
 import HeapModule
 
-/// A compaction under way. It removes revisions from the index in key order, and then deletes their
-/// rows in revision order. Rows are stored in that order, so each page is rewritten about once, and
-/// a crash never leaves a put without its later tombstone.
+/// A compaction in progress. It removes revisions from the index in key order, and then deletes
+/// their rows in revision order. Rows are stored in that order, so each page is rewritten about
+/// once, and a crash never leaves a put without its later tombstone.
 ///
-/// Reads below its revision fail from the moment it is applied; the slices only free space, and
-/// each member may take its own time. If they are interrupted, the mark `scheduledCompactRev`
-/// makes the next start begin again.
+/// Reads below its revision fail as soon as it is applied; the slices only free space, so each
+/// member runs them at its own pace. After an interruption, `scheduledCompactRev` restarts the
+/// compaction on the next start.
 struct Compaction {
     let revision: Int64
-    /// The batch with the mark: nothing is deleted before that is durable. 0 if it is.
+    /// The batch that holds `scheduledCompactRev`, or 0 if that is already durable. Nothing is
+    /// deleted until the batch is committed.
     let scheduledIn: UInt64
-    /// The key to go on from; nil once the index is done.
+    /// The key to resume from; nil once the index is done.
     var next: [UInt8]? = []
     /// Rows that have left the index and are not deleted yet.
     var obsolete = Heap<RecordKey>()
@@ -22,26 +23,23 @@ struct Compaction {
     }
 }
 
-/// What a step of a compaction did.
 package enum CompactionProgress: Hashable, Sendable {
     /// There is nothing to compact.
     case idle
-    /// What is pending, be it the mark or many deletions, must be committed first: seal a batch
-    /// and report it.
+    /// Pending writes (`scheduledCompactRev`, or too many deletions) must be committed first. Seal
+    /// a batch and report its commit.
     case waiting
-    /// There is more to do.
     case working
     /// Everything of this revision is deleted, once the open batch is committed.
     case finished(Int64)
 }
 
 extension Keyspace {
-    /// Deletions in the open batch above which compaction waits: it finds them much faster than
-    /// any disk takes them, and what is pending counts against the puts of clients.
+    /// Compaction pauses at this many deletions in the open batch. It produces them faster than a
+    /// disk can commit them, and pending writes throttle client puts.
     private static let mostOpenDeletions = 10_000
 
-    /// Does a bounded part of the compaction that was ordered, for the owner to call while it has
-    /// nothing better to do.
+    /// Runs one bounded step of the scheduled compaction. The owner calls it when idle.
     package func compactStep() -> CompactionProgress {
         guard let scheduledIn = compaction?.scheduledIn else { return .idle }
         // Taking the value avoids a copy of the heap.
@@ -71,7 +69,7 @@ extension Keyspace {
         return .finished(work.revision)
     }
 
-    /// Orders a compaction. One that is under way is taken over.
+    /// Schedules a compaction, absorbing any that is still in progress.
     func schedule(compactionAt revision: Int64) throws(EtcdError) {
         guard revision > compactRevision else { throw .compacted }
         guard revision <= self.revision else { throw .futureRev }

@@ -1,21 +1,22 @@
-/// Checksums at compactions: all members compact at the same point of the log, and so can compare
-/// what each had then, whenever that was.
+/// Compaction hashes. All members compact at the same log index, so they can compare the hashes
+/// taken at that point at any later time.
 ///
-/// Such a checksum is that of the compacted revision as it was just before: `hashKV` of it below
-/// the compaction before. Rows are deleted only when the walk over the keys is done and the view
-/// is open that the sum is made from.
+/// The hash is `hashKV` at the new compact revision, computed as if only the previous compaction
+/// had happened. No rows are deleted until the index walk has finished and the view to hash is
+/// open.
 extension Keyspace {
-    /// The compaction whose checksum is due: nothing is deleted before it has begun.
+    /// The next compaction to hash, and the previous compact revision. It deletes nothing until
+    /// `compactionHashBegan`.
     package var compactionToHash: (revision: Int64, before: Int64)? { hashesDue.first }
 
-    /// The keys have been looked at, and a view is open.
+    /// Call once the index walk has finished and a view is open; the compaction may then proceed.
     package func compactionHashBegan() {
         if !hashesDue.isEmpty { hashesDue.removeFirst() }
     }
 }
 
 extension HashWalk {
-    /// - Parameter compaction: What `compactionToHash` said.
+    /// - Parameter compaction: The value of `compactionToHash`.
     package init(compaction: (revision: Int64, before: Int64)) {
         requested = compaction.revision
         revision = compaction.revision

@@ -4,7 +4,7 @@ struct CompactionSlice {
     let start: [UInt8]
     var budget: Int
     private(set) var dead: [RecordKey] = []
-    /// Where the next slice goes on; nil when this one came to the end.
+    /// The key at which the next slice resumes; nil if this slice reached the end.
     private(set) var next: [UInt8]?
 
     init(revision: Int64, start: [UInt8], budget: Int) {

@@ -15,7 +15,7 @@ package struct EtcdError: Error, Hashable, Sendable, CustomStringConvertible {
     package var description: String { message }
 }
 
-/// gRPC's numbers.
+/// gRPC status codes.
 private enum Code {
     static let canceled = 1
     static let unknown = 2
@@ -33,7 +33,7 @@ private enum Code {
 }
 
 extension EtcdError {
-    /// An error of a code with `etcdserver: ` before its text.
+    /// Prefixes the message with `etcdserver: `.
     private init(_ code: Int, _ text: String) {
         self.init(code: code, message: "etcdserver: " + text)
     }
@@ -78,7 +78,7 @@ extension EtcdError {
 
     package static let memberExist = EtcdError(Code.failedPrecondition, "member ID already exist")
     package static let peerURLExist = EtcdError(Code.failedPrecondition, "Peer URLs already exists")
-    /// etcd has a code for it but leaves it out by mistake; clients go by the text.
+    /// etcd defines a code for this error but does not send it; clients match the text.
     package static let memberNotEnoughStarted = EtcdError(
         Code.unknown,
         "re-configuration failed due to not enough started members"
@@ -229,7 +229,7 @@ extension EtcdError {
 
     // MARK: Not in etcd's table
 
-    /// A command of the log that this version does not carry out; it changes nothing.
+    /// A log command that this version does not support. It changes nothing.
     package static func unsupported(_ command: String) -> EtcdError {
         EtcdError(Code.unimplemented, "\(command) is not supported")
     }

@@ -1,27 +1,27 @@
 import Checksum
 
-/// What is left of a checksum once the keys were looked at: to read and add up all rows. It may
-/// run on any thread, with a view of the backend of its own.
+/// The second phase of a hash, after the index walk: reads and hashes all rows. It may run on any
+/// thread, with its own backend view.
 package struct HashJob: Sendable {
     let revision: Int64
     let compacted: Int64
-    /// Rows up to the compacted revision that count, in any order.
+    /// The rows at or below the compacted revision that are hashed, in any order.
     let rows: [Revision]
     /// Rows that the backend may still have, but that are deleted; in any order.
     let deleted: [RecordKey]
     /// Rows that the backend may not have yet: batches in order of revisions.
     let pending: [[WriteBatch.Record]]
 
-    /// Adds up the rows of a view that was opened when the job was given, before anything else was
-    /// committed or applied.
+    /// Hashes a view, which must have been opened right after the job was created, before any
+    /// further commit or apply.
     package func run(on view: any BackendView) throws(BackendError) -> KeyspaceHash {
         try run { body throws(BackendError) in try view.scan(.key, from: [], body) }
     }
 
-    /// Adds up the rows.
+    /// Hashes the rows.
     ///
-    /// - Parameter scan: Walks the rows of the `key` bucket in order until the body is false. It
-    ///   may see a later commit than the keyspace did.
+    /// - Parameter scan: Scans the `key` bucket in order until the body returns false. It may see a
+    ///   later commit than the keyspace did.
     func run(
         _ scan: (_ body: (_ key: Span<UInt8>, _ value: Span<UInt8>) -> Bool) throws(BackendError)
             -> Void
@@ -71,7 +71,7 @@ package struct KeyspaceHash: Hashable, Sendable {
     }
 }
 
-/// Which rows count for the hash. Rows must be asked for in order.
+/// Decides which rows are hashed. Rows must be queried in ascending order.
 private struct CountedRows {
     private let compacted: Int64
     /// Rows up to the compacted revision that count, in order.

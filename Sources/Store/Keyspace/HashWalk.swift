@@ -1,23 +1,25 @@
-/// A checksum over the keyspace in the making: first the owner lets it look at the keys, a bounded
-/// number at a time, then a worker does the rest (`HashJob`).
+/// The first phase of a keyspace hash: the owner walks the index in bounded steps, then a worker
+/// runs the resulting `HashJob`.
 ///
-/// Entries may be applied and compacted rows deleted between two steps. Only a compaction that is
-/// ordered meanwhile makes it begin again.
+/// Entries may be applied and compacted rows deleted between steps. Only a newly scheduled
+/// compaction restarts the walk.
 package struct HashWalk {
     let requested: Int64
     let revision: Int64
     let compacted: Int64
-    /// It looks at what a compaction that is ordered has not touched yet.
+    /// Whether this hashes the state before a scheduled compaction, which has not removed anything
+    /// yet.
     var isOfCompaction = false
-    /// The key to go on from; nil when all were seen.
+    /// The key to resume from; nil when the walk has finished.
     var next: [UInt8]?
-    /// Versions up to the compacted revision that are valid at `revision`, and at the compacted.
+    /// Versions at or below the compacted revision that are live at `revision` (`valid`) and at the
+    /// compacted revision (`surviving`).
     private var valid: [Revision] = []
     private var surviving: [Revision] = []
     private var isAnyValid = false
 
-    /// - Parameter requested: The last revision to cover; 0 is the current one, and below it there
-    ///   is nothing.
+    /// - Parameter requested: The last revision to hash. 0 means the current one; a negative value
+    ///   covers nothing.
     package init(_ keyspace: Keyspace, at requested: Int64) throws(EtcdError) {
         if requested > 0 {
             guard requested >= keyspace.compactRevision else { throw .compacted }
@@ -29,8 +31,8 @@ package struct HashWalk {
         next = compacted < 0 ? nil : []
     }
 
-    /// Looks at the next keys, at most `limit`. The job is given when all were seen: the view of
-    /// the backend to run it on must be opened then, before the keyspace is used again.
+    /// Visits up to `limit` more keys, and returns the job once all are visited. The caller must
+    /// then open the job's backend view before using the keyspace again.
     package mutating func step(
         _ keyspace: Keyspace,
         keys limit: Int

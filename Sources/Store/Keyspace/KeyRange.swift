@@ -1,6 +1,7 @@
 package import FoundationEssentials
 
-/// Which keys a request means: one, those from a key to below another, or all from a key on.
+/// The keys that a request addresses: a single key, a half-open range, or all keys from a start
+/// key.
 package struct KeyRange: Sendable, Hashable {
     enum End: Sendable, Hashable {
         /// Only the first key.
@@ -29,7 +30,6 @@ package struct KeyRange: Sendable, Hashable {
         }
     }
 
-    /// Whether no key can be in it.
     package var isEmpty: Bool {
         guard case .below(let to) = end else { return false }
         return !from.precedes(to)

@@ -1,14 +1,14 @@
 extension Keyspace {
-    /// The checksum of all rows up to a revision (0: the current one), by which members compare
-    /// themselves; equal to etcd's for equal histories and compactions.
+    /// The hash of all rows up to a revision (0 for the current one), used to compare members. It
+    /// equals etcd's for the same history and compactions.
     ///
-    /// It covers the word `key`, then key and value of each row in order. Of rows up to the
-    /// compacted revision only those count that are the valid version of their key at
-    /// `revision`; if no key exists there, those that the compaction leaves. A tombstone of
-    /// the compacted revision itself never counts, because older versions delete it. So the
-    /// result does not depend on how far the deletion of compacted rows has come.
+    /// It covers the word `key`, then each row's key and value in order. At or below the compacted
+    /// revision, only rows that are their key's live version at `revision` are hashed; if no key is
+    /// live there, the rows that survive the compaction are. A tombstone at the compacted revision
+    /// is never hashed, because older etcd versions delete it. The result therefore does not depend
+    /// on how many compacted rows have been deleted so far.
     ///
-    /// It reads everything at once: see `HashWalk` for how to do that without holding others up.
+    /// This reads everything at once; use `HashWalk` to avoid blocking the member loop.
     package func hashKV(at requested: Int64) throws(EtcdError) -> KeyspaceHash {
         var walk = try HashWalk(self, at: requested)
         guard let job = try walk.step(self, keys: .max) else {

@@ -7,14 +7,14 @@ extension Keyspace {
         try rows(request).response
     }
 
-    /// The same with records as they are stored, for a caller that encodes the response. It
-    /// reads everything at once: see `RangeWalk` for how to do that in steps.
+    /// Like `range`, but returns the stored records, for a caller that encodes the response itself.
+    /// This reads everything at once; `RangeWalk` does it in steps.
     package func rows(_ request: RangeRequest) throws(EtcdError) -> RangeRows {
         try rows(request, current: revision)
     }
 
-    /// - Parameter current: The revision to take as the newest; within a transaction that has
-    ///   changed something, the one that it makes.
+    /// - Parameter current: The revision to treat as the newest. In a transaction that has made
+    ///   changes, this is the revision being created.
     func rows(_ request: RangeRequest, current: Int64) throws(EtcdError) -> RangeRows {
         counters.ranges += 1
         guard !request.rangeEnd.isEmpty || request.countOnly else {
@@ -61,7 +61,7 @@ extension Keyspace {
         return rows
     }
 
-    /// The changes of a key since a revision that are not compacted; of each revision the last.
+    /// The uncompacted changes of a key since `revision`; only the last change of each revision.
     package func changes(of key: [UInt8], since revision: Int64) -> [RecordKey] {
         index.history(key.span)?.since(revision) ?? []
     }

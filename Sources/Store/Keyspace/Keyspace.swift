@@ -1,12 +1,12 @@
 /// A member's replicated state machine: every version of every key, and the small buckets.
 ///
-/// It is fed committed entries in log order and answers reads at any revision that is not
-/// compacted. It is deterministic: it has no clock and draws no numbers, so members that applied
-/// the same entries agree on every byte. One owner uses it, the member loop.
+/// It applies committed entries in log order and serves reads at any uncompacted revision. It is
+/// deterministic, with no clock or randomness, so members that applied the same entries agree on
+/// every byte. Only the member loop uses it.
 ///
-/// What is applied is readable at once and durable later: writes gather in an open batch, which
-/// the owner seals now and then (`sealBatch`), has committed on another thread, and reports back
-/// (`committed`). The index of the last entry goes with each batch, so after a crash the log is
+/// Applied writes are readable at once and durable later. They collect in an open batch, which the
+/// owner periodically seals (`sealBatch`), commits on another thread, and reports back
+/// (`committed`). Each batch includes the index of its last entry, so after a crash the log is
 /// replayed from there.
 ///
 /// An entry is applied by exactly one of `apply`, `begin`, `applyBucketWrites` and `skip`.
@@ -89,13 +89,13 @@ package final class Keyspace {
         self.term = term
     }
 
-    /// An entry that changes nothing here.
+    /// Applies an entry that does not change the keyspace.
     package func skip(index: UInt64, term: UInt64) {
         advance(to: index, term: term)
     }
 
-    /// The effect of an entry on small buckets, such as that of a configuration change. A write
-    /// without a value deletes.
+    /// Applies an entry that only writes to small buckets, such as a configuration change. A nil
+    /// value deletes the row.
     package func applyBucketWrites(
         _ writes: [(bucket: Bucket, key: [UInt8], value: [UInt8]?)],
         index: UInt64,
@@ -113,7 +113,7 @@ package final class Keyspace {
         pending.write(bucket, key, value)
     }
 
-    /// The rows of a small bucket in key order; of `key` and `lease` none.
+    /// The rows of a small bucket in key order; empty for `key` and `lease`.
     package func bucketEntries(_ bucket: Bucket) -> [(key: [UInt8], value: [UInt8])] {
         buckets.entries(bucket)
     }
@@ -128,18 +128,19 @@ package final class Keyspace {
 
     // MARK: Batches
 
-    /// About the bytes held in memory until they are committed, sealed batches among them.
+    /// Approximate bytes of uncommitted writes, including sealed batches.
     package var pendingBytes: Int { pending.byteCount }
 
-    /// The same without the largest sliced entry, which alone does not show a slow backend.
+    /// `pendingBytes` without the largest sliced entry, since one large entry does not indicate a
+    /// slow backend.
     package var backlogBytes: Int { pending.byteCount - pending.excusedBytes }
 
     /// The operations gathered since the last seal.
     package var pendingOperations: Int { pending.open.operationCount }
 
-    /// Ends the open batch, with the index and term of the last entry in it. It stays readable
-    /// here until it is reported `committed`. Nil when nothing happened since the last, and
-    /// while an entry is unfinished.
+    /// Closes the open batch, adding the index and term of the last entry. The batch stays readable
+    /// here until it is reported `committed`. Returns nil if nothing has changed since the last
+    /// batch, or while an entry is unfinished.
     package func sealBatch() -> WriteBatch? {
         guard unfinished == nil else { return nil }
         guard pendingOperations > 0 || consistentIndex != sealedIndex else { return nil }
@@ -151,7 +152,8 @@ package final class Keyspace {
         return pending.seal()
     }
 
-    /// Takes note that the backend has a batch and all before it, and lets reads go there.
+    /// Records that this batch and all earlier ones are committed, so that reads use the backend
+    /// for them.
     package func committed(_ number: UInt64) {
         do throws(BackendError) {
             try backend.renewReader()
@@ -161,8 +163,8 @@ package final class Keyspace {
         pending.forget(upTo: number)
     }
 
-    /// Calls `body` with the stored bytes of a version that the index knows. That it cannot be read
-    /// means that the disk or the index is broken; no answer would be right.
+    /// Calls `body` with the stored bytes of an indexed version. A failed read is fatal: the disk
+    /// or the index is corrupt.
     func withRecord(_ revision: Revision, _ body: (Span<UInt8>, RecordFields) -> Void) {
         do throws(BackendError) {
             try pending.withRecord(revision, orFrom: backend, body)
@@ -171,7 +173,7 @@ package final class Keyspace {
         }
     }
 
-    /// Such a record to keep. One that is still pending shares its bytes.
+    /// Returns the record of an indexed version. A pending record is not copied.
     func record(_ revision: Revision) -> Record {
         var found = pending.record(revision).flatMap { Record($0) }
         if found == nil { withRecord(revision) { found = Record(copying: $0, $1) } }

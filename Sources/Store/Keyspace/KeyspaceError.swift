@@ -3,7 +3,7 @@ import PlainText
 /// Why a keyspace cannot be opened on a backend.
 package enum KeyspaceError: Error, Hashable, Sendable, CustomStringConvertible {
     case backend(BackendError)
-    /// A row is not what a keyspace writes.
+    /// A row is malformed.
     case corrupt(bucket: Bucket, key: [UInt8], reason: String)
 
     package var description: String {

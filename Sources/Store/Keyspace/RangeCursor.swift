@@ -3,9 +3,9 @@ package import EtcdProto
 /// Reads a range in key order, a part at a time, and holds only its position in between. All parts
 /// are of one revision, so they fail once that is compacted.
 package struct RangeCursor {
-    /// The keyspace's revision at the start, whatever revision is read.
+    /// The keyspace's revision at the start, regardless of the revision being read.
     package let current: Int64
-    /// All keys of the range, once it has finished.
+    /// The number of keys in the range, once the read has finished.
     package private(set) var count = 0
     /// Whether the limit left keys out, once it has finished.
     package private(set) var hasMore = false

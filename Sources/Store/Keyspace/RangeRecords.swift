@@ -3,9 +3,9 @@ internal import EtcdProto
 /// Reads the records of the versions that a `RangeWalk` has found, and filters and sorts them. The
 /// keyspace's owner starts on them, and may leave the rest to another thread.
 package struct RangeRecords: Sendable {
-    /// The keyspace's revision at the start of the walk, whatever revision is read.
+    /// The keyspace's revision at the start of the walk, regardless of the revision being read.
     package let current: Int64
-    /// All keys of the range, whatever the limit and filters.
+    /// The number of keys in the range, ignoring the limit and filters.
     package let count: Int
     /// Whether the limit left records out; final once all are read.
     package private(set) var hasMore: Bool
@@ -27,7 +27,7 @@ package struct RangeRecords: Sendable {
         unread = scan.versions[...]
     }
 
-    /// The most records that the response has, before any is read.
+    /// An upper bound on the records in the response, before any is read.
     package var expectedRecords: Int { unread.count }
 
     /// Reads all records at once.

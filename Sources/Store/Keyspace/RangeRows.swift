@@ -1,10 +1,10 @@
 package import EtcdProto
 
-/// The answer of a range, with records as they are stored.
+/// The result of a range request, with records in their stored encoding.
 package struct RangeRows: Sendable {
-    /// The keyspace's revision at the time, whatever revision was read.
+    /// The keyspace's current revision, regardless of the revision read.
     package let revision: Int64
-    /// All keys of the range, whatever limit and filters.
+    /// The number of keys in the range, ignoring the limit and filters.
     package let count: Int64
     package private(set) var more: Bool
     package private(set) var records: [Record] = []
@@ -24,7 +24,7 @@ package struct RangeRows: Sendable {
         return response
     }
 
-    /// Takes the records found, in key order, through filters, order, limit and keys_only.
+    /// Applies filters, sorting, limit and `keys_only` to records found in key order.
     mutating func take(_ found: [Record], for request: RangeRequest) {
         records = found
         filter(request)
@@ -60,10 +60,10 @@ package struct RangeRows: Sendable {
         case (.descend, .key):
             records.reverse()
             return
-        // Another target than the key is ascending when nothing is said.
+        // Other targets default to ascending order.
         case (.none, _), (.ascend, _): isDescending = false
         case (.descend, _): isDescending = true
-        // An order that no version knows leaves them as they are.
+        // An unknown sort order leaves the records in key order.
         case (.UNRECOGNIZED, _): return
         }
         switch request.sortTarget {
@@ -99,9 +99,9 @@ extension RangeRequest {
             || minCreateRevision != 0 || maxCreateRevision != 0
     }
 
-    /// How many keys, in key order, suffice for the answer. One more than the limit, to tell
-    /// whether there are more; all, if filters or an order come first. (A target without an order
-    /// sorts only what the limit left, as etcd does.)
+    /// How many keys to fetch, in key order: one more than the limit, to detect further keys, or
+    /// all of them if filtering or sorting comes first. As in etcd, a sort target without an order
+    /// sorts only the fetched keys.
     var fetchLimit: Int {
         guard limit > 0, limit < Int64.max, sortOrder == .none || sortsByKeyAscending,
             !filtersRevisions

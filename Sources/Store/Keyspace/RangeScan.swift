@@ -4,7 +4,7 @@ internal import FoundationEssentials
 /// Collects the versions of a range in key order, in bounded steps, and counts its keys. All steps
 /// see the revision of the first; entries may be applied between them.
 struct RangeScan {
-    /// The keyspace's revision at the start, whatever revision is read.
+    /// The keyspace's revision at the start, regardless of the revision being read.
     let current: Int64
     let revision: Int64
     private(set) var versions: [Revision] = []
@@ -14,7 +14,7 @@ struct RangeScan {
     private let wanted: Int
     /// The keys that have not been visited.
     private var rest: KeyRange?
-    /// All keys of the range, plus those of `surplus`; nil where they are counted on the way.
+    /// The number of keys in the range and in `surplus`; nil if the scan must count them.
     private var known: Int?
     /// Keys before the range that a remembered count includes, and that are still to be subtracted.
     private var surplus: KeyRange?
@@ -40,7 +40,7 @@ struct RangeScan {
         }
     }
 
-    /// All keys of the range, once the scan has finished.
+    /// The number of keys in the range, once the scan has finished.
     var count: Int { known ?? counted }
 
     /// Whether the limit left keys out, once the scan has finished.

@@ -1,4 +1,4 @@
-/// What a keyspace knows at start, read from its backend.
+/// The state that a keyspace loads from its backend at startup.
 struct Restoration {
     private(set) var index = KeyIndex()
     private(set) var buckets = SmallBuckets()
@@ -14,11 +14,11 @@ struct Restoration {
     init(_ backend: any Backend) throws(KeyspaceError) {
         try self.init(backend, only: Bucket.small)
         try readKeys(backend)
-        // The rows just below a compaction may all be gone; its revision was reached nevertheless.
+        // Compaction may have deleted the newest rows, but the revision must not go backwards.
         revision = max(revision, scheduled, finished)
     }
 
-    /// What small buckets tell, and nothing of keys.
+    /// Loads only the given small buckets, without the keys.
     init(_ backend: any Backend, only buckets: [Bucket]) throws(KeyspaceError) {
         for bucket in buckets { try readSmall(bucket, backend) }
         consistentIndex = try number(MetaKey.consistentIndex) ?? 0
@@ -49,7 +49,7 @@ struct Restoration {
         }
     }
 
-    /// The lease that a row tells of.
+    /// Decodes and validates a row of the `lease` bucket.
     static func lease(_ key: [UInt8], _ row: [UInt8]) throws(KeyspaceError) -> Lease {
         guard let lease = Lease(row: row), lease.id.rowKey == key else {
             throw .corrupt(bucket: .lease, key: key, reason: "not a lease record with this ID")

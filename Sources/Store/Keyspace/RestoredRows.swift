@@ -1,8 +1,7 @@
-/// Rows of the `key` bucket on their way into the index at start.
+/// Buffers rows of the `key` bucket while the index is rebuilt at startup.
 ///
-/// Rows come in the order of revisions, in which their keys lie about at random. They are gathered
-/// and put into the index in the order of keys, so that the pages that one needs were needed by
-/// the one before: that takes a fraction of the time.
+/// Rows arrive in revision order, so their keys are in roughly random order. Inserting them in key
+/// order instead reuses the same index pages, which is several times faster.
 struct RestoredRows {
     private struct Row {
         let key: Range<Int>
@@ -11,7 +10,7 @@ struct RestoredRows {
         let createRevision: Int64
     }
 
-    /// A row's position, and eight bytes of its key as a number that orders as they do.
+    /// A sort entry: eight bytes of a row's key as a big-endian integer, and the row's position.
     private struct Order {
         var head: UInt64
         let position: UInt32
@@ -19,10 +18,10 @@ struct RestoredRows {
 
     private var keys: [UInt8] = []
     private var rows: [Row] = []
-    /// How many first bytes all keys share.
+    /// The length of the prefix shared by all keys.
     private var prefixCount = 0
 
-    /// Rows, and bytes of keys, from which on they are put into the index.
+    /// The buffer is flushed to the index at this many rows, or `mostBytes` of keys.
     private static let mostRows = 1 << 18
     private static let mostBytes = 1 << 25
 
@@ -30,7 +29,7 @@ struct RestoredRows {
         rows.count >= RestoredRows.mostRows || keys.count >= RestoredRows.mostBytes
     }
 
-    /// Adds a row, which is newer than all before.
+    /// Rows must be added in revision order.
     mutating func add(
         _ key: Span<UInt8>,
         _ row: RecordKey,
@@ -44,7 +43,7 @@ struct RestoredRows {
         rows.append(Row(key: range, row: row, version: version, createRevision: createRevision))
     }
 
-    /// How much of the common prefix a key begins with.
+    /// How many bytes of the common prefix `key` shares.
     private func sharedCount(_ key: Span<UInt8>) -> Int {
         let all = keys.span
         let most = min(prefixCount, key.count)
@@ -53,7 +52,7 @@ struct RestoredRows {
         return shared
     }
 
-    /// Puts all rows into the index, and forgets them.
+    /// Inserts all rows into the index and empties the buffer.
     mutating func move(to index: inout KeyIndex) {
         copy(to: &index)
         keys.removeAll(keepingCapacity: true)
@@ -104,7 +103,7 @@ struct RestoredRows {
 }
 
 extension Span<UInt8> {
-    /// The first eight bytes, filled up with zeros, as a number that orders as they do.
+    /// The first eight bytes, padded with zeros, as a big-endian integer.
     var bigEndianPrefix: UInt64 {
         var number: UInt64 = 0
         var shift: UInt64 = 56

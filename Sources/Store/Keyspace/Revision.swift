@@ -1,7 +1,5 @@
-/// A point of the keyspace's history: the entry's revision and the number of the change within it.
-///
-/// Every transaction that changes something takes one `main`; its changes are numbered from 0
-/// by `sub`. Clients see only `main`.
+/// An MVCC revision. Every transaction that changes keys gets one `main`; `sub` numbers its changes
+/// from 0. Clients see only `main`.
 package struct Revision: Comparable, Hashable, Sendable, CustomStringConvertible {
     package let main: Int64
     package let sub: Int64

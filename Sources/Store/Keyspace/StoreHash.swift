@@ -1,10 +1,10 @@
 import Checksum
 
-/// The checksum that `Maintenance.Hash` answers: over all buckets in the order of their names, of
-/// each its name and then its rows in key order, but for what differs between members that agree:
-/// how far each has come in the log, and the version of the schema.
+/// The checksum returned by `Maintenance.Hash`. It covers each bucket in name order: the name, then
+/// the rows in key order. It skips rows that may differ between consistent members: the consistent
+/// index, the term and the storage version.
 package enum StoreHash {
-    /// Adds up what a view shows, on any thread.
+    /// Hashes a view. May run on any thread.
     package static func run(on view: any BackendView) throws(BackendError) -> UInt32 {
         var checksum = CRC32C()
         let buckets = Bucket.allCases.sorted { left, right in
@@ -23,7 +23,7 @@ package enum StoreHash {
         return checksum.value
     }
 
-    /// The same of all versions of keys up to a revision, which a restore must not change.
+    /// Hashes all key versions up to a revision. A restore must not change the result.
     package static func ofVersions(
         upTo revision: Int64,
         in view: any BackendView

@@ -1,20 +1,21 @@
 package import EtcdProto
 internal import SwiftProtobuf
 
-/// Alarms: raised and lowered through the log, so that all members refuse the same entries.
+/// Alarms are activated and disarmed through the Raft log, so that all members reject the same
+/// entries.
 ///
-/// A row of the bucket is an alarm; its key is the message `AlarmMember`, its value is empty.
+/// Each row of the `alarm` bucket is one alarm: an encoded `AlarmMember` key with an empty value.
 extension Keyspace {
-    /// The alarms that are raised, those of one kind together and in order of members.
+    /// The active alarms, sorted by type and member ID.
     package var alarms: [AlarmMember] {
         guard !buckets.isEmpty(.alarm) else { return [] }
         return buckets.entries(.alarm)
-            // A row that is no alarm was not written by any member; it raises nothing.
+            // Ignore rows that do not decode; no member wrote them.
             .compactMap { try? AlarmMember(serializedBytes: $0.key) }
             .sorted { ($0.alarm.rawValue, $0.memberID) < ($1.alarm.rawValue, $1.memberID) }
     }
 
-    /// Whether an alarm of this kind is raised, by whichever member.
+    /// Whether any member has an active alarm of this type.
     package func isRaised(_ alarm: AlarmType) -> Bool {
         alarms.contains { $0.alarm == alarm }
     }
@@ -39,7 +40,7 @@ extension Keyspace {
         return response
     }
 
-    /// Why the alarms that are raised forbid a command; nil when they do not.
+    /// The error with which the active alarms reject a request, or nil if they allow it.
     func refusal(of request: InternalRaftRequest) -> EtcdError? {
         guard !buckets.isEmpty(.alarm) else { return nil }
         if request.usesKeys, isRaised(.corrupt) { return .corrupt }
@@ -49,8 +50,9 @@ extension Keyspace {
         return nil
     }
 
-    /// Current etcd looks into nested transactions, but 3.5.1 and our earlier releases do not. What
-    /// one member carries out all must, so the cluster version decides.
+    /// Whether NOSPACE rejects puts in nested transactions. Current etcd does; 3.5.1 and our
+    /// earlier releases do not. All members must apply the same entries, so the cluster version
+    /// decides.
     private var countsNestedPuts: Bool {
         guard let version = buckets[.cluster, Array("clusterVersion".utf8)] else { return false }
         let numbers = String(decoding: version, as: UTF8.self).split(separator: ".")
@@ -67,12 +69,12 @@ extension Keyspace {
 }
 
 extension InternalRaftRequest {
-    /// Whether a member whose store is full has no room for it.
+    /// Whether a NOSPACE alarm rejects this request.
     fileprivate func takesSpace(countingNested: Bool) -> Bool {
         hasPut || hasLeaseGrant || hasTxn && txn.takesSpace(countingNested: countingNested)
     }
 
-    /// What a cluster whose members differ does not carry out any more.
+    /// Whether a CORRUPT alarm rejects this request.
     fileprivate var usesKeys: Bool {
         hasPut || hasRange || hasDeleteRange || hasTxn || hasCompaction || hasLeaseGrant
             || hasLeaseRevoke

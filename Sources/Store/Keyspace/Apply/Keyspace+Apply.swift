@@ -61,8 +61,8 @@ extension Keyspace {
         }
     }
 
-    /// The changes of the unfinished entry since the last call, as far as they are certain. Its
-    /// outcome will have them again.
+    /// Returns the unfinished entry's changes since the last call, unless it may still roll back.
+    /// The entry's final outcome includes them again.
     package func takeEarlyChanges() -> [Change] {
         guard let entry = unfinished, !entry.command.mayRollBack else { return [] }
         defer { entry.reportedChanges = entry.transaction.changes.count }
@@ -86,8 +86,8 @@ extension Keyspace {
         return request.hasLeaseRevoke ? try LeaseRevocation(request.leaseRevoke, self) : nil
     }
 
-    /// Undoes what a transaction did before it failed. What can be checked is checked before, so
-    /// this is rare: a put that ignores its value, of a key that its own transaction deleted.
+    /// Undoes the changes of a failed transaction. Most errors are caught before the first write,
+    /// so this is rare: an `ignoreValue` put of a key that the same transaction deleted.
     private func rollBack(_ transaction: Transaction) {
         for change in transaction.changes.reversed() {
             guard let key = Record(change.record)?.key, let history = index.history(key.span) else {
@@ -107,7 +107,7 @@ extension Keyspace {
         pending.removeLast(transaction.changes.count)
     }
 
-    /// The commands that are not sliced. One that fails has changed nothing.
+    /// Applies a command that is not sliced. A failed command changes nothing.
     private func perform(
         _ request: InternalRaftRequest,
         _ transaction: inout Transaction
@@ -194,7 +194,7 @@ extension Keyspace {
 }
 
 extension InternalRaftRequest {
-    /// The command it holds, if it is one that is not carried out here.
+    /// A description of the request's command, if the keyspace does not support it.
     fileprivate var unsupportedCommand: String? {
         if hasV2 { return "a v2 request" }
         if hasClusterVersionSet || hasClusterMemberAttrSet || hasDowngradeInfoSet {

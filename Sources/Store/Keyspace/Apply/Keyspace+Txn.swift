@@ -2,7 +2,7 @@ package import EtcdProto
 internal import FoundationEssentials
 
 extension Keyspace {
-    /// Answers a transaction that only reads, without an entry. See `TxnRequest.isReadOnly`.
+    /// Serves a read-only transaction without a log entry. See `TxnRequest.isReadOnly`.
     package func read(_ request: TxnRequest) throws(EtcdError) -> TxnResponse {
         guard request.isReadOnly else { fatalError("write transaction on the read-only path") }
         var transaction = Transaction(base: revision)
@@ -52,7 +52,7 @@ extension Keyspace {
         }
     }
 
-    /// Stricter than a range of its own: a negative revision is below a compacted one.
+    /// Stricter than for a standalone range: a negative revision counts as compacted.
     private func checkRevision(_ request: RangeRequest) throws(EtcdError) {
         guard request.revision != 0 else { return }
         guard request.revision <= revision else { throw .futureRev }

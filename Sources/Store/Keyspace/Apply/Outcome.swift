@@ -1,9 +1,9 @@
 package import EtcdProto
 
-/// What applying one command gave: the same on every member.
+/// The result of applying one command. It is identical on every member.
 package struct Outcome: Sendable {
     package let result: Result<ApplyResponse, EtcdError>
-    /// What changed, in the order of sub-revisions; empty after an error.
+    /// The changes in sub-revision order; empty after an error.
     package let changes: [Change]
 
     package init(_ result: Result<ApplyResponse, EtcdError>, changes: [Change] = []) {
@@ -22,7 +22,7 @@ package struct Outcome: Sendable {
     }
 }
 
-/// The answer of a command. Of its header only the revision is set.
+/// The response to a command. Only the revision is set in its header.
 package enum ApplyResponse: Sendable {
     case put(PutResponse)
     case range(RangeResponse)

@@ -6,7 +6,7 @@ final class RangeDeletion: SlicedCommand {
     private let returnsValues: Bool
     private var response = DeleteRangeResponse()
 
-    /// Keys per look at the index. Large values use up the work before many keys do.
+    /// Keys per index lookup. Kept small because large values use up the work budget quickly.
     private static let keysPerRound = 128
 
     init(_ request: DeleteRangeRequest, _ keyspace: Keyspace, needsResponse: Bool) {

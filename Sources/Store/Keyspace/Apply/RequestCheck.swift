@@ -1,8 +1,8 @@
 package import EtcdProto
 internal import FoundationEssentials
 
-/// What is wrong with a request whatever the keyspace holds: checked before it is proposed, in
-/// etcd's order, with etcd's errors.
+/// Request validation that does not depend on stored data. It runs before a request is proposed, in
+/// etcd's order and with etcd's errors.
 extension Keyspace {
     package func check(_ request: RangeRequest) throws(EtcdError) {
         guard !request.key.isEmpty else { throw .emptyKey }
@@ -20,8 +20,8 @@ extension Keyspace {
         guard !request.key.isEmpty else { throw .emptyKey }
     }
 
-    /// - Parameter maxOps: The most comparisons or operations of one branch. What the widest list
-    ///   of a level takes is not left for the levels below, which so bounds the depth.
+    /// - Parameter maxOps: The limit on comparisons, and on operations per branch. Each level
+    ///   subtracts its longest list from the limit for nested levels, which also bounds the depth.
     package func check(_ request: TxnRequest, maxOps: Int) throws(EtcdError) {
         try checkOperations(request, maxOps)
         _ = try TouchedKeys(request.success)

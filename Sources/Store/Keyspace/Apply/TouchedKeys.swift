@@ -44,13 +44,13 @@ struct TouchedKeys {
     }
 }
 
-/// Keys from one to below another.
+/// The keys from `from` up to but excluding `to`.
 struct Interval {
     let from: [UInt8]
     let to: [UInt8]
 
-    /// Nil for no keys. A range without end (`range_end` is one zero byte) is taken literally
-    /// here, so it is none: etcd lets it stand beside puts.
+    /// Nil for an empty range. An open-ended range (`range_end` is one zero byte) is taken
+    /// literally and is therefore empty: etcd allows it together with puts.
     init?(_ request: DeleteRangeRequest) {
         from = Array(request.key)
         to = request.rangeEnd.isEmpty ? from + [0] : Array(request.rangeEnd)
@@ -99,7 +99,7 @@ struct IntervalSet {
         join(merged + left + right)
     }
 
-    /// Takes intervals that ascend by where they begin.
+    /// Replaces the set with the union of the intervals, which must be sorted by start key.
     private mutating func join(_ ascending: [Interval]) {
         intervals = []
         for interval in ascending {

@@ -1,20 +1,20 @@
 internal import EtcdProto
 internal import FoundationEssentials
 
-/// Which branch of a transaction is taken, and of those nested in that branch.
+/// The branch chosen for a transaction and for the transactions nested in that branch.
 struct TxnChoice {
     let succeeded: Bool
-    /// Of the nested transactions, in their order.
+    /// The choices of the nested transactions, in order.
     let nested: [TxnChoice]
 }
 
 /// Evaluates the comparisons of a transaction in slices. All of them, those of nested transactions
 /// too, look at the keyspace's revision before it.
 struct TxnComparisons {
-    /// In the order of evaluation. Each slice starts from the top and passes over these.
+    /// Results so far, in evaluation order. Each slice restarts from the top and reuses them.
     private var results: [Bool] = []
     private var position = 0
-    /// What is left of the comparison that was interrupted.
+    /// The remaining range of the interrupted comparison.
     private var rest: KeyRange?
     private var hasFoundKey = false
 
@@ -72,7 +72,7 @@ struct TxnComparisons {
         hasFoundKey = found
         guard rest == nil else { return nil }
         if found { return holds }
-        // A value that does not exist cannot be told from an empty one, so it never compares.
+        // A missing value is indistinguishable from an empty one, so comparing it always fails.
         return compare.target == .value ? false : compare.holds(for: CompareState())
     }
 }
@@ -87,7 +87,7 @@ private struct CompareState {
 }
 
 extension CompareState {
-    /// Nil if the key does not exist. The record is read only for what the index does not know.
+    /// Nil if the key does not exist. Reads the record only for fields that the index lacks.
     init?(_ history: KeyHistory, _ target: Compare.CompareTarget, _ keyspace: Keyspace) {
         guard let revision = history.revision(at: keyspace.revision) else { return nil }
         self.init(
@@ -115,7 +115,7 @@ extension Compare {
         case .mod: holds(state.modRevision, modRevision)
         case .lease: holds(state.lease, lease)
         case .value: holds(state.value, value)
-        // Of a target that no version knows, both sides are equal.
+        // An unknown target compares as equal.
         case .UNRECOGNIZED: holds(0, 0)
         }
     }

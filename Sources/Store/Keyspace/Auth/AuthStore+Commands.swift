@@ -6,7 +6,7 @@ internal import SwiftProtobuf
 package enum AuthResponse: Hashable, Sendable {
     case done
     case status(isEnabled: Bool, revision: UInt64)
-    /// Of users or of roles.
+    /// User names or role names.
     case names([String])
     case permissions([AuthpbPermission])
     /// A login was recorded at this log index.

@@ -119,7 +119,7 @@ extension AuthStore {
         raiseRevision()
     }
 
-    /// The users that have a role whose name is the prefix and their own. Sorted.
+    /// The sorted names of the users that have a role named `prefix` followed by the user name.
     package func names(withOwnRole prefix: String) -> [String] {
         let names = users.sortedNames.filter { users[$0]?.hasRole(Data(prefix.utf8) + $0) == true }
         return names.map { String(decoding: $0, as: UTF8.self) }
@@ -156,7 +156,7 @@ extension AuthStore {
         guard var user = self.user(name) ?? passwordHash.map({ _ in AuthpbUser() }) else { return }
         var role = AuthpbRole()
         role.name = Data(roleName.utf8)
-        // etcd searches the list.
+        // etcd binary-searches the list.
         role.keyPermission = permissions.sorted { $0.key.lexicographicallyPrecedes($1.key) }
         setRole(role.name, role)
         (user.name, user.roles) = (Data(name.utf8), [roleName])
@@ -190,7 +190,7 @@ extension AuthpbUser {
         roles.contains { $0.utf8.elementsEqual(name) }
     }
 
-    /// etcd searches the list, so it must stay in byte order.
+    /// etcd binary-searches the role list, so it must stay in byte order.
     mutating func addRole(_ name: String) {
         roles.append(name)
         roles.sort { $0.utf8.lexicographicallyPrecedes($1.utf8) }

@@ -5,16 +5,15 @@ package protocol RecordSource: AnyObject, Sendable {
     func withRecord(_ key: RecordKey, _ body: (Span<UInt8>) -> Void) throws(BackendError) -> Bool
 }
 
-/// Where a keyspace is durable: ordered byte maps, one per bucket, changed by atomic batches.
+/// Durable storage for a keyspace: one ordered byte map per bucket, changed by atomic batches.
 ///
-/// `commit` is called on the backend thread, everything else by the owner of the keyspace; the
-/// two may run at the same time. Reads see the state at the last `renewReader`, so that what a
-/// commit changes appears only when the owner is ready for it.
+/// `commit` runs on the backend thread; the keyspace's owner calls everything else, possibly
+/// concurrently. Reads see the state at the last `renewReader`, so a commit becomes visible only
+/// when the owner is ready for it.
 package protocol Backend: RecordSource {
     /// Applies the whole batch in one transaction, durable when it returns; nothing on an error.
     func commit(_ batch: WriteBatch) throws(BackendError)
 
-    /// The value of a key.
     func get(_ bucket: Bucket, _ key: [UInt8]) throws(BackendError) -> [UInt8]?
 
     /// Walks the rows from `from` on in key order until `body` returns false. The body must not
@@ -25,26 +24,25 @@ package protocol Backend: RecordSource {
         _ body: (_ key: Span<UInt8>, _ value: Span<UInt8>) -> Bool
     ) throws(BackendError)
 
-    /// A view of everything committed so far, whatever is committed later. It holds on to the
-    /// space of what is deleted meanwhile, and costs nothing else; it outlives the backend.
+    /// Opens a snapshot view of everything committed so far. Its only cost is that space freed by
+    /// later commits cannot be reused while it is open. It may outlive the backend.
     func openView() throws(BackendError) -> any BackendView
 
     /// Lets reads see everything committed so far.
     func renewReader() throws(BackendError)
 
-    /// The first half of giving unused space back: writes what is live into a new file beside the
-    /// old one, durably. Called on the backend thread; nothing may be committed until the copy is
-    /// adopted. After an error everything is as before.
+    /// First step of defragmentation: durably writes the live data to a new file next to the old
+    /// one. Runs on the backend thread; nothing may be committed until `adoptCompactCopy`. An error
+    /// changes nothing.
     func writeCompactCopy() throws(BackendError)
 
-    /// The second half: puts the copy in the place of the file, and reads from it, as of the last
-    /// commit. Views that are open stay with the old file. After an error the backend is of no
-    /// more use; the next start finds the old file or the new one, which hold the same.
+    /// Second step of defragmentation: replaces the file with the copy and reads from it, as of the
+    /// last commit. Open views keep the old file. After an error the backend is unusable; the next
+    /// start finds either the old or the new file, and both hold the same data.
     func adoptCompactCopy() throws(BackendError)
 
-    /// Bytes of the files.
     var sizeOnDisk: Int64 { get }
-    /// Bytes of them that hold live data, as of the last commit.
+    /// The bytes that hold live data, as of the last commit.
     var sizeInUse: Int64 { get }
 
     /// Frees everything; later calls throw. Repeating it is harmless.
@@ -62,8 +60,8 @@ extension Backend {
     }
 }
 
-/// What a backend held at one of its commits. Any one thread at a time uses it, beside the owner of
-/// the keyspace and the backend thread.
+/// A snapshot of a backend at one commit. One thread at a time may use it, concurrently with the
+/// keyspace's owner and the backend thread.
 package protocol BackendView: RecordSource {
     /// Walks the rows from `from` on in key order until `body` returns false.
     func scan(
@@ -72,7 +70,7 @@ package protocol BackendView: RecordSource {
         _ body: (_ key: Span<UInt8>, _ value: Span<UInt8>) -> Bool
     ) throws(BackendError)
 
-    /// Lets go of it, as its last reference does; later scans throw. Repeating it is harmless.
+    /// Releases the view, as dropping the last reference does; later scans throw. Idempotent.
     func close()
 }
 

@@ -1,14 +1,12 @@
-/// Why the backend could not do something.
 package struct BackendError: Error, Hashable, Sendable, CustomStringConvertible {
     package enum Kind: Hashable, Sendable {
-        /// The map has its maximal size: nothing can be written until space is freed.
+        /// The LMDB map has reached its maximum size; writes fail until space is freed.
         case mapFull
         /// The file system is full.
         case noSpace
         /// The process may not map as much address space as the map needs.
         case noAddressSpace
         case ioFailure
-        /// The files are not what was written.
         case corrupted
         case permissionDenied
         case notFound
@@ -19,11 +17,11 @@ package struct BackendError: Error, Hashable, Sendable, CustomStringConvertible 
     }
 
     package let kind: Kind
-    /// What was tried, such as `commit`.
+    /// The failed operation, such as `commit`.
     package let operation: String
     /// The directory of the files; empty in memory.
     package let path: String
-    /// The system's or the library's words.
+    /// The error message from the OS or from LMDB.
     package let detail: String
 
     package init(kind: Kind, operation: String, path: String, detail: String) {

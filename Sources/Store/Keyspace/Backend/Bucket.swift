@@ -15,6 +15,6 @@ package enum Bucket: String, CaseIterable, Sendable {
     case authUsers
     case authRoles
 
-    /// All buckets but `key`: what is in them is held in memory in full.
+    /// All buckets except `key`. They are held entirely in memory.
     package static let small: [Bucket] = allCases.filter { $0 != .key }
 }

@@ -6,9 +6,9 @@ package enum MetaKey {
     package static let term = Array("term".utf8)
     /// Raft's configuration as of that entry; JSON.
     package static let confState = Array("confState".utf8)
-    /// The revision to which a compaction was ordered; a revision key of 17 bytes.
+    /// The revision of the last scheduled compaction, as a 17-byte revision key.
     package static let scheduledCompaction = Array("scheduledCompactRev".utf8)
-    /// The revision to which compaction is complete; a revision key of 17 bytes.
+    /// The revision of the last finished compaction, as a 17-byte revision key.
     package static let finishedCompaction = Array("finishedCompactRev".utf8)
     /// The schema's version, once the cluster is at 3.6.
     package static let storageVersion = Array("storageVersion".utf8)

@@ -1,8 +1,8 @@
-/// What the backend does not have yet, or what the reader does not see yet.
+/// Writes that are not yet committed to the backend, or not yet visible to its reader.
 ///
-/// One batch is open and takes the writes; sealed ones are on their way to the backend. All of
-/// them answer reads before the backend does. A batch is sealed only between two entries, so no
-/// entry's writes are torn apart by a crash.
+/// One batch is open for writes; sealed batches are waiting to be committed. Reads check all of
+/// them before the backend. A batch is sealed only between entries, so a crash never persists part
+/// of an entry.
 struct PendingWrites: Sendable {
     private(set) var open = WriteBatch(number: 1)
     private var sealed: [WriteBatch] = []
@@ -15,7 +15,7 @@ struct PendingWrites: Sendable {
 
     var byteCount: Int { sealed.reduce(open.byteCount) { $0 + $1.byteCount } }
 
-    /// What a row or a write costs besides its bytes.
+    /// Estimated memory overhead of a row or write, in bytes.
     private static let overhead = 64
 
     mutating func append(_ key: RecordKey, _ value: [UInt8]) {
@@ -28,7 +28,7 @@ struct PendingWrites: Sendable {
         if bytes > excusedBytes { (excusedBytes, excusedBatch) = (bytes, open.number) }
     }
 
-    /// Takes back the last records.
+    /// Removes the last `number` records.
     mutating func removeLast(_ number: Int) {
         for record in open.records.suffix(number) {
             open.byteCount -= record.value.count + PendingWrites.overhead
@@ -77,8 +77,7 @@ struct PendingWrites: Sendable {
         }
     }
 
-    /// The rows that the reader still sees, or that are pending, but that are deleted; in any
-    /// order.
+    /// Rows with a pending deletion, in no particular order.
     var deletedRows: [RecordKey] {
         sealed.flatMap(\.deletions) + open.deletions
     }
@@ -86,7 +85,7 @@ struct PendingWrites: Sendable {
     /// The records of each batch, in revision order; all of them are above what the reader sees.
     var records: [[WriteBatch.Record]] { sealed.map(\.records) + [open.records] }
 
-    // MARK: Life of a batch
+    // MARK: Batch lifecycle
 
     mutating func seal() -> WriteBatch {
         open.deletions.sort()

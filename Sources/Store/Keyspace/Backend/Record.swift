@@ -1,16 +1,16 @@
 package import EtcdProto
 internal import FoundationEssentials
 
-/// One version of one key: the bytes of an `mvccpb.KeyValue` and where its parts lie in them.
+/// One version of one key: an encoded `mvccpb.KeyValue` and the offsets of its fields.
 ///
-/// The bytes are written as etcd writes them (fields in the order key, create_revision,
-/// mod_revision, version, value, lease; what is zero or empty is left out), since `HashKV`
-/// covers them; and just so they are an element of a response's `kvs`.
+/// The encoding must match etcd's because `HashKV` covers it: fields in the order key,
+/// create_revision, mod_revision, version, value, lease, with zero or empty fields omitted. The
+/// same bytes serve as an element of a response's `kvs`.
 package struct Record: Sendable, Hashable {
     package let bytes: [UInt8]
     private let fields: RecordFields
 
-    /// Takes the bytes apart; nil when they are not such a message.
+    /// Parses the bytes; nil if they are not a valid `KeyValue`.
     package init?(_ bytes: [UInt8]) {
         guard let fields = RecordFields(bytes.span) else { return nil }
         self.bytes = bytes
@@ -29,7 +29,7 @@ package struct Record: Sendable, Hashable {
     package var version: Int64 { fields.version }
     package var lease: Int64 { fields.lease }
 
-    /// The record without its value, as ranges of keys only give it.
+    /// The record without its value, as returned by `keys_only` ranges.
     package var withoutValue: Record {
         let shorter = Record.encode(
             key: key,
@@ -42,7 +42,6 @@ package struct Record: Sendable, Hashable {
         return Record(shorter) ?? self
     }
 
-    /// The message that the bytes are.
     package var keyValue: KeyValue {
         var message = KeyValue()
         message.key = Data(key)

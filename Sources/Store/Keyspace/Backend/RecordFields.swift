@@ -1,6 +1,6 @@
 internal import ProtobufWire
 
-/// The parts of an `mvccpb.KeyValue` message, as found in its bytes.
+/// The fields of an encoded `mvccpb.KeyValue`. Key and value are ranges within its bytes.
 struct RecordFields: Hashable, Sendable {
     var key: Range<Int> = 0..<0
     var createRevision: Int64 = 0
@@ -46,7 +46,7 @@ struct RecordFields: Hashable, Sendable {
 package typealias RecordParts = (Span<UInt8>, Span<UInt8>) -> Void
 
 extension RecordFields {
-    /// Passes the record that these fields describe, if asked without its value field.
+    /// Passes the record to `body`, optionally without its value field.
     func split(_ record: Span<UInt8>, omittingValue: Bool, _ body: RecordParts) {
         var omitted = record.count..<record.count
         if omittingValue, !value.isEmpty {

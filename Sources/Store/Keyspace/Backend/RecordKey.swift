@@ -20,7 +20,7 @@ package struct RecordKey: Comparable, Hashable, Sendable {
             ? !left.isTombstone && right.isTombstone : left.revision < right.revision
     }
 
-    /// The number of bytes of a row's key that is no tombstone.
+    /// The key length in bytes, without the tombstone mark.
     package static let size = 17
 
     private static let separator = UInt8(ascii: "_")
@@ -58,14 +58,12 @@ package struct RecordKey: Comparable, Hashable, Sendable {
 }
 
 extension [UInt8] {
-    /// Appends the eight bytes of a number, the highest first.
     mutating func appendBigEndian(_ value: UInt64) {
         for shift in stride(from: 56, through: 0, by: -8) {
             append(UInt8(truncatingIfNeeded: value >> UInt64(shift)))
         }
     }
 
-    /// The eight bytes of a number, the highest first.
     init(bigEndian value: UInt64) {
         self = []
         reserveCapacity(8)
@@ -74,7 +72,7 @@ extension [UInt8] {
 }
 
 extension Span<UInt8> {
-    /// The number whose eight bytes, the highest first, begin at the offset.
+    /// Reads the big-endian 8-byte integer at `offset`.
     func bigEndian(at offset: Int) -> UInt64 {
         var value: UInt64 = 0
         for position in offset..<offset + 8 { value = value << 8 | UInt64(self[position]) }

@@ -1,11 +1,11 @@
-/// Judges the rows of the `key` bucket as they come in order.
+/// Validates the rows of the `key` bucket in order.
 package struct RecordRows {
     /// The last row; nil before the first.
     package private(set) var previous: RecordKey?
 
     package init() {}
 
-    /// Why a keyspace would not open on a bucket with this row next; nil when it would.
+    /// The error that opening a keyspace would report for this row, or nil if the row is valid.
     package mutating func refusal(_ key: Span<UInt8>, _ value: Span<UInt8>) -> KeyspaceError? {
         do throws(KeyspaceError) {
             _ = try check(key, value)
@@ -15,7 +15,7 @@ package struct RecordRows {
         }
     }
 
-    /// The row's revision and the places of its parts.
+    /// Validates the next row and returns its key and fields.
     mutating func check(
         _ key: Span<UInt8>,
         _ value: Span<UInt8>
@@ -45,8 +45,8 @@ package struct RecordRows {
         return (row, fields)
     }
 
-    /// A restore that raised the revision (`--bump-revision`) has left a row without a record:
-    /// the version of a key without a name, for which no request can ask.
+    /// Fields for the empty row left by a restore with `--bump-revision`. It is treated as a
+    /// version of the empty key, which no request can name.
     private func placeholder(_ row: RecordKey) -> RecordFields {
         var fields = RecordFields()
         fields.version = 1

@@ -1,27 +1,27 @@
 import Checksum
 
-/// The checksum and the number of keys of rows that nobody changes, found without an index of the
-/// keys: by walks over the rows, in memory that hardly grows with them.
+/// The hash and key count of a backend view, computed without building a key index. It scans the
+/// rows several times and uses nearly constant memory.
 ///
-/// Of each key that lived at the compacted revision one row up to there counts, and those behind it
-/// tell what has become of it; others that an unfinished compaction has left are passed over.
-/// Compacted at 5:
+/// Each key that was live at the compacted revision has one row at or below it that counts; later
+/// rows show what happened to the key. Rows left by an unfinished compaction are skipped. For
+/// example, compacted at 5:
 /// ```
-/// 3.0   a, version 4    a key; for the checksum it counts only if no row of a's follows
-/// 5.0t  b               counts never: some versions of etcd delete it, and some do not
-/// 6.0   a, version 5    no key more
-/// 7.0t  a               a key less
-/// 8.0   a, version 1    a key more
+/// 3.0   a, version 4    one key; hashed only if no later row of a exists
+/// 5.0t  b               never counts: only some etcd versions delete it
+/// 6.0   a, version 5    key count unchanged
+/// 7.0t  a               one key fewer
+/// 8.0   a, version 1    one key more
 /// ```
 package struct SettledRows {
-    /// What `Keyspace.hashKV` says of the last revision.
+    /// Equal to `Keyspace.hashKV` at the last revision.
     package let hash: KeyspaceHash
     package let keyCount: Int64
 
-    /// - Parameter most: About the bytes that may be taken for keys at one time. With fewer there
-    ///   are more walks.
+    /// - Parameter most: Approximate memory limit for keys, in bytes. A lower limit means more
+    ///   scans.
     package init(of view: any BackendView, holding most: Int = 1 << 24) throws(KeyspaceError) {
-        // There may be a lease for each key.
+        // Stream the leases instead of loading them: there may be one per key.
         let buckets = Bucket.small.filter { $0 != .lease }
         let marks = try Restoration(ReadOnlyBackend(view), only: buckets)
         try view.walk(.lease) { key, value throws(KeyspaceError) in
@@ -34,7 +34,7 @@ package struct SettledRows {
             try replaced.insertFollowed(in: view, compacted: compacted, holding: most)
         }
         let count = try RowCount(of: view, compacted: compacted, without: replaced)
-        // Where no key is left those of the compacted revision count.
+        // If no key is live, the rows at the compacted revision are all hashed.
         if count.isAnyLive, count.compacted > 0 {
             try replaced.insertReplaced(in: view, compacted: compacted, holding: most)
         }
@@ -69,15 +69,15 @@ package struct SettledRows {
     }
 }
 
-/// What one walk over all rows finds out.
+/// Totals from one scan of the `key` bucket.
 private struct RowCount {
-    /// The last revision; 1 where there is none.
+    /// The last revision, or 1 if there are no rows.
     private(set) var last: Int64 = 1
     /// Rows up to the compacted revision.
     private(set) var compacted = 0
     private(set) var keys: Int64 = 0
-    /// What a restore leaves that raises the revision is a version of a key without a name, for
-    /// which nobody can ask.
+    /// Whether the empty key is live. A restore with `--bump-revision` leaves such a row; no client
+    /// can read it.
     private var isNamelessLive = false
 
     var isAnyLive: Bool { keys > 0 || isNamelessLive }
@@ -110,7 +110,7 @@ private struct RowCount {
     }
 }
 
-/// Some of the rows up to the compacted revision, by their positions: a bit for each.
+/// A bit set of rows at or below the compacted revision, indexed by position.
 private struct RowSet {
     private var words: [UInt64] = []
 
@@ -124,9 +124,9 @@ private struct RowSet {
         words[position / 64] |= 1 << UInt64(position % 64)
     }
 
-    /// Adds those that another row of their key follows up to the compacted revision. Keys are held
-    /// a part at a time, by their hashes: where there are too many the upper half of them waits for
-    /// the next walk.
+    /// Inserts the rows superseded by another row of the same key at or below the compacted
+    /// revision. Each scan covers a range of key hashes; if its keys exceed the memory limit, the
+    /// upper half of the range is deferred to the next scan.
     mutating func insertFollowed(
         in view: any BackendView,
         compacted: Int64,
@@ -163,11 +163,11 @@ private struct RowSet {
         }
     }
 
-    /// About what an array and its place in a set take beside the bytes.
+    /// Approximate memory used by a key in a set.
     private static func cost(of name: [UInt8]) -> Int { name.count + 64 }
 
-    /// Adds those whose key has changed since. Keys that have are held a part at a time, and for
-    /// each part the compacted rows are walked over.
+    /// Inserts the rows whose key changed after the compacted revision. Changed keys are collected
+    /// in chunks, with one scan of the compacted rows per chunk.
     mutating func insertReplaced(
         in view: any BackendView,
         compacted: Int64,
@@ -187,7 +187,7 @@ private struct RowSet {
                     return false
                 }
                 let (row, fields) = try later.check(key, value)
-                // A key that began later replaces nothing, or the deletion before it does.
+                // A key created after the compaction supersedes no row; an earlier tombstone would.
                 let mayReplace =
                     row.isTombstone || fields.createRevision <= compacted || fields.key.isEmpty
                 if mayReplace {
@@ -213,7 +213,7 @@ private struct RowSet {
 }
 
 extension BackendView {
-    /// Walks over rows until the body is false or fails.
+    /// Scans rows until `body` returns false or throws.
     fileprivate func walk(
         _ bucket: Bucket,
         from start: [UInt8] = [],

@@ -1,5 +1,5 @@
-/// All buckets but `key` and `lease` (see `LeaseTable`), whole in memory. What is here counts; the
-/// backend follows.
+/// An in-memory copy of all buckets except `key` and `lease` (see `LeaseTable`). It is
+/// authoritative; the backend lags behind it.
 struct SmallBuckets {
     private var tables: [Bucket: SortedTable] = [:]
 

@@ -1,4 +1,4 @@
-/// A small ordered map of bytes: two parallel arrays, searched by halving.
+/// A small ordered byte map: two parallel arrays with binary search.
 package struct SortedTable: Sendable {
     package private(set) var keys: [[UInt8]] = []
     package private(set) var values: [[UInt8]] = []
@@ -57,17 +57,17 @@ package struct SortedTable: Sendable {
 }
 
 extension [UInt8] {
-    /// Byte order, as of spans.
+    /// Lexicographic byte order.
     package func precedes(_ other: [UInt8]) -> Bool { span.precedes(other.span) }
 }
 
 extension ArraySlice<UInt8> {
-    /// Byte order, as of spans.
+    /// Lexicographic byte order.
     func precedes(_ other: ArraySlice<UInt8>) -> Bool { span.precedes(other.span) }
 }
 
 extension Span<UInt8> {
-    /// Byte order: of two texts of which one begins the other, the shorter comes first.
+    /// Lexicographic byte order.
     func precedes(_ other: Span<UInt8>) -> Bool {
         let common = Swift.min(count, other.count)
         for position in 0..<common where self[position] != other[position] {

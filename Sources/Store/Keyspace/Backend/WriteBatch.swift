@@ -1,7 +1,7 @@
-/// What one backend transaction writes.
+/// The writes of one backend transaction.
 ///
-/// The order of execution is: `records` are appended, `deletions` removed, then `writes` run in
-/// their order. It suffices because a revision is written once and never again after its deletion.
+/// `records` are appended first, then `deletions` are removed, then `writes` run in order. This is
+/// safe because a revision is written only once, and never after its deletion.
 package struct WriteBatch: Sendable {
     /// A new row of the `key` bucket.
     package struct Record: Sendable {
@@ -27,14 +27,14 @@ package struct WriteBatch: Sendable {
         }
     }
 
-    /// Counts up by one from batch to batch of a keyspace, from 1.
+    /// The batch's sequence number within its keyspace, starting at 1.
     package let number: UInt64
     /// In ascending order, and above every row that the backend holds.
     package var records: [Record] = []
     /// Rows of the `key` bucket to remove; in ascending order in a sealed batch.
     package var deletions: [RecordKey] = []
     package var writes: [Write] = []
-    /// About the bytes that this takes in memory.
+    /// Approximate size in memory.
     package var byteCount = 0
 
     package init(number: UInt64) {

@@ -5,7 +5,7 @@
 /// `liveCounts` has, for each child, the number of keys beneath that exist now, so that counting
 /// a range visits one path at either end.
 final class IndexPage {
-    /// The most entries of a page, and the bytes of keys from which on it is split earlier.
+    /// A page splits when it exceeds this many entries, or `byteLimit` bytes of keys.
     static let capacity = 64
     static let byteLimit = 16_384
 
@@ -32,12 +32,12 @@ final class IndexPage {
         count > IndexPage.capacity || (keys.byteCount > IndexPage.byteLimit && count >= 8)
     }
 
-    /// The number of keys beneath that exist now.
+    /// The number of live keys in this subtree.
     var liveCount: Int {
         isLeaf ? liveCount(upTo: histories.count) : liveCounts.reduce(0, +)
     }
 
-    /// The same, of a leaf's first entries only.
+    /// The number of live keys among a leaf's first `position` entries.
     func liveCount(upTo position: Int) -> Int {
         var count = 0
         for entry in 0..<position where histories[entry].isLive { count += 1 }
@@ -58,7 +58,7 @@ final class IndexPage {
         return max(position - 1, 0)
     }
 
-    /// Takes in the page that was split off the child before.
+    /// Inserts a page that was split off the child at `position - 1`.
     func adopt(_ page: IndexPage, at position: Int) {
         let moved = page.liveCount
         keys.insert(Array(page.keys[0]), at: position)

@@ -1,17 +1,17 @@
-/// The revisions of one key that are not compacted, and what the next put needs to know.
+/// The uncompacted revisions of one key, with its current version and create revision.
 ///
-/// A key lives in generations: a put begins one, a tombstone ends it. They lie flat in one row,
-/// since a tombstone marks every boundary. put 1, put 2, delete 3, put 4, delete 5 is
+/// A put starts a generation and a tombstone ends it. Generations are stored in one flat list,
+/// since tombstones mark the boundaries. put 1, put 2, delete 3, put 4, delete 5 gives
 /// ```
 /// older: 1.0 2.0 3.0t 4.0    modified: 5.0t
 /// compacted at 2:  2.0 3.0t 4.0 5.0t      compacted at 4:  4.0 5.0t
 /// compacted at 3:  3.0t 4.0 5.0t          compacted at 5:  5.0t
 /// compacted at 6:  nothing, the key leaves the index
 /// ```
-/// A compaction keeps, of the versions up to its revision, the last; and that only if it is no
-/// tombstone, or if it is one of the compaction's own revision, for watchers that start there.
+/// Compaction keeps only the last version at or below its revision. If that is a tombstone, it is
+/// kept only when it is at exactly that revision, for watchers that start there.
 package struct KeyHistory: Sendable {
-    /// A revision but the last, packed.
+    /// A packed revision other than the latest.
     private struct Older: Sendable {
         let main: Int64
         let sub: UInt32
@@ -24,10 +24,9 @@ package struct KeyHistory: Sendable {
 
     private var main: Int64
     private var sub: UInt32
-    /// Of the last revision; 0 if that is a tombstone.
+    /// The key's current version; 0 if the last revision is a tombstone.
     package private(set) var version: Int64
-    /// The revision that began the last generation; 0 if it is unknown, which it can be only of
-    /// a key whose tombstone alone is left.
+    /// The revision that started the last generation; 0 if only the tombstone is left.
     package private(set) var createRevision: Int64
     private var older: [Older] = []
 
@@ -51,12 +50,11 @@ package struct KeyHistory: Sendable {
     /// Whether the key exists now.
     var isLive: Bool { version != 0 }
 
-    /// The last revision, be it a version or a tombstone.
+    /// The last revision, which may be a tombstone.
     var modified: RecordKey {
         RecordKey(Revision(main: main, sub: Int64(sub)), isTombstone: version == 0)
     }
 
-    /// How many revisions there are.
     package var count: Int { older.count + 1 }
 
     /// The version that is valid at a revision; nil where the key does not exist.
@@ -100,11 +98,8 @@ package struct KeyHistory: Sendable {
         sub = KeyHistory.pack(revision.sub)
     }
 
-    /// Takes back the last revision, which must not be the only one.
-    ///
-    /// - Parameters:
-    ///   - version: Of the revision before, if that is no tombstone.
-    ///   - createRevision: The same.
+    /// Removes the last revision, which must not be the only one. The arguments are the version and
+    /// create revision of the previous one, and are ignored if that is a tombstone.
     mutating func undo(version before: Int64, createRevision created: Int64) {
         guard let last = older.popLast() else {
             fatalError("key history would be left without revisions")

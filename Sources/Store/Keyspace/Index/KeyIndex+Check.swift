@@ -1,9 +1,9 @@
 extension KeyIndex {
-    /// What is wrong with the tree, if anything; for tests. It looks at every key.
+    /// The first violated invariant, or nil. For tests; it visits every key.
     ///
-    /// In each page keys ascend, and there are as many of them as of what they stand for. All
-    /// that is beneath a branch's child lies from its bound to below the next one's. All leaves
-    /// are equally deep, none but a lone root is empty, and live keys are counted right.
+    /// Keys ascend within each page and match its histories or children in number. A child's keys
+    /// lie between its bound and the next. All leaves have the same depth, only a lone root may be
+    /// empty, and live counts are correct.
     package var fault: String? {
         do throws(IndexFault) {
             var check = IndexCheck()
@@ -20,7 +20,7 @@ private struct IndexFault: Error {
 }
 
 private struct IndexCheck {
-    /// What is beneath a page.
+    /// A summary of a subtree.
     struct Contents {
         let first: ArraySlice<UInt8>
         let last: ArraySlice<UInt8>

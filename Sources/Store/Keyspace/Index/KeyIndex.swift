@@ -37,8 +37,8 @@ package struct KeyIndex {
         return true
     }
 
-    /// Adds a row of the `key` bucket, at start. Of what compaction has removed, the row's own
-    /// fields know creation and version.
+    /// Adds a row of the `key` bucket at startup. Version and create revision come from the row,
+    /// because earlier revisions may be compacted.
     mutating func restore(
         _ key: Span<UInt8>,
         _ row: RecordKey,
@@ -72,13 +72,13 @@ package struct KeyIndex {
         return insertion.history
     }
 
-    /// What goes down and comes back up while a key is inserted.
+    /// State passed down and back up the tree during an insertion.
     private struct Insertion {
         /// Down: the history of a new key. Up: the key's history.
         var history: KeyHistory
         var liveDelta: Int
         var isNew: Bool
-        /// The page that was split off, for the parent to take in.
+        /// The page that was split off, for the parent to insert.
         var upper: IndexPage?
     }
 
@@ -129,13 +129,10 @@ package struct KeyIndex {
         guard !insertion.isNew else { fatalError("key to update is missing from the index") }
     }
 
-    // MARK: Taking back
+    // MARK: Rollback
 
-    /// Takes back the last revision of a key, as if it had not been.
-    ///
-    /// - Parameters:
-    ///   - version: Of the revision before, if there is one and it is no tombstone.
-    ///   - createRevision: The same.
+    /// Removes the last revision of a key. `version` and `createRevision` are those of the previous
+    /// revision, if there is one and it is not a tombstone.
     package mutating func undo(_ key: Span<UInt8>, version: Int64, createRevision: Int64) {
         guard let history = history(key) else {
             fatalError("key to roll back is missing from the index")
@@ -162,7 +159,7 @@ package struct KeyIndex {
         }
     }
 
-    /// Lets go of roots that have only one child, or none.
+    /// Collapses roots that have a single child.
     private mutating func shrinkRoot() {
         while root.children.count == 1 { root = root.children[0] }
     }
@@ -185,7 +182,7 @@ package struct KeyIndex {
         return found
     }
 
-    /// A key and which of its versions is meant.
+    /// A key and the revision of one of its versions.
     package struct Version {
         package let key: ArraySlice<UInt8>
         package let revision: Revision
@@ -203,7 +200,7 @@ package struct KeyIndex {
         return count
     }
 
-    /// How many keys of a range exist now. Its cost does not depend on the answer.
+    /// The number of live keys in a range, in logarithmic time.
     package func liveCount(_ range: KeyRange) -> Int {
         switch range.end {
         case .single: history(range.from.span)?.isLive == true ? 1 : 0
@@ -230,9 +227,9 @@ package struct KeyIndex {
         _ = KeyIndex.visit(root, range, isFirst: true, body)
     }
 
-    /// Walks the histories of keys from one on, deleted ones among them, at most `limit`.
+    /// Visits up to `limit` key histories from `start`, including those of deleted keys.
     ///
-    /// - Returns: The key to go on from; nil when there is none.
+    /// - Returns: The key to resume from, or nil at the end.
     func visit(from start: [UInt8], limit: Int, _ body: (KeyHistory) -> Void) -> [UInt8]? {
         var left = limit
         var next: [UInt8]?
@@ -282,10 +279,10 @@ package struct KeyIndex {
 
     // MARK: Compaction
 
-    /// Forgets what a compaction at `revision` makes superfluous in the keys from `start` on,
-    /// until about `limit` keys and revisions were looked at.
+    /// Removes the revisions made obsolete by a compaction at `revision`, from key `start` on,
+    /// until about `limit` keys and revisions have been visited.
     ///
-    /// - Returns: The rows to delete, and the key to go on from; nil when all keys are done.
+    /// - Returns: The rows to delete, and the key to resume from (nil at the end).
     package mutating func compact(
         at revision: Int64,
         from start: [UInt8],
@@ -299,7 +296,6 @@ package struct KeyIndex {
 }
 
 extension [UInt8] {
-    /// The same bytes in memory of their own.
     package init(copying bytes: Span<UInt8>) {
         self = unsafe bytes.withUnsafeBufferPointer { unsafe Array($0) }
     }

@@ -1,17 +1,16 @@
-/// Keys in ascending order, one after the other in one array, so that a key costs its bytes and
-/// twelve more.
+/// Sorted keys packed into one array, with 12 bytes of overhead per key.
 ///
-/// Keys of a page mostly begin alike. What they share is compared once; of the rest, the first
-/// eight bytes stand beside as a number (`heads`), so that a search seldom reads the keys:
+/// Keys in a page usually share a prefix, which a search compares once. The next eight bytes of
+/// each key are cached as an integer (`heads`), so a search rarely reads the keys:
 /// ```
-/// /pods/a1   /pods/a2   /pods/b     prefixCount 6   heads "a1", "a2", "b", filled up with zeros
+/// /pods/a1   /pods/a2   /pods/b     prefixCount 6   heads "a1", "a2", "b", padded with zeros
 /// ```
 struct PackedKeys: Sendable {
     private var bytes: [UInt8] = []
     /// Where each key ends.
     private var ends: [UInt32] = []
     private var heads: [UInt64] = []
-    /// How many first bytes all keys share, at least.
+    /// The length of a prefix shared by all keys, not necessarily the longest.
     private var prefixCount = 0
 
     var count: Int { ends.count }
@@ -58,7 +57,7 @@ struct PackedKeys: Sendable {
 
     private enum Order { case below, equal, above }
 
-    /// How the key at a position stands to one that shares the prefix.
+    /// Compares the key at `position` with `key`, which must have the shared prefix.
     private func compare(_ position: Int, _ key: Span<UInt8>) -> Order {
         let all = bytes.span
         let begin = start(position)
@@ -103,7 +102,7 @@ struct PackedKeys: Sendable {
         }
     }
 
-    /// Puts a smaller key in the first one's place.
+    /// Replaces the first key with a smaller one.
     mutating func lowerFirst(to key: [UInt8]) {
         remove(at: 0)
         insert(key, at: 0)
@@ -144,7 +143,7 @@ struct PackedKeys: Sendable {
         setHeads()
     }
 
-    /// Takes as prefix all that first and last key share, and so all between.
+    /// Recomputes the prefix from the first and last key; all keys between them share it.
     private mutating func setHeads() {
         setHeads(prefixCount: count == 0 ? 0 : sharedCount(0, self[count - 1].span))
     }
@@ -156,8 +155,7 @@ struct PackedKeys: Sendable {
 
     // MARK: Checking
 
-    /// What is wrong here, if anything: keys that do not ascend, or a prefix or heads that are not
-    /// the keys'.
+    /// The first violated invariant, or nil: keys out of order, or a wrong prefix or head.
     var fault: String? {
         guard heads.count == count else { return "\(heads.count) heads of \(count) keys" }
         for position in 0..<count {
@@ -175,7 +173,7 @@ struct PackedKeys: Sendable {
         return nil
     }
 
-    /// How many first bytes the key at a position shares with another.
+    /// The length of the common prefix of `key` and the key at `position`.
     private func sharedCount(_ position: Int, _ key: Span<UInt8>) -> Int {
         let all = bytes.span
         let begin = start(position)

@@ -1,12 +1,11 @@
 internal import EtcdProto
 
-/// Commands about leases. They carry lengths of time, never a moment: what the log says must mean
-/// the same whenever it is applied.
+/// Lease commands. They carry durations, never timestamps, because an entry must mean the same
+/// whenever it is applied.
 extension Keyspace {
-    /// A lease that exists.
     package func lease(_ id: LeaseID) -> Lease? { leases[id] }
 
-    /// All that exist, by their numbers.
+    /// All leases, sorted by ID.
     package var allLeases: [Lease] { leases.all }
 
     func grant(_ request: LeaseGrantRequest) throws(EtcdError) -> LeaseGrantResponse {
@@ -25,7 +24,7 @@ extension Keyspace {
         return response
     }
 
-    /// Notes how much time is left of leases; those that have ended meanwhile do not count.
+    /// Records the remaining TTL of leases, ignoring those that no longer exist.
     func checkpoint(_ request: LeaseCheckpointRequest) -> LeaseCheckpointResponse {
         for point in request.checkpoints {
             let id = LeaseID(point.id)
@@ -39,7 +38,7 @@ extension Keyspace {
         return response
     }
 
-    /// Whether a put may name its lease: 0 is none.
+    /// Fails if the put names a lease that does not exist.
     func checkLease(_ request: PutRequest) throws(EtcdError) {
         guard request.lease == 0 || leases[LeaseID(request.lease)] != nil else {
             throw .leaseNotFound

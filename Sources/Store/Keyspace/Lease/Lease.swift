@@ -1,15 +1,15 @@
 internal import EtcdProto
 internal import SwiftProtobuf
 
-/// A lease as every member knows it: for how long it was granted, and which keys end with it. When
-/// that is, only the leader knows.
+/// The replicated state of a lease: its TTL and attached keys. Only the leader knows the expiry
+/// time.
 package struct Lease: Sendable {
     package let id: LeaseID
     /// In seconds.
     package internal(set) var grantedTTL: Int64
-    /// The seconds that the last checkpoint left it; 0 when none counts.
+    /// The remaining seconds at the last checkpoint; 0 if there is none.
     package internal(set) var remainingTTL: Int64
-    /// Of keys that exist, in any order.
+    /// The attached keys, in any order.
     var keys: [[UInt8]] = []
 
     package init(id: LeaseID, grantedTTL: Int64, remainingTTL: Int64 = 0) {
@@ -18,14 +18,13 @@ package struct Lease: Sendable {
         self.remainingTTL = remainingTTL
     }
 
-    /// The keys that end with it, in byte order.
     package var sortedKeys: [[UInt8]] {
         keys.sorted { $0.precedes($1) }
     }
 
-    // MARK: Its row
+    // MARK: Storage
 
-    /// The bytes of the `leasepb.Lease` that is kept of it.
+    /// The encoded `leasepb.Lease`.
     package var row: [UInt8] {
         var message = LeasepbLease()
         message.id = id.rawValue
@@ -38,7 +37,7 @@ package struct Lease: Sendable {
         }
     }
 
-    /// Reads a row; nil when it is not a lease's.
+    /// Nil if the row is not a valid lease.
     init?(row: [UInt8]) {
         guard let message = try? LeasepbLease(serializedBytes: row), message.id != 0 else {
             return nil
@@ -51,10 +50,9 @@ package struct Lease: Sendable {
     }
 }
 
-/// What of the way of leases is not in the log, and is the same on all members only because they
-/// are configured alike.
+/// Lease settings that are not replicated. All members must be configured with the same values.
 package struct LeaseRules: Hashable, Sendable {
-    /// Shorter leases are made so long, in seconds.
+    /// Shorter TTLs are raised to this many seconds.
     package var minimumTTL: Int64
     /// Whether checkpoints outlive the process.
     package var persistsCheckpoints: Bool

@@ -1,6 +1,6 @@
 import PlainText
 
-/// The number of a lease. Clients choose any but 0, which stands for "no lease".
+/// A lease ID. Clients may choose any value except 0, which means "no lease".
 package struct LeaseID: Hashable, Comparable, Sendable, CustomStringConvertible {
     package let rawValue: Int64
 

@@ -1,7 +1,7 @@
 internal import EtcdProto
 
-/// Ends a lease. Its keys are deleted in byte order, so that all members number the deletions
-/// alike, and its row goes with them in the same batch.
+/// Revokes a lease. Its keys are deleted in byte order, so that all members assign the same
+/// sub-revisions, and its row is deleted in the same batch.
 final class LeaseRevocation: SlicedCommand {
     private let id: LeaseID
     private var keys: ArraySlice<[UInt8]>

@@ -1,9 +1,9 @@
-/// All leases, and which key goes with which: whole in memory.
+/// All leases and their attached keys, in memory.
 ///
-/// The rows of leases are in the `lease` bucket. That a key goes with a lease is only in the key's
-/// own record, so that is found out anew at start.
+/// Leases are stored in the `lease` bucket. Attachments are stored only in each key's record, so
+/// they are rebuilt at startup.
 package struct LeaseTable {
-    /// Where a key stands.
+    /// A key's lease, and its index in that lease's `keys`.
     private struct Place {
         var lease: LeaseID
         var position: Int
@@ -14,12 +14,12 @@ package struct LeaseTable {
 
     package var count: Int { leases.count }
 
-    /// No key goes with any lease.
+    /// Whether no key is attached to any lease.
     var isWithoutKeys: Bool { places.isEmpty }
 
     package subscript(id: LeaseID) -> Lease? { leases[id] }
 
-    /// All of them, by their numbers.
+    /// All leases, sorted by ID.
     package var all: [Lease] { leases.values.sorted { $0.id < $1.id } }
 
     mutating func insert(_ lease: Lease) {
@@ -30,7 +30,7 @@ package struct LeaseTable {
         leases[id]?.remainingTTL = seconds
     }
 
-    /// Makes those that are shorter so long.
+    /// Raises every granted TTL to at least `minimum`.
     mutating func raise(to minimum: Int64) {
         for id in leases.keys { leases[id]?.grantedTTL.raise(to: minimum) }
     }
@@ -44,11 +44,10 @@ package struct LeaseTable {
 
     // MARK: Keys
 
-    /// The lease that a key goes with.
     func lease(of key: [UInt8]) -> LeaseID? { places[key]?.lease }
 
-    /// Makes a key go with a lease, and with no other. With 0, or a lease that is not known, it
-    /// goes with none.
+    /// Attaches a key to a lease, replacing any earlier attachment. With 0 or an unknown lease, the
+    /// key is only detached.
     mutating func attach(_ key: [UInt8], to lease: Int64) {
         let id = LeaseID(lease)
         if let place = places[key] {
@@ -60,12 +59,11 @@ package struct LeaseTable {
         leases[id]?.keys.append(key)
     }
 
-    /// Makes a key go with no lease.
     mutating func detach(_ key: [UInt8]) {
         if let place = places[key] { detach(key, from: place) }
     }
 
-    /// The last key of the lease takes the place of the one that leaves.
+    /// Removes the key by moving the lease's last key into its slot.
     private mutating func detach(_ key: [UInt8], from place: Place) {
         places[key] = nil
         guard let last = leases[place.lease]?.keys.popLast() else {

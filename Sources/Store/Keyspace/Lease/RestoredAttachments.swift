@@ -1,8 +1,7 @@
-/// Which keys go with a lease, found out while the rows of the `key` bucket are read at start.
+/// Rebuilds lease attachments while the `key` bucket is scanned at startup.
 ///
-/// Only rows with a lease are looked at twice: once to remember the newest of each key, and once,
-/// when the index knows all keys, to see whether that row is the newest of all and its key exists.
-/// So rows without a lease cost nothing.
+/// It remembers each key's newest row that has a lease. Once the index is complete, the key is
+/// attached if it is live and that row is its latest. Rows without a lease cost nothing.
 struct RestoredAttachments {
     private struct Candidate {
         let lease: Int64
@@ -11,13 +10,13 @@ struct RestoredAttachments {
 
     private var newest: [[UInt8]: Candidate] = [:]
 
-    /// A row, which is newer than all before.
+    /// Records a row. Rows must arrive in revision order.
     mutating func note(_ key: Span<UInt8>, lease: Int64, at revision: Revision) {
         guard lease != 0 else { return }
         newest[[UInt8](copying: key)] = Candidate(lease: lease, revision: revision)
     }
 
-    /// In any order: a lease gives its keys sorted.
+    /// Attaches the keys in arbitrary order, which is safe because readers use `sortedKeys`.
     func move(to leases: inout LeaseTable, _ index: KeyIndex) {
         for (key, candidate) in newest {
             guard let history = index.history(key.span), history.isLive,

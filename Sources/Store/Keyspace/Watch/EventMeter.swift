@@ -1,5 +1,5 @@
-/// Calls back now and then during work on events that cannot be cut into slices. A watcher gets a
-/// revision whole, and one revision can delete a million keys.
+/// Calls back periodically during event processing that cannot be sliced. A watcher receives each
+/// revision in one piece, and one revision can delete a million keys.
 package final class EventMeter {
     /// Must not use the hub or change the keyspace.
     package var onInterval: (() -> Void)?

@@ -1,4 +1,4 @@
-/// How much of history one look takes: revisions are never split, so it may be exceeded by one.
+/// Limits one scan of history. Revisions are never split, so the last one may exceed the budget.
 struct HistoryBudget {
     var rows: Int
     var bytes = 1 << 20
@@ -11,9 +11,9 @@ struct HistoryBudget {
 }
 
 extension Keyspace {
-    /// Walks through what was written from a revision on, which must not be compacted, in order.
+    /// Visits the rows written at or after revision `first`, which must not be compacted, in order.
     ///
-    /// - Returns: The last revision that was walked through, or that has no rows.
+    /// - Returns: The last revision covered, which may have no rows.
     func visitHistory(
         from first: Int64,
         _ budget: HistoryBudget,
@@ -22,7 +22,7 @@ extension Keyspace {
         var budget = budget
         var last: RecordKey?
         var isCut = false
-        /// False: enough.
+        /// Returns false to stop.
         func take(_ row: RecordKey, _ value: Span<UInt8>) -> Bool {
             // Rows above the revision belong to an entry that is still being applied.
             guard row.revision.main <= revision else { return false }
@@ -61,7 +61,7 @@ extension Keyspace {
 }
 
 extension PendingWrites {
-    /// Whether the backend's rows all come before this one.
+    /// Whether all rows from `row` on are pending, so the backend need not be read.
     fileprivate func holdsAll(from row: RecordKey) -> Bool {
         guard let first = records.lazy.compactMap(\.first).first else { return false }
         return first.key <= row
@@ -69,7 +69,7 @@ extension PendingWrites {
 }
 
 extension [WriteBatch.Record] {
-    /// Of the first record that is not before a row.
+    /// The index of the first record at or after `row`.
     fileprivate func position(of row: RecordKey) -> Int {
         var low = 0
         var high = count

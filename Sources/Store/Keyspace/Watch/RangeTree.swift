@@ -1,13 +1,13 @@
-/// Ranges of keys that are watched: which of them contain a key?
+/// An interval tree that finds the watched ranges containing a key.
 ///
-/// An AVL tree in the order of where ranges begin, then of where they end. Every node knows the
-/// furthest end below it, so a search leaves out what ends before its key:
+/// It is an AVL tree ordered by range start, then range end. Each node stores the furthest end in
+/// its subtree, so a search skips subtrees that end before the key:
 /// ```
 ///              [c,f) furthest: no bound
 ///             /                        \
 ///   [a,b) furthest b            [e, no bound) furthest: no bound
 /// ```
-/// A search for `d` looks at `[c,f)` and `[e, ...)`, of `[a,b)` only at its furthest end.
+/// A search for `d` checks `[c,f)` and `[e, ...)`, but only the furthest end of `[a,b)`.
 struct RangeTree {
     private final class Node {
         var set: WatcherSet
@@ -23,7 +23,7 @@ struct RangeTree {
 
         var balance: Int { (left?.height ?? 0) - (right?.height ?? 0) }
 
-        /// After a change of a child.
+        /// Recomputes `height` and `furthest` after a child has changed.
         func update() {
             height = max(left?.height ?? 0, right?.height ?? 0) + 1
             furthest = set.range.end
@@ -34,7 +34,7 @@ struct RangeTree {
 
     private var root: Node?
 
-    /// The watchers of just this range; if there are none, a new set for them.
+    /// The watcher set for exactly this range, created if needed.
     mutating func set(for range: KeyRange) -> WatcherSet {
         var node = root
         while let here = node {
@@ -50,7 +50,7 @@ struct RangeTree {
         root = RangeTree.remove(range, root)
     }
 
-    /// Calls with each range's watchers that contains the key, in the order of the ranges.
+    /// Calls `body` with the watcher set of each range that contains the key, in range order.
     func visit(_ key: Span<UInt8>, _ body: (WatcherSet) -> Void) {
         RangeTree.visit(root, key, body)
     }
@@ -79,7 +79,7 @@ struct RangeTree {
         if range == node.set.range {
             guard let left = node.left else { return node.right }
             guard let right = node.right else { return left }
-            // The next one takes its place.
+            // Replace the node with its in-order successor.
             var next = right
             while let earlier = next.left { next = earlier }
             node.set = next.set
@@ -105,7 +105,6 @@ struct RangeTree {
         return node
     }
 
-    /// The left child takes a node's place.
     private static func turnRight(_ node: Node) -> Node {
         guard let top = node.left else { fatalError("cannot rotate a tree node without a child") }
         node.left = top.right
@@ -115,7 +114,6 @@ struct RangeTree {
         return top
     }
 
-    /// The right child takes a node's place.
     private static func turnLeft(_ node: Node) -> Node {
         guard let top = node.right else { fatalError("cannot rotate a tree node without a child") }
         node.right = top.left

@@ -1,12 +1,12 @@
 package import EtcdProto
 internal import FoundationEssentials
 
-/// What a client wants to watch, and how.
+/// The parameters of a watch.
 package struct Watch: Hashable, Sendable {
     /// 0 lets the stream choose.
     package var id: Int64
     package var range: KeyRange
-    /// The first revision to tell of; 0 is the next one.
+    /// The first revision to send; 0 means the next one.
     package var startRevision: Int64
     package var options: Options
 
@@ -17,12 +17,12 @@ package struct Watch: Hashable, Sendable {
         package static let noPuts = Options(rawValue: 1)
         package static let noDeletions = Options(rawValue: 2)
         package static let previous = Options(rawValue: 4)
-        /// Word that nothing happened, now and then.
+        /// Send periodic progress notifications.
         package static let progress = Options(rawValue: 8)
         /// One revision may come in several messages.
         package static let fragments = Options(rawValue: 16)
 
-        /// Those that decide which events are given, and with what.
+        /// The options that determine which events are sent and what they contain.
         var content: Options { intersection([.noPuts, .noDeletions, .previous]) }
 
         func admits(_ event: WatchEvent) -> Bool {
@@ -42,7 +42,7 @@ package struct Watch: Hashable, Sendable {
         self.options = options
     }
 
-    /// An empty key means the smallest there is; filters that no version knows let all through.
+    /// An empty key means the smallest key. Unknown filters are ignored.
     package init(_ request: WatchCreateRequest) {
         let key = request.key.isEmpty ? Data([0]) : request.key
         var options: Options = []

@@ -1,10 +1,10 @@
-/// One change of one key, as watchers are told of it.
+/// One change of one key, as sent to watchers.
 package struct WatchEvent: Hashable, Sendable {
     package let revision: Revision
     package let isDeletion: Bool
-    /// The bytes of an `mvccpb.KeyValue`: the record itself; of a deletion, its key and revision.
+    /// The encoded `mvccpb.KeyValue`. For a deletion it holds only the key and revision.
     package let keyValue: [UInt8]
-    /// The same of the version before, if the watcher wants it, there was one, and it is not
+    /// The encoded previous version, if the watcher requested it and it exists and is not
     /// compacted.
     package private(set) var previous: [UInt8]?
 
@@ -21,7 +21,7 @@ package struct WatchEvent: Hashable, Sendable {
         keyValue = bytes
     }
 
-    /// With what the key was before the event's transaction.
+    /// The event with the key's value from before its transaction.
     func withPrevious(in keyspace: Keyspace) -> WatchEvent {
         let before = revision.main - 1
         guard previous == nil, before >= keyspace.compactRevision, let record = Record(keyValue),
@@ -39,14 +39,15 @@ package struct WatchEvent: Hashable, Sendable {
         return event
     }
 
-    /// About the bytes that it takes on the wire.
+    /// Approximate size on the wire.
     var size: Int { keyValue.count + (previous?.count ?? 0) + 12 }
 }
 
-/// Events of whole revisions in their order, shared by all watchers that are given just these.
+/// The events of one or more complete revisions, in order. Watchers that get the same events share
+/// one value.
 package struct WatchEvents: Sendable {
     package let list: [WatchEvent]
-    /// Tells them from all others of the same hub, so that what is made of them can be shared too.
+    /// Unique within the hub, so that the encoded form can be cached and shared too.
     package let number: UInt64
     let size: Int
 

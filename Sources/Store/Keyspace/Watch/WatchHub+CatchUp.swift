@@ -1,16 +1,15 @@
-/// What happened before.
+/// Catch-up of unsynced watchers.
 extension WatchHub {
-    /// Whether there is something to do for `catchUp`.
+    /// Whether `catchUp` has work to do.
     package var isBehind: Bool { !catchingUp.isEmpty && preparedChanges == 0 }
 
-    /// Tells watchers that are behind of one bounded slice of history.
+    /// Sends one bounded slice of history to the watchers that are behind.
     ///
-    /// A slice is read once for all watchers whose positions lie in it. The slices sweep through
-    /// history like a lift: each begins at the lowest position not below the end of the last, and
-    /// after the top the sweep begins again at the bottom. So nobody waits for ever, however many
-    /// come in behind.
+    /// A slice is read once for all watchers whose positions lie in it. Slices are chosen like an
+    /// elevator scan: each starts at the lowest position after the previous slice, wrapping around
+    /// at the end. No watcher starves, however many new ones fall behind.
     ///
-    /// - Parameter keyspace: At the revision that was published last.
+    /// - Parameter keyspace: Must be at the last published revision.
     package func catchUp(_ keyspace: Keyspace) {
         guard keyspace.revision == revision else {
             fatalError(
@@ -48,7 +47,7 @@ extension WatchHub {
             guard watcher.next < compacted else { continue }
             leave(watcher)
             watcher.state = .compacted
-            // Without a revision, as etcd says it.
+            // As in etcd, the header carries no revision.
             reply(watcher.stream, watcher.id, revision: 0, .compacted(compacted))
         }
     }

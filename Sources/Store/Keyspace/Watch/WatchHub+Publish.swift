@@ -1,11 +1,11 @@
-/// What happens.
+/// Publishing of applied transactions.
 extension WatchHub {
-    /// Transactions have been applied. A watcher gets their events in as few replies as
+    /// Sends the events of applied transactions. A watcher gets them in as few replies as
     /// `Limits.batchBytes` allows, as in etcd when it catches up.
     ///
     /// - Parameters:
-    ///   - transactions: What each did, in order; nothing for one that changed nothing.
-    ///   - keyspace: After them, or later.
+    ///   - transactions: The changes of each transaction, in order; empty if it changed nothing.
+    ///   - keyspace: At or after the last of these transactions.
     package func publish(_ transactions: [[Change]], _ keyspace: Keyspace) {
         guard transactions.contains(where: { !$0.isEmpty }) else { return }
         for changes in transactions {
@@ -48,7 +48,7 @@ extension WatchHub {
     private func sendNextBatch(of set: WatcherSet, _ keyspace: Keyspace) -> Bool {
         guard let newest = set.events.last?.revision.main else { return false }
         var hasMore = false
-        // From the end on, since one that has to wait leaves its place to the last.
+        // Iterate backwards, because removing a stalled watcher moves the last one into its slot.
         for position in set.synced.indices.reversed() {
             let watcher = set.synced[position]
             let events = set.selection(
@@ -79,7 +79,7 @@ extension WatchHub {
         }
     }
 
-    /// The event is made only if it is asked for, and only once.
+    /// The event is built lazily, at most once.
     private func visitSets(of change: Change, _ body: (WatcherSet, () -> WatchEvent) -> Void) {
         meter.count()
         guard let key = Record(change.record)?.key else {
@@ -114,8 +114,8 @@ extension WatchHub {
         watcher.stream.lastEventsNumber = events.number
     }
 
-    /// The keyspace is another one, that of a received snapshot: what happened in between is to be
-    /// read from it. Those who were told everything go on after the last revision they know of.
+    /// Switches to the keyspace of a received snapshot. Synced watchers resume after the last
+    /// published revision and catch up from the new keyspace's history.
     package func restore(_ keyspace: Keyspace) {
         let known = revision
         revision = keyspace.revision
@@ -125,7 +125,7 @@ extension WatchHub {
         preparedChanges = 0
         defer { runPostponedRequests() }
         let all = streams.values.flatMap(\.watchers.values)
-        // In the order of their numbers, so that equal histories give equal replies.
+        // Sort by ID, so that the order of replies is deterministic.
         for watcher in all.sorted(by: { ($0.stream.id, $0.id) < ($1.stream.id, $1.id) }) {
             switch watcher.state {
             case .synced:

@@ -1,6 +1,6 @@
-/// What clients ask for.
+/// Client requests.
 extension WatchHub {
-    /// Begins a watch; the reply says so, or why not.
+    /// Creates a watch, and replies with a confirmation or the reason for rejecting it.
     ///
     /// - Parameter denial: Why the client may not read these keys; nil if it may.
     package func create(_ request: Watch, on id: WatchStreamID, denial: String? = nil) {
@@ -29,7 +29,7 @@ extension WatchHub {
         enter(watcher)
     }
 
-    /// Ends a watch; one that does not exist is passed over.
+    /// Cancels a watch. Unknown IDs are ignored.
     package func cancel(_ watch: Int64, on id: WatchStreamID) {
         guard let stream = streams[id] else { return }
         if stream.hasPostponedRequests { return postpone(on: stream) { $0.cancel(watch, on: id) } }
@@ -38,8 +38,8 @@ extension WatchHub {
         reply(stream, watch, revision: revision, .canceled)
     }
 
-    /// Says up to which revision all of a stream's watches have been told everything. If that is
-    /// not one and the same revision, or not all have reached their start, nothing is said.
+    /// Sends a progress notification for the whole stream, but only if all its watches are synced
+    /// and have reached their start revision.
     package func requestProgress(on id: WatchStreamID) {
         guard let stream = streams[id] else { return }
         if stream.hasPostponedRequests {
@@ -51,8 +51,8 @@ extension WatchHub {
         reply(stream, WatchReply.noWatch, revision: revision, .progress)
     }
 
-    /// The time for periodic reports has come: watches that asked for them, and were told nothing
-    /// since the last time, are told how far they are.
+    /// Sends a periodic progress notification to each watch that requested them and has had no
+    /// events since the previous call.
     package func reportProgress(on id: WatchStreamID) {
         guard let stream = streams[id] else { return }
         let interested = stream.watchers.values.filter { $0.options.contains(.progress) }

@@ -1,24 +1,24 @@
-/// Tells watchers what happens to the keys that they watch: each exactly the history of its keys
-/// from its start revision on, in order, whole revisions, nothing twice and nothing left out.
+/// Delivers key changes to watchers. Each gets exactly the history of its keys from its start
+/// revision on: in order, in complete revisions, without duplicates or gaps.
 ///
 ///     clients:      create, cancel, requestProgress  \
 ///     transactions: publish                           >  WatchHub  ->  takeReplies(), in order
 ///     spare time:   catchUp                          /
 ///
-/// A watcher is *synced* or behind. The synced ones are told of a transaction when it is
-/// published. One that starts in the past, or whose client does not take what it is sent, is
-/// behind: it knows the revision to go on from, costs nothing while it waits, and `catchUp` tells
-/// it of history slice by slice, read from the keyspace, until it is synced.
+/// A *synced* watcher gets a transaction's events when it is published. A watcher that starts in
+/// the past, or whose client reads too slowly, falls behind. It keeps only its next revision, so
+/// waiting costs nothing, and `catchUp` sends it history from the keyspace in slices until it is
+/// synced.
 /// ```
-///                 publish, stream full              room again
+///                 publish, stream full              drained
 ///        synced -----------------------> stalled ---------------> catching up -+-> synced
 ///          ^                                ^        stream full       |       |
 ///          |                                +--------------------------+       +-> compacted
 ///   created at 0 or in the future                     created in the past -> catching up
 /// ```
-/// It has no clock and no sockets: `queuedBytes` of a stream grow with each reply and are set by
-/// the owner when some have left. Used by one owner, beside the keyspace, which it must be told of
-/// completely: every transaction once, in order.
+/// The hub has no clock and no sockets. A stream's `queuedBytes` grows with each reply, and the
+/// owner updates it as replies are sent. The keyspace's owner is the only user, and must publish
+/// every transaction once, in order.
 package final class WatchHub {
     /// The last revision that was published.
     package internal(set) var revision: Int64
@@ -27,13 +27,13 @@ package final class WatchHub {
     var index = WatcherIndex()
     var streams: [WatchStreamID: WatchStream] = [:]
     private var nextStream: UInt64 = 1
-    /// Watchers that are told of everything or will be; not those behind a compaction.
+    /// The number of watchers, excluding those canceled by a compaction.
     var watcherCount = 0
     /// In any order.
     var catchingUp: [Watcher] = []
     /// Where the next slice of history begins at the earliest; see `catchUp`.
     var sweep: Int64 = 0
-    /// The sets of watchers that the transactions or the slice at hand concern.
+    /// The watcher sets affected by the current transactions or history slice.
     var concerned: [WatcherSet] = []
     /// How many changes of the next transaction are noted in those sets already; see `prepare`.
     var preparedChanges = 0
@@ -44,14 +44,14 @@ package final class WatchHub {
     private var replies: [WatchReply] = []
     private var queuedBytes = 0
 
-    /// How much may wait for clients that are slow.
+    /// Limits on the data queued for slow clients.
     package struct Limits: Sendable {
-        /// Bytes of one stream after which its watchers wait. One reply may exceed it.
+        /// Queued bytes at which a stream's watchers stall. One reply may exceed it.
         package var streamBytes = 1 << 20
-        /// How many times as much a stream may hold to take the events of its last reply for more
-        /// watchers. They share one buffer, and a watcher that stalls has to read history again.
+        /// Multiplies the stream limit when more watchers get the same events as the last reply.
+        /// They share one buffer, and a watcher that stalls has to read history again.
         package var sharingFactor = 16
-        /// Bytes of all streams, above which each may have only a sixteenth.
+        /// Queued bytes across all streams at which each stream's limit drops to a sixteenth.
         package var allBytes = 256 << 20
         /// Rows of one slice of history, which is not cut within a revision.
         package var sliceRows = 1_000
@@ -62,7 +62,7 @@ package final class WatchHub {
         package init() {}
     }
 
-    /// - Parameter revision: The keyspace's.
+    /// - Parameter revision: The keyspace's current revision.
     package init(revision: Int64, limits: Limits = Limits()) {
         self.revision = revision
         self.limits = limits
@@ -77,7 +77,7 @@ package final class WatchHub {
         return id
     }
 
-    /// Forgets a stream and its watches. Replies to it that are not taken yet are still there.
+    /// Removes a stream and its watches. Its queued replies are still returned by `takeReplies`.
     package func closeStream(_ id: WatchStreamID) {
         guard let stream = streams.removeValue(forKey: id) else { return }
         for watcher in stream.watchers.values { leave(watcher) }
@@ -86,7 +86,8 @@ package final class WatchHub {
         queuedBytes -= stream.queuedBytes
     }
 
-    /// How many bytes of a stream's replies have not left yet, now that some have.
+    /// Updates the number of unsent bytes on a stream, and resumes stalled watchers if it has
+    /// drained.
     package func queued(_ bytes: Int, on id: WatchStreamID) {
         guard let stream = streams[id] else { return }
         queuedBytes += bytes - stream.queuedBytes
@@ -97,7 +98,7 @@ package final class WatchHub {
         for watcher in waiting where watcher.state == .stalled { place(watcher) }
     }
 
-    /// Whether so much waits for a stream's client that it should be asked for nothing more.
+    /// Whether the stream is backed up, so that no more requests should be read from it.
     package func isFull(_ id: WatchStreamID) -> Bool {
         streams[id].map { !hasRoom($0) || $0.hasPostponedRequests } ?? false
     }
@@ -150,7 +151,7 @@ package final class WatchHub {
         place(watcher)
     }
 
-    /// Puts a watcher where its position says: with the synced, or with those that catch up.
+    /// Marks a watcher as synced or catching up, depending on its next revision.
     func place(_ watcher: Watcher) {
         guard watcher.next <= revision else {
             watcher.state = .synced
@@ -172,7 +173,7 @@ package final class WatchHub {
         last.queueSlot = watcher.queueSlot
     }
 
-    /// A watcher that its stream has no room for goes on from `next` when there is.
+    /// Parks a watcher whose stream is full. It resumes from `next` when the stream drains.
     func stall(_ watcher: Watcher) {
         watcher.state = .stalled
         watcher.stream.stalled.append(watcher)

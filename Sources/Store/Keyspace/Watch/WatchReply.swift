@@ -1,4 +1,4 @@
-/// A stream of watches, by the number that its hub gave it.
+/// Identifies a watch stream within its hub.
 package struct WatchStreamID: Hashable, Comparable, Sendable {
     package let rawValue: UInt64
 
@@ -7,12 +7,12 @@ package struct WatchStreamID: Hashable, Comparable, Sendable {
     }
 }
 
-/// One thing to tell the client of a stream; all of a stream are to be told in their order.
+/// A message for a stream's client. A stream's replies must be sent in order.
 package struct WatchReply: Sendable {
     package let stream: WatchStreamID
     /// The watch it is about; `noWatch` for none.
     package let watch: Int64
-    /// For the header.
+    /// The header revision.
     package let revision: Int64
     package let content: Content
     /// Whether events may be spread over several messages.
@@ -20,21 +20,21 @@ package struct WatchReply: Sendable {
 
     package enum Content: Sendable {
         case created
-        /// It was not created, for a reason in etcd's words.
+        /// The watch was rejected, with etcd's error message.
         case refused(String)
         case canceled
-        /// It is canceled: what it would be told next has been compacted, up to this revision.
+        /// The watch is canceled because its next revision was compacted, up to this revision.
         case compacted(Int64)
-        /// All events up to the header's revision have been told.
+        /// All events up to the header's revision have been sent.
         case progress
-        /// Everything that happened to the watch's keys in some revisions, next to those that it
-        /// was told of before.
+        /// All events for the watch's keys in a run of revisions that directly follows those
+        /// already sent.
         case events(WatchEvents)
     }
 
     package static let noWatch: Int64 = -1
 
-    /// About the bytes that it takes on the wire.
+    /// Approximate size on the wire.
     package var size: Int {
         switch content {
         case .events(let events): events.size + 64

@@ -1,14 +1,14 @@
 /// One watch of one client.
 final class Watcher {
     enum State {
-        /// It has been told everything and is told of each transaction as it is applied.
+        /// Up to date; gets each transaction's events as it is applied.
         case synced
-        /// It is behind, and is told of history slice by slice.
+        /// Behind; gets history slice by slice.
         case catchingUp
-        /// It is behind and its stream is full.
+        /// Behind, and its stream is full.
         case stalled
-        /// It fell behind what is compacted: it is told nothing more. It keeps its id until the
-        /// client cancels it, as in etcd.
+        /// Its next revision was compacted, so it gets no more events. As in etcd, it keeps its ID
+        /// until the client cancels it.
         case compacted
         case gone
     }
@@ -17,19 +17,18 @@ final class Watcher {
     let stream: WatchStream
     let keys: WatcherSet
     let options: Watch.Options
-    /// As the client asked; 0 for none.
+    /// As requested by the client; 0 for none.
     let startRevision: Int64
-    /// The first revision that it is to be told of. Of a watcher that is synced and has passed it,
-    /// this may be any older one.
+    /// The next revision to send. For a synced watcher it may be stale, and lower than that.
     var next: Int64
     var state = State.gone
-    /// Its place among the synced, or among those catching up, of `keys`.
+    /// Its index in `keys.synced` or `keys.catchingUp`.
     var slot = 0
-    /// Its place in the hub's list of those catching up.
+    /// Its index in the hub's `catchingUp`.
     var queueSlot = 0
-    /// Nothing was told since the last periodic progress report.
+    /// Whether no events were sent since the last periodic progress report.
     var isProgressDue = true
-    /// Of the last event that it was sent; until then, the last revision before its start.
+    /// The revision of the last event sent; initially the revision before its start.
     var lastEventRevision: Int64
 
     init(_ request: Watch, id: Int64, stream: WatchStream, keys: WatcherSet, next: Int64) {
@@ -43,8 +42,7 @@ final class Watcher {
     }
 }
 
-/// The watches that share one connection to a client, and how much of what they were told has not
-/// left yet.
+/// The watches on one client stream, and the size of its unsent replies.
 final class WatchStream {
     let id: WatchStreamID
     var watchers: [Int64: Watcher] = [:]
@@ -53,7 +51,7 @@ final class WatchStream {
     var hasPostponedRequests = false
     /// The number of the last events that it was sent.
     var lastEventsNumber: UInt64?
-    /// Those that wait for room, among them some that are gone.
+    /// Watchers waiting for the stream to drain. May include canceled ones.
     var stalled: [Watcher] = []
 
     init(_ id: WatchStreamID) {

@@ -1,10 +1,10 @@
-/// All watchers, by what they watch: whom a change of a key concerns is found in a time that grows
-/// with their number and with the logarithm of all others'.
+/// All watchers, indexed by key or range. A lookup is linear in the matching watchers and
+/// logarithmic in the rest.
 struct WatcherIndex {
     private var keys: [[UInt8]: WatcherSet] = [:]
     private var ranges = RangeTree()
 
-    /// The watchers of just this range; if there are none, a new set for them.
+    /// The watcher set for exactly this range, created if needed.
     mutating func set(for range: KeyRange) -> WatcherSet {
         guard range.end == .single else { return ranges.set(for: range) }
         if let set = keys[range.from] { return set }
@@ -22,7 +22,7 @@ struct WatcherIndex {
         }
     }
 
-    /// Calls with each set whose watchers a key concerns.
+    /// Calls `body` with each set that watches the key.
     func visit(_ key: Span<UInt8>, _ body: (WatcherSet) -> Void) {
         if !keys.isEmpty, let set = keys[[UInt8](copying: key)] { body(set) }
         ranges.visit(key, body)

@@ -1,17 +1,17 @@
-/// The watchers of one key, or of one range of keys, and what just happened there.
+/// The watchers of one key or range, and the events currently being delivered to them.
 final class WatcherSet {
     let range: KeyRange
-    /// Watchers in any state.
+    /// The number of watchers in any state.
     var count = 0
     private(set) var synced: [Watcher] = []
     private(set) var catchingUp: [Watcher] = []
-    /// What the transactions, or the slice of history, at hand did to its keys.
+    /// The events for its keys from the current transactions or history slice.
     private(set) var events: [WatchEvent] = []
     /// Whether the events of a transaction that is being prepared get their previous values.
     var preparesPrevious = false
     private var selections: [(Selection, WatchEvents?)] = []
 
-    /// What some of its watchers are to be given.
+    /// The cache key for the events of watchers with the same position and options.
     private struct Selection: Hashable {
         let first: Int
         let content: Watch.Options
@@ -51,7 +51,7 @@ final class WatcherSet {
 
     // MARK: Events
 
-    /// Different sorts of watchers that are remembered at a time.
+    /// The size of the selection cache.
     private static let mostSelections = 8
 
     func note(_ event: WatchEvent) {
@@ -64,7 +64,7 @@ final class WatcherSet {
         selections = []
     }
 
-    /// What a watcher is to be given of the events, from its position on; nil for nothing.
+    /// The events to send to a watcher from its position on, or nil if there are none.
     ///
     /// - Parameter mostBytes: The selection ends with the revision that reaches this size. It must
     ///   not change until the events are cleared.
