@@ -1,24 +1,24 @@
-/// How a member's process ends. The operator classifies exits by these numbers: only `.corruption`
-/// may lead to a replacement, everything else is repaired in place or reported.
+/// The exit codes of a member. The operator classifies exits by them: only `.corruption` may lead
+/// to a replacement; everything else is repaired in place or reported.
 ///
-/// | code | case | what it means | what helps |
+/// | code | case | meaning | remedy |
 /// |---|---|---|---|
-/// | 0 | `stopped` | told to stop, and stopped cleanly | nothing to do |
-/// | 1 | `failure` | none of the cases below | read the last line |
+/// | 0 | `stopped` | stopped cleanly on request | none |
+/// | 1 | `failure` | none of the cases below | read the last log line |
 /// | 64 | `configuration` | a flag, a variable or a combination of them is wrong | correct it |
-/// | 65 | `corruption` | the data is damaged: a checksum, a format, a hole | replace the member |
-/// | 66 | `foreignData` | the data is intact, but of another member, cluster or program | look |
-/// | 67 | `retired` | the data directory carries a `retired` stamp | use the new directory |
+/// | 65 | `corruption` | the data is damaged: bad checksum or format, a gap | replace the member |
+/// | 66 | `foreignData` | intact data of another member, cluster or binary | investigate |
+/// | 67 | `retired` | the data directory has a `retired` marker file | use the new directory |
 /// | 68 | `removed` | the cluster has removed this member | a new member, empty directory |
-/// | 69 | `addressInUse` | a listen address is taken or not of this machine | free it |
-/// | 73 | `dataDirectory` | the data directory cannot be made, read or written | permissions |
-/// | 74 | `diskFailure` | a read, a write or an fsync failed | look at the disk, restart |
-/// | 75 | `locked` | another process holds the data directory | stop it, or adopt it |
+/// | 69 | `addressInUse` | a listen address is in use or not local | free it |
+/// | 73 | `dataDirectory` | cannot create, read or write the data directory | fix permissions |
+/// | 74 | `diskFailure` | a read, a write or an fsync failed | check the disk, restart |
+/// | 75 | `locked` | another process holds the data directory | stop it, or reattach to it |
 /// | 76 | `noSpace` | the file system is full | free space, restart |
-/// | 77 | `bootstrapRefused` | peers say that it was started before, or list others | look, retry |
+/// | 77 | `bootstrapRefused` | peers say it has run before, or list other members | check, retry |
 ///
-/// A broken invariant ends in a trap (SIGILL or SIGTRAP) with its message on standard error, and
-/// lack of memory in the kernel's SIGKILL: neither has a code.
+/// A broken invariant traps (SIGILL or SIGTRAP) with a message on standard error, and running out
+/// of memory ends in the kernel's SIGKILL. Neither has an exit code.
 package enum ExitCode: Int32, Sendable, CaseIterable {
     case stopped = 0
     case failure = 1

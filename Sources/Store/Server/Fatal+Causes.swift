@@ -4,7 +4,7 @@ package import Member
 import Raft
 package import Storage
 
-// What errors of the layers below mean for the process.
+// Maps lower-level errors to exit codes and remedies.
 extension Fatal {
     package static func disk(_ error: DiskError) -> Fatal {
         switch error.kind {

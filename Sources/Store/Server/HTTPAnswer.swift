@@ -1,6 +1,6 @@
 package import NIOHTTP1
 
-/// A small whole HTTP response.
+/// A small, fully buffered HTTP response.
 package struct HTTPAnswer: Sendable {
     package var status: HTTPResponseStatus
     package var headers: HTTPHeaders
@@ -12,7 +12,7 @@ package struct HTTPAnswer: Sendable {
         self.body = body
     }
 
-    /// As Go's `http.Error` writes it: the text and a line end.
+    /// A plain-text error with a trailing newline, like Go's `http.Error`.
     package static func error(
         _ status: HTTPResponseStatus,
         _ text: String,

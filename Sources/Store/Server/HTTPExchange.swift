@@ -1,22 +1,23 @@
 import NIOCore
 import NIOHTTP1
 
-/// Whole requests in, whole answers out, on an HTTP/1.1 connection; answers may come later.
+/// Collects the requests of an HTTP/1.1 connection and writes their responses, which may be
+/// asynchronous.
 ///
-/// A subclass-free seam between NIO's parts and our routes: `onHead` bounds a request's body before
-/// any of it is read, and may take the connection over (peer streams do).
+/// `onHead` limits a request's body before any of it is read, or takes over the connection, as peer
+/// streams do.
 final class HTTPExchange: ChannelInboundHandler {
     typealias InboundIn = HTTPServerRequestPart
     typealias OutboundOut = HTTPServerResponsePart
 
-    /// What becomes of a request when only its head is known.
+    /// How to handle a request, decided from its head.
     enum Reception {
         case readBody(limit: Int)
-        /// Answered at once; what the client still sends is not read.
+        /// Respond at once, without reading the body.
         case answer(HTTPAnswer)
-        /// The body goes elsewhere as it comes.
+        /// Stream the body to a receiver as it arrives.
         case stream(to: SnapshotReceiver)
-        /// The head is answered by somebody who writes a body without end.
+        /// The caller has taken over the connection and writes a streaming response.
         case takenOver
     }
 
@@ -33,7 +34,7 @@ final class HTTPExchange: ChannelInboundHandler {
     private var receiver: SnapshotReceiver?
     private var deadline: Scheduled<Void>?
 
-    /// A body of which nothing comes for so long is given up, as etcd does with its peers.
+    /// The connection is closed if a body stalls for this long, as etcd does with its peers.
     private static let patience = TimeAmount.seconds(5)
 
     init(
@@ -76,7 +77,8 @@ final class HTTPExchange: ChannelInboundHandler {
             awaitMore(context.channel)
         case .end:
             if let receiver {
-                // Nothing more is to come, however long the last write and the load take.
+                // The body is complete, so cancel the timeout: the last write and the load may be
+                // slow.
                 receiver.onReadable = nil
                 setReading(true, context.channel)
                 deadline?.cancel()
@@ -103,7 +105,7 @@ final class HTTPExchange: ChannelInboundHandler {
         awaitMore(channel)
     }
 
-    /// While a disk is slow, the sender has to wait.
+    /// Applies backpressure to the sender while the disk is slow.
     private func setReading(_ isReading: Bool, _ channel: any Channel) {
         guard channel.isActive, let options = channel.syncOptions else { return }
         if isReading { awaitMore(channel) } else { deadline?.cancel() }

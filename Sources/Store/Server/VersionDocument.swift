@@ -1,7 +1,7 @@
 package import Member
 
-/// What `/version` answers on both ports: `{"etcdserver":"3.5.0","etcdcluster":"3.5.0"}`, since 3.6
-/// with the schema's version behind it: `,"storage":"3.6.0"`.
+/// The `/version` response on both ports: `{"etcdserver":"3.5.0","etcdcluster":"3.5.0"}`. From 3.6
+/// on it also has the storage version: `,"storage":"3.6.0"`.
 package enum VersionDocument {
     package static func text(_ announced: AnnouncedVersion, _ member: Member) -> String {
         let cluster = member.membership.clusterVersion?.description ?? "not_decided"
@@ -12,13 +12,13 @@ package enum VersionDocument {
         return "{" + fields.map { "\"\($0)\":\"\($1)\"" }.joined(separator: ",") + "}"
     }
 
-    /// The `etcdcluster` of a peer's answer; nil as long as there is none.
+    /// The `etcdcluster` of a peer's response; nil while it is undecided.
     package static func clusterVersion(in body: [UInt8]) -> ServerVersion? {
         JSONText.plainString("etcdcluster", in: String(decoding: body, as: UTF8.self))
             .flatMap { ServerVersion($0) }
     }
 
-    /// The `etcdserver` of a peer's answer.
+    /// The `etcdserver` of a peer's response.
     package static func serverVersion(in body: [UInt8]) -> ServerVersion? {
         JSONText.plainString("etcdserver", in: String(decoding: body, as: UTF8.self))
             .flatMap { ServerVersion($0) }

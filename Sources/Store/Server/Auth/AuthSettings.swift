@@ -14,7 +14,7 @@ struct AuthSettings: Sendable {
     let bcryptCost: Int
     let warnings: [String]
 
-    /// Reads the JWT keys, so that a mistake is reported before the data directory is touched.
+    /// Also reads the JWT keys, so that errors are reported before the data directory is touched.
     init(_ flags: FlagParser, workingDirectory: String) throws(Fatal) {
         var warnings: [String] = []
         let seconds = UInt64(flags.value("auth-token-ttl")) ?? 0

@@ -18,7 +18,7 @@ final class Authenticator {
         case rootWithInternalErrors
     }
 
-    /// Who takes turns with others at work that is queued.
+    /// The unit of fairness for queued work.
     enum Party: Hashable {
         case user(String)
         case connection(SocketAddress?)
@@ -159,7 +159,7 @@ final class Authenticator {
         return String((0..<16).compactMap { _ in letters.randomElement(using: &random) })
     }
 
-    /// What the Authenticate entry holds of a secret.
+    /// The form of a secret that is stored in the Authenticate log entry.
     func loggedForm(of secret: String) -> String {
         secret.isEmpty || sharing.needsLoggedSecrets ? secret : SimpleToken.digest(of: secret)
     }

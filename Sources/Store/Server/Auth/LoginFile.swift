@@ -31,7 +31,7 @@ struct LoginFile: Sendable {
         guard let saved = LoginTable.decode(bytes) else {
             return logger.warning("ignored the saved logins: \(path) is damaged")
         }
-        // A clock that was set back must not add to a token's life.
+        // A clock that was set back must not extend a token's lifetime.
         let age = Int(clamping: (WallClock.milliseconds() - saved.time).magnitude)
         if !member.merge(saved.table, ageMilliseconds: age) {
             logger.info("ignored the saved logins: the cluster or its users have changed")

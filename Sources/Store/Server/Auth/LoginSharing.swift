@@ -22,9 +22,9 @@ final class LoginSharing {
     private var unsupported: Set<MemberID> = []
     /// The member that the fields below are about. Installing a snapshot replaces it.
     private weak var member: Member?
-    /// It may have skipped the logins up to this index.
+    /// The member may have missed logins up to this index.
     private var caughtUpAt: UInt64 = 0
-    /// The peers whose tables have covered those.
+    /// The peers whose merged tables cover `caughtUpAt`.
     private var merged: Set<MemberID> = []
     private var nextFetch: [MemberID: NIODeadline] = [:]
 
@@ -41,7 +41,7 @@ final class LoginSharing {
         }
     }
 
-    /// Some member can learn a token only from the secret in its log entry.
+    /// Whether some member can learn a token only from the secret in its log entry.
     var needsLoggedSecrets: Bool {
         loop.member.membership.members.contains { unsupported.contains($0.id) }
     }

@@ -2,7 +2,7 @@ import GRPC
 import NIOCore
 import NIOHTTP1
 
-/// What a connection to the client port becomes, and all those of one event loop together.
+/// Sets up and tracks the client connections of one event loop.
 final class ClientPort {
     /// What a listener serves.
     enum Role: Sendable {
@@ -22,7 +22,7 @@ final class ClientPort {
     private var channels: [ObjectIdentifier: any Channel] = [:]
     private var whenEmpty: (() -> Void)?
 
-    /// No route of HTTP/1.1 but the gateway's takes more.
+    /// The body limit for all HTTP/1.1 routes except the gateway's.
     static let maxBodyBytes = 64 << 10
 
     init(_ services: ClientServices, _ settings: Settings, eventLoop: any EventLoop) {
@@ -83,7 +83,7 @@ final class ClientPort {
         try channel.pipeline.syncOperations.addHandler(exchange)
     }
 
-    /// Lets calls that are open finish, takes no new ones; calls back when all have gone.
+    /// Rejects new calls and lets open ones finish. Calls back when all connections have closed.
     func drain(_ done: @escaping () -> Void) {
         for (id, channel) in channels {
             if let server = servers[id] {

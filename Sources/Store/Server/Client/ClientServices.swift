@@ -3,7 +3,7 @@ import Keyspace
 import Member
 import NIOCore
 
-/// What a member offers on its client ports. Confined to one event loop, where it also replies.
+/// The services on a member's client ports. Confined to one event loop, where it also replies.
 struct ClientServices {
     let router: any GRPCRouter
     /// Health, version and metrics.
@@ -15,7 +15,7 @@ struct ClientServices {
 }
 
 extension ClientServices {
-    /// The services themselves, on the member's loop.
+    /// Creates the real services, on the member's loop.
     init(_ calls: ServiceCalls, _ watches: WatchService, _ settings: Settings) {
         let loop = calls.loop
         let accounting = ClientAccounting(calls, watches)
@@ -72,6 +72,6 @@ extension GRPCServerConfiguration {
 }
 
 extension Settings {
-    /// As much more than a request as etcd allows for what goes around it.
+    /// The request limit plus etcd's allowance for gRPC overhead.
     var maxMessageBytes: Int { maxRequestBytes + (512 << 10) }
 }

@@ -6,7 +6,7 @@ import NIOHTTP1
 /// do TLS, HTTP and the JSON gateway, and relay the calls.
 final class ClientThreads: Sendable {
     let group: any EventLoopGroup
-    /// Everything that these loops ask of the member goes through it.
+    /// Carries all requests from these loops to the member.
     private let inbox: LoopInbox
     private let ports: [NIOLoopBoundBox<ClientPort?>]
     private let relays: NIOLoopBoundBox<[RelayServer]?>
@@ -56,7 +56,7 @@ final class ClientThreads: Sendable {
         }
     }
 
-    /// The member's services as another loop can use them.
+    /// Proxies for the member's services, for use on another loop.
     private static func relay(
         _ services: NIOLoopBound<ClientServices>,
         through inbox: LoopInbox,

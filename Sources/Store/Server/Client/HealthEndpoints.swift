@@ -3,11 +3,11 @@ import Keyspace
 import Member
 import NIOHTTP1
 
-/// What a member answers to HTTP/1.1 on its client port: its health, version and metrics.
+/// The health, version and metrics endpoints on the client port.
 ///
-/// `/health` is etcd's JSON; `/livez` and `/readyz` are 3.6's plain texts. A member is live when
-/// it can read its own state, and ready when it is a voter, its disk is not stalled, and a
-/// linearizable read succeeds.
+/// `/health` returns etcd's JSON; `/livez` and `/readyz` return plain text as in etcd 3.6. A member
+/// is live when it can read its own state, and ready when it is a voter, its disk is not stalled,
+/// and a linearizable read succeeds.
 final class HealthEndpoints {
     private let loop: MemberLoop
     private let announced: AnnouncedVersion
@@ -150,7 +150,7 @@ final class HealthEndpoints {
     }
 }
 
-/// The pairs behind the `?` of a URL, percent signs left as they are: all known values are words.
+/// A URL's query parameters. They are not percent-decoded, since all known values are plain words.
 struct Query {
     private let pairs: [(String, String)]
 

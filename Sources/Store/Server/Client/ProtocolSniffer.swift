@@ -1,6 +1,6 @@
 package import NIOCore
 
-/// Tells by the first octets of a connection whether its client speaks HTTP/2 (gRPC) or HTTP/1.1:
+/// Detects from a connection's first bytes whether the client speaks HTTP/2 (gRPC) or HTTP/1.1.
 /// HTTP/2 begins with `PRI * HTTP/2.0`, and no HTTP/1.1 method does.
 package final class ProtocolSniffer: ChannelInboundHandler, RemovableChannelHandler {
     package typealias InboundIn = ByteBuffer
@@ -16,15 +16,15 @@ package final class ProtocolSniffer: ChannelInboundHandler, RemovableChannelHand
     private var patience: Scheduled<Void>?
     private var isDone = false
 
-    /// How long a client may say nothing.
+    /// How long to wait for the first bytes.
     private static let patienceLimit = TimeAmount.seconds(30)
 
-    /// `install` adds the handlers of the protocol behind this one.
+    /// `install` adds the detected protocol's handlers after this one.
     package init(_ install: @escaping (Found, any Channel) throws -> Void) {
         self.install = install
     }
 
-    /// What the first octets are, or nil while they could still be either.
+    /// The detected protocol, or nil if more bytes are needed.
     package static func judge(_ bytes: some Sequence<UInt8>) -> Found? {
         var count = 0
         for (byte, expected) in zip(bytes, "PRI * HTTP/2.0".utf8) {

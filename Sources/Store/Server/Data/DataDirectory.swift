@@ -4,14 +4,14 @@ package import Storage
 
 /// The files of one member, held by one process at a time.
 ///
-///     <data-dir>/member/lock        flock: who holds it is the member
+///     <data-dir>/member/lock        flock, held by the running member
 ///     <data-dir>/member/wal/        the write-ahead log, etcd's format (or see `WALDirectory`)
 ///     <data-dir>/member/store/      the keyspace, LMDB (`Member.StoreDirectories`)
-///     <data-dir>/member/snapshot/   files of snapshots on their way; nothing of it is kept
+///     <data-dir>/member/snapshot/   snapshots in transit; emptied at startup
 ///     <data-dir>/member/logins      digests of simple tokens, between a stop and the next start
 ///     <data-dir>/member.etcd/       etcd's files from before a conversion (`Member.Conversion`)
-///     <data-dir>/identity.json      name and ids, for people and the operator (see `Identity`)
-///     <data-dir>/retired            a stamp: never start from here again
+///     <data-dir>/identity.json      name and IDs, for people and the operator (see `Identity`)
+///     <data-dir>/retired            marker file: no member may start from this directory
 package struct DataDirectory: Sendable {
     package let path: String
     private let disk: any Disk
@@ -20,12 +20,12 @@ package struct DataDirectory: Sendable {
     private var logLock: (any DiskLock)?
 
     package let log: String
-    /// The directory of all files but the stamps.
+    /// The directory that holds everything except the marker files.
     package var member: String { path + "/member" }
     package var snapshots: String { path + "/member/snapshot" }
     var logins: String { path + "/member/logins" }
 
-    /// Whether somebody has begun to use the directory, or has forbidden to.
+    /// Whether the directory has been used or retired.
     package static func exists(_ path: String, on disk: any Disk) throws(Fatal) -> Bool {
         do throws(DiskError) {
             if try disk.status(path + "/member") != nil { return true }
@@ -35,8 +35,8 @@ package struct DataDirectory: Sendable {
         }
     }
 
-    /// Makes what is missing and takes the lock. Refuses what is not this program's to use, before
-    /// anything in it is opened.
+    /// Creates missing directories and takes the lock. A retired directory, or one in upstream
+    /// etcd's format, is rejected before anything in it is opened.
     package init(
         claiming path: String,
         walDirectory: String? = nil,
@@ -48,8 +48,9 @@ package struct DataDirectory: Sendable {
         logLock = try WALDirectory(data: path, on: disk).claim(walDirectory)
     }
 
-    /// Takes the lock of a copy of somebody's data, to get the keys out of it. No member can start
-    /// from it any more, since what is done to it would contradict what other members hold.
+    /// Locks a copy of a member's data directory to extract its keys, and marks it retired. No
+    /// member may start from it afterwards, because its modified data would contradict the other
+    /// members'.
     package init(
         salvaging path: String,
         stamp: RetiredStamp,
@@ -135,7 +136,7 @@ package struct DataDirectory: Sendable {
         )
     }
 
-    /// Whether the log has been begun: then the flags about the initial cluster do not count.
+    /// Whether a WAL exists, in which case the `--initial-cluster*` flags are ignored.
     package func hasLog() throws(Fatal) -> Bool {
         do throws(DiskError) {
             return try WAL.exists(on: disk, directory: log)
@@ -144,7 +145,8 @@ package struct DataDirectory: Sendable {
         }
     }
 
-    /// Whether a start got so far that the member was stamped: its log has all it begins with.
+    /// Whether an earlier start wrote `identity.json`, which means that the WAL was fully
+    /// bootstrapped.
     package func isStamped() throws(Fatal) -> Bool {
         do throws(DiskError) {
             return try disk.status(path + "/identity.json") != nil
@@ -165,8 +167,8 @@ package struct DataDirectory: Sendable {
         }
     }
 
-    /// Compares the stamp of an earlier start with what the log says, then renews it. The log is
-    /// the truth; a stamp without its log, or of other ids, means that files were mixed up.
+    /// Checks `identity.json` against the identity in the WAL, then rewrites it. The WAL is
+    /// authoritative; different IDs mean that files from different members were mixed.
     package func stamp(_ identity: Identity) throws(Fatal) {
         let file = path + "/identity.json"
         do throws(DiskError) {
@@ -203,7 +205,7 @@ package struct DataDirectory: Sendable {
         }
     }
 
-    /// Refuses to begin anew where a member has lived whose log is gone.
+    /// Refuses to bootstrap in a directory whose member has run before but has lost its WAL.
     package func refuseLostLog() throws(Fatal) {
         guard try isStamped() else { return }
         throw Fatal(
@@ -216,7 +218,7 @@ package struct DataDirectory: Sendable {
         )
     }
 
-    /// Lets somebody else have it; for tests, where the process goes on.
+    /// Releases the locks. For tests, where the process keeps running.
     package func release() {
         logLock?.release()
         lock.release()

@@ -1,7 +1,8 @@
 package import EtcdProto
 
-/// Whose data a directory holds: `identity.json`, a readable copy of what the log's metadata says.
-/// Its text: `{"name":"a","member_id":"8e9e05c5","cluster_id":"cdf81819","auth":"supported"}`.
+/// The contents of `identity.json`, a readable copy of the WAL metadata that identifies the
+/// directory's member. For example:
+/// `{"name":"a","member_id":"8e9e05c5","cluster_id":"cdf81819","auth":"supported"}`.
 package struct Identity: Hashable, Sendable {
     package let name: String
     package let memberID: MemberID
@@ -36,7 +37,7 @@ package struct Identity: Hashable, Sendable {
         JSONText.plainString("auth", in: json) == nil
     }
 
-    /// Names may change; ids may not.
+    /// Compares only the IDs, because names may change.
     package func isOther(than identity: Identity) -> Bool {
         memberID != identity.memberID || clusterID != identity.clusterID
     }

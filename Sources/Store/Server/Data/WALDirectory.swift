@@ -17,7 +17,7 @@ package struct WALDirectory {
         self.disk = disk
     }
 
-    /// The absolute path in `--wal-dir`; nil if it is absent or names the usual place.
+    /// The absolute path in `--wal-dir`; nil if it is absent or names the default location.
     package static func path(
         _ flags: FlagParser,
         data: String,
@@ -49,9 +49,9 @@ package struct WALDirectory {
     }
 
     /// Checks that the member's WAL is where the flag says, or has yet to be created, and records
-    /// the place. Returns the lock of a dedicated directory.
+    /// its location. Returns the lock of a dedicated directory.
     ///
-    /// - Parameter wanted: Nil for the usual place.
+    /// - Parameter wanted: Nil for the default location.
     func claim(_ wanted: String?) throws(Fatal) -> (any DiskLock)? {
         let recorded = try onDisk { () throws(DiskError) in
             try WALDirectoryRecord.read(in: member, on: disk)
@@ -80,7 +80,8 @@ package struct WALDirectory {
         return lock
     }
 
-    /// A member that has run knows its IDs. Before that, only the recorded directory is its own.
+    /// Once a member has run, the WAL must match its IDs. Before that, only the recorded directory
+    /// is accepted.
     private func refuseForeignLog(in path: String, stamp: String?, recorded: String?) throws(Fatal)
     {
         guard let own = stamp.flatMap({ Identity(json: $0) }) else {

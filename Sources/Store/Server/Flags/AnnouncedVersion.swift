@@ -1,15 +1,14 @@
 package import Member
 
-/// The etcd version this member says it is, capped by `--compatibility`.
+/// The etcd version that this member advertises, selected by `--compatibility`.
 ///
-/// Clients see the number of the chosen level. Peers never see less than 3.5, since this member
-/// proposes membership attributes in 3.5's form and refuses older peers: at level 3.4 the two
-/// numbers differ.
+/// Clients see the chosen version. Peers never see less than 3.5, since this member proposes
+/// membership attributes in 3.5's format and refuses older peers. The two differ only at level 3.4.
 package struct AnnouncedVersion: Hashable, Sendable {
     package let client: ServerVersion
     package let peer: ServerVersion
 
-    /// The oldest cluster a peer may be part of.
+    /// The oldest cluster version that a peer may have.
     package static let minimumCluster = ServerVersion(major: 3, minor: 5, patch: 0)
 
     /// `level` is `3.4`, `3.5`, `3.6` or `3.7`.

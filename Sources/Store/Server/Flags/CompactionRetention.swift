@@ -1,10 +1,10 @@
 package import Member
 
-/// `--auto-compaction-mode` and `--auto-compaction-retention` as etcd reads them: a bare number is
-/// hours or revisions, anything else is a duration. (In the mode `revision` a duration counts as
-/// its nanoseconds, as it does there.)
+/// Parses `--auto-compaction-mode` and `--auto-compaction-retention` as etcd does: a bare number
+/// means hours or revisions, and anything else is a duration. As in etcd, a duration in `revision`
+/// mode counts as its number of nanoseconds.
 package enum CompactionRetention {
-    /// Nil: nothing is compacted automatically.
+    /// Nil if auto compaction is off.
     package static func policy(
         mode: String,
         retention: String

@@ -1,4 +1,4 @@
-/// What `--feature-gates` turns on or off, and 3.5's flags of the same features.
+/// The settings of `--feature-gates`, and of the equivalent etcd 3.5 flags.
 struct FeatureGates {
     private enum Stage: String {
         case alpha = "ALPHA"
@@ -8,13 +8,13 @@ struct FeatureGates {
     private struct Gate {
         let name: String
         let stage: Stage
-        /// 3.5's flag, where it is more than a name without effect here.
+        /// The equivalent etcd 3.5 flag, if it has an effect here.
         var oldFlag: String?
-        /// Whether it changes anything here.
+        /// Whether etcd-member implements the gate.
         var hasEffect = false
     }
 
-    /// etcd's, up to 3.7.
+    /// etcd's feature gates, up to 3.7.
     private static let known: [Gate] = [
         Gate(
             name: "CompactHashCheck",
@@ -65,7 +65,7 @@ struct FeatureGates {
         }
     }
 
-    /// Whether a feature is on; those of a stage are by `AllAlpha` and `AllBeta`.
+    /// Whether a gate is on. `AllAlpha` and `AllBeta` set the default for their stage.
     func isOn(_ name: String) -> Bool {
         guard let gate = Self.known.first(where: { $0.name == name }) else { return false }
         switch gate.stage {

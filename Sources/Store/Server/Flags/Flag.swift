@@ -1,9 +1,9 @@
-/// One of etcd's command-line flags as this program knows it.
+/// The definition of one command-line flag.
 package struct Flag: Sendable {
-    /// What a value must look like.
+    /// The syntax of the value.
     package enum Kind: Sendable {
         case text
-        /// `true` and `false` in the spellings of Go's `strconv.ParseBool`; alone it means true.
+        /// Any spelling that Go's `strconv.ParseBool` accepts; the flag alone means true.
         case boolean
         case unsigned
         case signed
@@ -14,12 +14,12 @@ package struct Flag: Sendable {
         case oneOf([String])
     }
 
-    /// What giving the flag does here.
+    /// How etcd-member treats the flag.
     package enum Effect: Sendable {
         case supported
-        /// Taken so that existing manifests work; it changes nothing in this program.
+        /// Accepted so that existing manifests work, but ignored.
         case none
-        /// Its behaviour is missing, so values other than these (and the default) are refused.
+        /// Not implemented, so values other than these and the default are rejected.
         case refused(unless: [String], because: String)
     }
 
@@ -29,7 +29,7 @@ package struct Flag: Sendable {
     package let effect: Effect
     /// One sentence for `--help`.
     package let meaning: String
-    /// Its name of one letter, if it has one.
+    /// The one-letter name, if any.
     package let shorthand: String?
 
     package init(

@@ -1,13 +1,13 @@
-/// What the command line and the environment say, before anything is understood of it.
+/// The raw flag values from the command line and the environment.
 package struct FlagParser {
     /// Given values by flag name; flags not given are absent.
     package private(set) var values: [String: String] = [:]
-    /// Lines to log once there is a log: unknown variables, flags without effect.
+    /// Messages to log once logging is set up: unknown variables and flags without effect.
     package private(set) var warnings: [String] = []
-    /// What is not a flag nor a flag's value, where a command takes such.
+    /// Positional arguments, for commands that take them.
     package private(set) var operands: [String] = []
-    /// What `--client-threads=auto` stands for, if not the number that suits the cores. Unlike an
-    /// `ETCD_` variable it yields to the flag, so operators and agents can pass it to members.
+    /// Overrides the core-based default of `--client-threads=auto`. Unlike an `ETCD_` variable it
+    /// does not conflict with the flag, so operators and agents can pass it to members.
     let autoClientThreads: String?
     private let table: [Flag]
     private var file: ConfigFile?

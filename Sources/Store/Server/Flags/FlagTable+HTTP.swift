@@ -12,7 +12,7 @@ extension FlagTable {
     ]
 }
 
-/// What the client port serves over HTTP, and to which pages and host names.
+/// The HTTP settings of the client port: the JSON gateway, CORS origins and allowed host names.
 struct HTTPSettings: Sendable {
     let servesGateway: Bool
     /// Nil allows all.

@@ -1,4 +1,4 @@
-/// Flags whose behaviour is missing: only the value that asks for nothing is taken.
+/// Flags for unimplemented features. Only the value that leaves the feature off is accepted.
 extension FlagTable {
     static let missing: [Flag] =
         tls + discovery

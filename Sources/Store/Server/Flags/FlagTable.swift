@@ -1,12 +1,11 @@
 import PlainText
 
-/// Every flag of etcd 3.4 to 3.7, and our own, with what it does here.
+/// Every flag of etcd 3.4 to 3.7, plus our own.
 package enum FlagTable {
     package static let all: [Flag] =
         member + ports + limits + clustering + history + features + auth + observing + clientHTTP
         + files + missing + inert
 
-    /// Finds a flag by its exact name.
     package static func flag(named name: String) -> Flag? {
         all.first { $0.name == name }
     }

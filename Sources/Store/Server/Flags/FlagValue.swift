@@ -1,6 +1,6 @@
 import GRPC
 
-/// Readers of single flag values, in Go's spellings.
+/// Parsers for flag values in Go's syntax.
 enum FlagValue {
     /// Go's `strconv.ParseBool`.
     static func boolean(_ text: String) -> Bool? {
@@ -48,7 +48,7 @@ enum FlagValue {
         "ns": 1, "us": 1e3, "µs": 1e3, "ms": 1e6, "s": 1e9, "m": 60e9, "h": 3_600e9,
     ]
 
-    /// Whether a value has the form its flag asks for; otherwise what was expected.
+    /// Nil if the value is valid for its kind; otherwise a description of the expected syntax.
     static func mismatch(_ text: String, _ kind: Flag.Kind) -> String? {
         switch kind {
         case .text: nil
@@ -56,7 +56,7 @@ enum FlagValue {
         case .unsigned: UInt64(text) == nil ? "a non-negative integer" : nil
         case .signed: Int64(text) == nil ? "an integer" : nil
         case .duration: nanoseconds(text) == nil ? "a duration such as 100ms or 1h30m" : nil
-        case .urls: nil  // read with its own errors, etcd's
+        case .urls: nil  // validated later, with etcd's error messages
         case .oneOf(let words):
             words.contains(text) ? nil : "one of " + words.joined(separator: ", ")
         }

@@ -1,8 +1,8 @@
 import DiskIO
 import Glibc
 
-/// Reads a file that a flag names, to its end. `Disk` goes by a file's size, and so would find a
-/// pipe empty.
+/// Reads a file named by a flag until EOF. `Disk` relies on the file size, so it would see a pipe
+/// as empty.
 func readInputFile(_ path: String, maxSize: Int) throws(DiskError) -> [UInt8] {
     let descriptor = unsafe open(path, O_RDONLY | O_CLOEXEC)
     guard descriptor >= 0 else { throw DiskError(errno: errno, "open", path) }

@@ -10,7 +10,7 @@ package struct ListenURL: Hashable, Sendable, CustomStringConvertible {
     package let address: Address
     /// The scheme is `https` or `unixs`.
     package let usesTLS: Bool
-    /// As the user wrote it: it is published and compared letter by letter.
+    /// The URL as the user wrote it; it is published and compared verbatim.
     package let description: String
 
     var isUnix: Bool {
@@ -39,7 +39,7 @@ package struct ListenURL: Hashable, Sendable, CustomStringConvertible {
         !authority.contains("/") && Self.split(authority) != nil
     }
 
-    /// Reads one URL; the error is etcd's words about it.
+    /// Parses one URL, with etcd's error messages.
     package init(_ text: String, flag: String) throws(Fatal) {
         func wrong(_ why: String) -> Fatal {
             Fatal(.configuration, "--\(flag): \(why)", remedy: "use the form http://host:port")

@@ -1,7 +1,7 @@
 package import Logging
 package import Member
 
-/// What a member was told to be: the flags, understood and checked against each other.
+/// A member's configuration: the parsed and validated flags.
 package struct Settings: Sendable {
     package var name: String
     /// Absolute.
@@ -17,14 +17,15 @@ package struct Settings: Sendable {
     /// As given, in etcd's form `name=url,name=url`.
     package var initialCluster: String
     package var initialClusterToken: String
-    /// Joining an existing cluster, not starting a new one.
+    /// `--initial-cluster-state=existing`.
     package var joinsExisting: Bool
-    /// This member is all that is left of the cluster.
+    /// `--force-new-cluster`.
     package var forcesNewCluster: Bool
 
     package var heartbeatMilliseconds: Int
     package var electionMilliseconds: Int
-    /// After so long clients are promised to be served, even if by reads of the local state only.
+    /// How long to wait for the cluster before reporting readiness anyway, even if only
+    /// serializable reads work.
     package var readyNanoseconds: Int64
     package var snapshotCount: UInt64
     /// Nil leaves the amount to the member, which also considers the size of the entries.
@@ -43,7 +44,7 @@ package struct Settings: Sendable {
     package var autoCompaction: AutoCompaction.Policy?
     package var compactionBatchLimit: Int
     package var initialCorruptCheck: Bool
-    /// Between two comparisons of the members' data; 0 is never.
+    /// The interval between corruption checks; 0 disables them.
     package var corruptCheckNanoseconds: Int64
     /// Whether checksums at compactions are compared between members.
     package var compactHashCheck: Bool
@@ -57,7 +58,7 @@ package struct Settings: Sendable {
     /// A command or a read that takes longer is logged.
     package var slowApplyNanoseconds: Int64
     package var writeLogPrefixes: [[UInt8]]
-    /// The backend is defragmented at start if that frees so much; 0 is never.
+    /// Defragment at startup if that frees at least this many bytes; 0 disables it.
     package var bootstrapDefragBytes: Int64
     var gates: FeatureGates
     package var leaseCheckpoint: Bool
@@ -66,18 +67,18 @@ package struct Settings: Sendable {
 
     package var logLevel: Logger.Level
     package var logOutputs: [LogOutput]
-    /// Absolute; nil if the WAL is in its usual place in the data directory.
+    /// Absolute; nil if the WAL is in its default location in the data directory.
     package var walDirectory: String?
     package var skipsSyncs: Bool
     package var announced: AnnouncedVersion
     /// Lines to log at start.
     package var warnings: [String]
-    /// Who waits for the word that the member serves; of the environment, not of the flags.
+    /// The init system to notify of readiness. Comes from the environment, not from a flag.
     var initDaemon: InitDaemon?
 }
 
 extension Settings {
-    /// Understands the flags; `workingDirectory` completes a relative `--data-dir`.
+    /// Parses the flags. A relative `--data-dir` is resolved against `workingDirectory`.
     package init(_ flags: FlagParser, workingDirectory: String) throws(Fatal) {
         name = flags.value("name")
         let directory = flags.nonEmpty("data-dir") ?? flags.value("name") + ".etcd"
@@ -122,7 +123,7 @@ extension Settings {
             retention: flags.value("auto-compaction-retention")
         )
         let batchLimit = try flags.value(ofBothNames: "compaction-batch-limit")
-        // etcd takes 0 (and less) for its default.
+        // As in etcd, 0 or less selects the default.
         compactionBatchLimit = Int(batchLimit).flatMap { $0 > 0 ? $0 : nil } ?? 1_000
         gates = try FeatureGates(flags)
         initialCorruptCheck = gates.isOn("InitialCorruptCheck")
@@ -170,7 +171,7 @@ extension Settings {
     private static let usualWatchProgress: Int64 = 600_000_000_000
     private static let leastWatchProgress: Int64 = 100_000_000
 
-    /// etcd's own checks, in its order and nearly in its words.
+    /// etcd's validation, in the same order and with nearly the same messages.
     private func check(_ flags: FlagParser) throws(Fatal) {
         try checkBindable(listenPeerURLs)
         try checkBindable(listenClientURLs)
@@ -256,7 +257,7 @@ extension FlagParser {
         try ListenURL.list(value(name), flag: name)
     }
 
-    /// Flags of this kind were read once already, so a mismatch here is only a number too large.
+    /// The syntax is already validated, so this fails only for a number that is too large.
     fileprivate func count(_ name: String) throws(Fatal) -> Int {
         guard let number = Int(value(name)), number <= Int(UInt32.max) else {
             throw Fatal(
@@ -284,7 +285,7 @@ extension FlagParser {
         return given > 0 ? given : fallback ?? 0
     }
 
-    /// Which of the two names is given.
+    /// The name under which the flag was given: with or without `experimental-`.
     fileprivate func name(ofBothNames new: String) throws(Fatal) -> String {
         let old = "experimental-" + new
         if isGiven(new), isGiven(old), value(new) != value(old) {

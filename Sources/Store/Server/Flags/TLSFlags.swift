@@ -47,7 +47,7 @@ struct TLSFlags: Sendable {
         try readVerification(flags)
     }
 
-    /// Completes auto-TLS with its files.
+    /// Sets the self-signed certificate and key for auto-TLS.
     mutating func useSelfSigned(certificate: String, key: String) {
         accepting.certificate = .file(certificate)
         accepting.key = .file(key)

@@ -1,6 +1,6 @@
-/// JSON made by hand: the few small documents of a member need no encoder.
+/// Minimal JSON helpers. A member's few small documents do not need an encoder.
 package enum JSONText {
-    /// A string with its quotes, control characters and quotes escaped.
+    /// A quoted and escaped JSON string.
     package static func string(_ text: String) -> String {
         var out = "\""
         for scalar in text.unicodeScalars {
@@ -19,8 +19,8 @@ package enum JSONText {
         return out + "\""
     }
 
-    /// The string of a key in a flat document, as long as it needs no escapes: for the few
-    /// documents of our own whose values are numbers, names and versions.
+    /// The string value of a key in a flat document. Escapes are not supported, so use it only for
+    /// our own documents of numbers, names and versions.
     package static func plainString(_ key: String, in document: String) -> String? {
         let text = document.filter { $0 != " " && $0 != "\n" && $0 != "\t" && $0 != "\r" }
         guard let start = text.firstRange(of: "\"\(key)\":\"") else { return nil }

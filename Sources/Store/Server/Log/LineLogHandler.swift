@@ -29,7 +29,7 @@ package struct LineLogHandler: LogHandler {
         write(bytes: line.utf8.count, level: level) { [line] }
     }
 
-    /// Queues lines that are made on the log's thread.
+    /// Queues lines to be formatted on the log thread.
     func write(
         lines count: Int = 1,
         bytes: Int,
@@ -92,7 +92,7 @@ package struct LineLogHandler: LogHandler {
         return line
     }
 
-    /// The level of a name of `--log-level`.
+    /// Parses a `--log-level` value.
     package static func level(named name: String) throws(Fatal) -> Logger.Level {
         switch name.lowercased() {
         case "debug": return .debug

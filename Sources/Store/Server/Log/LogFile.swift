@@ -43,7 +43,8 @@ final class LogFile: Sendable {
         }
     }
 
-    /// After a failure, lines go on into the open file, and rotation is retried a full size later.
+    /// After a failure, logging continues in the open file, and rotation is retried after another
+    /// `maxBytes`.
     private func rotate(_ current: inout State, by rotation: LogRotation) {
         let disk = FileDisk()
         let now = max(WallClock.milliseconds(), current.rotatedAt + 1)

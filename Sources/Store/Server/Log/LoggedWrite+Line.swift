@@ -19,7 +19,7 @@ extension LoggedWrite {
         return line + ",\"revision\":\(revision)}\n"
     }
 
-    /// About the length of the line.
+    /// Approximate length of the line.
     var size: Int {
         guard case .deleteRange(let end, _, let keys) = operation else { return 160 + key.count }
         return keys.reduce(160 + key.count + end.count) { $0 + $1.count }

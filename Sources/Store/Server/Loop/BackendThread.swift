@@ -3,7 +3,7 @@ import Keyspace
 import NIOCore
 import NIOPosix
 
-/// The thread on which batches are committed, one after the other, and files defragmented.
+/// The thread that commits batches in order and defragments the backend.
 final class BackendThread: Sendable {
     private let pool = NIOThreadPool(numberOfThreads: 1)
     let backend: any Backend
@@ -47,8 +47,8 @@ final class BackendThread: Sendable {
         }
     }
 
-    /// Waits for the commit that is under way, if any. The event loop may still read from the
-    /// backend, and closes it.
+    /// Waits for any commit in progress. The event loop may still read from the backend, and is
+    /// responsible for closing it.
     func stop() async {
         do {
             try await pool.shutdownGracefully()

@@ -4,7 +4,7 @@ import Member
 
 /// The checksums of the last compactions, to be compared with other members'.
 struct CompactionHashes {
-    /// In order of revisions; as many as etcd keeps.
+    /// Sorted by revision. Keeps as many as etcd does.
     private(set) var all: [KeyspaceHash] = []
     var isUnderWay = false
     private static let most = 10
@@ -21,7 +21,8 @@ struct CompactionHashes {
 }
 
 extension MemberLoop {
-    /// Begins the checksum of a compaction that has been ordered: its rows wait for that.
+    /// Starts hashing the next scheduled compaction, which deletes no rows until the hash has its
+    /// view.
     func hashCompaction() {
         let keyspace = member.keyspace
         guard !compactionHashes.isUnderWay, let due = keyspace.compactionToHash else { return }
@@ -34,7 +35,7 @@ extension MemberLoop {
             compactionHashes.isUnderWay = false
             views.release()
         }
-        // A snapshot has taken the place of the keyspace.
+        // A snapshot has replaced the keyspace.
         guard hash.keyspace === member.keyspace else { return end() }
         let job: HashJob?
         do throws(EtcdError) {
@@ -56,7 +57,7 @@ extension MemberLoop {
             )
             self.wake()
         }
-        // The view is open: now rows may go.
+        // The view is open, so the compaction may now delete rows.
         hash.keyspace.compactionHashBegan()
         wake()
     }

@@ -12,12 +12,13 @@ final class CorruptionMonitor {
     private let compactionInterval: TimeAmount
     private var isChecking = false
     private var isCheckingCompactions = false
-    /// Up to which all members had the same at compactions.
+    /// The newest compaction revision at which all members' hashes matched.
     private var verifiedRevision: Int64 = 0
 
     /// - Parameters:
-    ///   - interval: between two comparisons while this member leads; zero is never.
-    ///   - compactionInterval: the same for what members had at compactions.
+    ///   - interval: The time between corruption checks while this member leads; zero disables
+    /// them.
+    ///   - compactionInterval: The time between compaction hash checks; zero disables them.
     init(_ loop: MemberLoop, interval: TimeAmount, compactionInterval: TimeAmount) {
         self.loop = loop
         self.interval = interval
@@ -47,9 +48,10 @@ final class CorruptionMonitor {
         }
     }
 
-    // MARK: While it leads
+    // MARK: Periodic check
 
-    /// Looks at the own data before and after the others', because entries are applied meanwhile.
+    /// Hashes the local data both before and after asking the peers, because entries are applied
+    /// meanwhile.
     private func check(_ done: @escaping (EtcdError?) -> Void) {
         loop.hashKV(at: 0) { result in
             guard case .success(let first) = result else { return done(result.error) }
@@ -94,7 +96,7 @@ final class CorruptionMonitor {
         loop.wake()
     }
 
-    // MARK: At compactions
+    // MARK: Compaction hash check
 
     private func scheduleCompactionCheck() {
         loop.eventLoop.assumeIsolated().scheduleTask(in: compactionInterval) {
@@ -111,7 +113,7 @@ final class CorruptionMonitor {
         }
     }
 
-    /// From the newest to the oldest, until all members have one that can be compared.
+    /// Compares compaction hashes from newest to oldest, until one is available from all members.
     private func compare(_ hashes: ArraySlice<KeyspaceHash>) {
         let member = loop.member
         guard let hash = hashes.last, member.membership.members.count > 1 else {
@@ -143,10 +145,10 @@ final class CorruptionMonitor {
         }
     }
 
-    // MARK: Before it serves
+    // MARK: Initial check
 
-    /// The others whose data at this member's revision differ from its own. Those that do not
-    /// answer, or have compacted otherwise, say nothing.
+    /// The peers whose hash at this member's revision differs from its own. Peers that do not
+    /// respond, or have a different compact revision, are ignored.
     func differingPeers() -> EventLoopFuture<[MemberID]> {
         let promise = loop.eventLoop.makePromise(of: [MemberID].self)
         let own: KeyspaceHash
@@ -166,9 +168,9 @@ final class CorruptionMonitor {
         return promise.futureResult
     }
 
-    // MARK: Asking
+    // MARK: Fetching hashes
 
-    /// Asks all others for the checksum of a revision; who does not answer is left out.
+    /// Fetches the hash at a revision from all peers, omitting those that do not respond.
     private func askPeers(
         _ revision: Int64,
         _ done: @escaping ([(id: MemberID, answer: PeerHash)]) -> Void

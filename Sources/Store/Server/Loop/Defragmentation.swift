@@ -1,17 +1,18 @@
 import Keyspace
 
-/// What is known of defragmenting the backend: who asked for it, and what has to wait for its end.
+/// The state of backend defragmentation: the waiting callers and the deferred commit.
 struct Defragmentation {
     typealias Reply = (Result<Void, EtcdError>) -> Void
 
-    /// The first one's is under way; each has one of his own, as each asked at another time.
+    /// The first caller's run is in progress. Each caller gets its own run, since they asked at
+    /// different times.
     var callers: [Reply] = []
-    /// Nothing may be committed between the copy and its adoption.
+    /// Nothing may be committed between writing the copy and switching to it.
     var isCopying = false
-    /// The one batch that the member gave for commit meanwhile.
+    /// The batch whose commit is deferred until the copy is in place.
     private(set) var heldBatch: WriteBatch?
 
-    /// Whether a batch has to wait; then it is kept here.
+    /// Defers the batch and returns true if a copy is in progress.
     mutating func holds(_ batch: WriteBatch) -> Bool {
         guard isCopying else { return false }
         heldBatch = batch

@@ -4,21 +4,19 @@ import Member
 import NIOCore
 import NIOPosix
 
-// Work on the whole of the backend: the loop keeps the order, other threads do it.
-
 // MARK: - Flushing
 extension MemberLoop {
-    /// Brings into the backend what is applied now; calls back when it is there, or when the member
-    /// has come to its end before.
+    /// Commits everything applied so far to the backend. Calls back when it is durable, or when the
+    /// member stops first.
     func flushBackend(_ done: @escaping () -> Void) {
         guard !isIdle, member.keyspace.pendingOperations > 0 || isBackendBusy else { return done() }
-        // What a commit under way does not have needs a second one.
+        // A commit in progress may lack the latest writes, so wait for a second one.
         flushes.append((isBackendBusy ? 2 : 1, done))
         isBackendDue = true
         wake()
     }
 
-    /// A commit is over.
+    /// Call after each commit.
     func answerFlushes() {
         guard !flushes.isEmpty else { return }
         let isEmpty = member.keyspace.pendingOperations == 0
@@ -28,7 +26,7 @@ extension MemberLoop {
         for flush in waiting where flush.commits <= 0 || isEmpty { flush.done() }
     }
 
-    /// The member has stopped, or was opened anew: nothing that was under way will be finished.
+    /// Ends all pending maintenance, because the member has stopped or was reopened.
     func dropMaintenance() {
         let dropped = (flushes, defragmentation.callers, compactionWaiters)
         flushes = []
@@ -42,13 +40,13 @@ extension MemberLoop {
 
 // MARK: - Compaction
 extension MemberLoop {
-    /// Calls back when all rows of a compaction that is applied are gone, durably.
+    /// Calls back once the rows of an applied compaction are durably deleted.
     func awaitCompaction(_ revision: Int64, _ done: @escaping () -> Void) {
         compactionWaiters.append((revision, done))
         wake()
     }
 
-    /// Says of each compaction once that its rows are gone.
+    /// Logs each finished compaction once.
     private func noteCompaction(to finished: Int64) {
         defer { notedCompaction = finished }
         guard let notedCompaction, finished > notedCompaction else { return }
@@ -71,8 +69,8 @@ extension MemberLoop {
 
 // MARK: - Defragmentation
 extension MemberLoop {
-    /// Gives unused space of the backend back. Reads and writes go on meanwhile; only commits
-    /// wait, up to what may be pending.
+    /// Frees the backend's unused space. Reads and writes continue; only commits wait, until the
+    /// limit on pending writes is reached.
     func defragment(_ done: @escaping Defragmentation.Reply) {
         guard !isIdle else { return done(.failure(.stopped)) }
         defragmentation.callers.append(done)
@@ -92,7 +90,7 @@ extension MemberLoop {
             self.backend.copy { result in
                 loop.eventLoop.execute {
                     let (loop, member) = loop.value
-                    // Else the files were closed meanwhile, and the callers know it.
+                    // If the backend was closed meanwhile, the callers have already been failed.
                     guard !loop.isIdle, member === loop.member else { return }
                     loop.adoptCopy(result)
                 }
@@ -105,7 +103,7 @@ extension MemberLoop {
         switch copied {
         case .success:
             do throws(BackendError) {
-                // Freeing a large file takes seconds, so another thread is the last to hold it.
+                // Freeing a large file takes seconds, so drop its last reference on another thread.
                 let oldFile = try backend.backend.openView()
                 defer { NIOThreadPool.singleton.submit { _ in oldFile.close() } }
                 try backend.backend.adoptCompactCopy()
@@ -128,11 +126,11 @@ extension MemberLoop {
 
 // MARK: - Checksums
 extension MemberLoop {
-    /// Keys that are looked at before others get a turn.
+    /// Keys to visit before yielding to other work.
     static let keysPerSlice = 1_000
 
-    /// The checksum of a revision: keys are looked at here, some at a time; rows are added up on
-    /// another thread.
+    /// Hashes the keyspace at a revision. The index is walked in slices on this loop, and the rows
+    /// are hashed on another thread.
     func hashKV(at revision: Int64, _ done: @escaping (Result<KeyspaceHash, EtcdError>) -> Void) {
         if let known = compactionHashes[revision] { return done(.success(known)) }
         let hasSlot = views.take {
@@ -164,7 +162,7 @@ extension MemberLoop {
         at revision: Int64,
         _ done: @escaping (Result<KeyspaceHash, EtcdError>) -> Void
     ) {
-        // A snapshot has taken the place of the keyspace.
+        // A snapshot has replaced the keyspace.
         guard hash.keyspace === member.keyspace else { return beginHash(at: revision, done) }
         let job: HashJob?
         do throws(EtcdError) {
@@ -176,7 +174,7 @@ extension MemberLoop {
         readView({ view throws(BackendError) in try job.run(on: view) }, done)
     }
 
-    /// The checksum of everything that is applied now.
+    /// Hashes the entire store, including everything applied so far.
     func hashStore(_ done: @escaping (Result<(hash: UInt32, revision: Int64), EtcdError>) -> Void) {
         let hasSlot = views.take {
             self.flushBackend {
@@ -215,13 +213,13 @@ extension MemberLoop {
             case .success(.failure(let error)):
                 done(.failure(.stopped))
                 self.fail(.backend(error))
-            case .failure: done(.failure(.stopped))  // the process ends
+            case .failure: done(.failure(.stopped))  // the process is exiting
             }
         }
     }
 }
 
-/// A walk that grows while closures hold it.
+/// A reference to a `HashWalk`, so that closures can advance it.
 final class HashInSlices {
     var walk: HashWalk
     let keyspace: Keyspace
@@ -233,7 +231,7 @@ final class HashInSlices {
 }
 
 extension EtcdError {
-    /// gRPC's code for what a server's Go error says without one: unknown.
+    /// Uses gRPC's Unknown code, as etcd does for a plain Go error.
     fileprivate static func defragmentation(_ error: BackendError) -> EtcdError {
         EtcdError(code: 2, message: "\(error)")
     }

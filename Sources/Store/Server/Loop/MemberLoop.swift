@@ -6,28 +6,27 @@ import NIOCore
 import Raft
 import Storage
 
-/// One event loop that owns one member: everything that happens to the member happens here, as
-/// plain synchronous calls.
+/// The event loop that owns a member and makes all calls into it, synchronously.
 ///
-/// Inputs (requests, peers' messages, disks that are done, ticks) go into the member at once; one
-/// turn is taken for all inputs of one pass of the event loop over its sockets, so that a burst of
-/// requests becomes one proposal, one write and one sync.
+/// Inputs (requests, peer messages, disk completions, ticks) go to the member at once. One turn
+/// then processes all inputs from one poll of the sockets, so a burst of requests becomes one
+/// proposal, one write and one sync.
 final class MemberLoop {
     let eventLoop: any EventLoop
     private(set) var replica: Replica
     let logger: Logger
     private(set) var transport: PeerTransport
-    /// Where snapshots lie while they are sent or received.
+    /// Holds snapshot files while they are sent or received.
     let spool: SnapshotSpool
     let installer: SnapshotInstaller
     private let heartbeat: TimeAmount
-    /// Ends the process: nothing of the member may go on.
+    /// Terminates the process.
     private let onFatal: (Fatal) -> Void
     /// Called once, when the member serves for the first time.
     var onReady: (() -> Void)?
-    /// Told of what each turn did to keys, before reads of that turn and before anything is sent.
+    /// Called with each turn's key changes, before that turn's reads run or its messages are sent.
     var onChanges: (([[Change]]) -> Void)?
-    /// Told of `Turn.earlyChanges`, after those.
+    /// Called with `Turn.earlyChanges`, after `onChanges`.
     var onEarlyChanges: (([Change]) -> Void)?
     /// Called before `onChanges`, after a turn that changed users or roles.
     var onAuthChanged: (() -> Void)?
@@ -35,7 +34,7 @@ final class MemberLoop {
     var onLoggedWrites: (([LoggedWrite]) -> Void)?
     /// Called at each tick while the member is behind because of its disk.
     var onBehind: (() -> Void)?
-    /// Told when the member was opened anew: its keyspace is another one.
+    /// Called after the member is reopened with a new keyspace.
     var onReopened: (() -> Void)?
     /// Called once, shortly before a removed member exits.
     var onRemoved: (() -> Void)?
@@ -47,33 +46,32 @@ final class MemberLoop {
     private var hasPostponedTick = false
     private var nextExtraHeartbeat = NIODeadline.now()
     private var memory = MemoryRelease()
-    /// Left out since the last tick.
+    /// Ticks skipped since the last one.
     private var missedTicks = 0
     private(set) var lateHeartbeats = 0
     private(set) var compactionTimings = CompactionTimings()
     private var backendTimer: Scheduled<Void>?
     var isBackendDue = false
 
-    /// A commit of the backend is under way.
     private(set) var isCommitting = false
     private var leaderWaiters: [UInt64: (id: MemberID?, done: (Bool) -> Void)] = [:]
     private var nextLeaderWaiter: UInt64 = 0
     private let leaderRequests = LeaderRequests()
-    /// Those who wait for what is applied to be in the backend, and for how many commits.
+    /// Callers of `flushBackend`, and the number of commits that each still waits for.
     var flushes: [(commits: Int, done: () -> Void)] = []
     let views = ViewSlots()
-    /// Files of snapshots for clients.
+    /// Limits the concurrent snapshots for clients.
     let snapshotFiles = ViewSlots()
     var compactionHashes = CompactionHashes()
     var defragmentation = Defragmentation()
-    /// The compaction that was finished last; nil before the first turn.
+    /// The last finished compaction that was seen; nil before the first turn.
     var notedCompaction: Int64?
-    /// Those who wait until the rows below a compacted revision are gone.
+    /// Callers of `awaitCompaction`.
     var compactionWaiters: [(revision: Int64, done: () -> Void)] = []
-    /// Reads of the local state that may be done now, in order.
+    /// Local reads that are ready to run, in order.
     private var reads = CircularBuffer<() -> Void>()
     private var isPerformingReads = false
-    /// After so long the sockets and the clock get a look before the next read.
+    /// Reads yield to sockets and timers after this long.
     private static let readTime = TimeAmount.milliseconds(2)
 
     init(
@@ -112,7 +110,7 @@ final class MemberLoop {
         mailbox.loop = self
     }
 
-    /// Lets the transport's closures be made before the loop that they speak to.
+    /// Lets the transport's closures be created before the loop that they call.
     private final class Mailbox {
         weak var loop: MemberLoop?
     }
@@ -132,7 +130,7 @@ final class MemberLoop {
         wake()
     }
 
-    /// Takes no more turns; what is on disk stays as it is.
+    /// Stops taking turns, leaving the files as they are.
     func halt() {
         isStopped = true
         ticker?.cancel()
@@ -143,7 +141,8 @@ final class MemberLoop {
 
     // MARK: Inputs
 
-    /// The member has been given something: a turn follows when the sockets have been read.
+    /// Schedules a turn for after the sockets have been read. Call it after giving the member any
+    /// input.
     func wake() {
         guard !isTurnScheduled, !isIdle else { return }
         isTurnScheduled = true
@@ -153,8 +152,8 @@ final class MemberLoop {
         }
     }
 
-    /// Like `wake`, but not before the sockets have been read: the event loop does everything that
-    /// is to be done at once, and what that brings about, before it looks at a socket.
+    /// Like `wake`, but lets the sockets be polled again first. The event loop otherwise runs all
+    /// immediate tasks, and any that they add, before it polls.
     private func wakeLater() {
         guard !isTurnScheduled, !isIdle else { return }
         isTurnScheduled = true
@@ -209,8 +208,8 @@ final class MemberLoop {
         wake()
     }
 
-    /// A peer's version cannot change while it is connected, so it is asked once for each
-    /// connection (and again if it does not answer).
+    /// A peer's version cannot change while it is connected, so it is fetched once per connection,
+    /// with retries.
     private func askVersion(of peer: MemberID) {
         transport.askVersion(of: peer) { version in
             guard !self.isStopped, let link = self.transport.link(to: peer), link.isConnected else {
@@ -239,9 +238,9 @@ final class MemberLoop {
         ticker = eventLoop.assumeIsolated().scheduleTask(deadline: nextTick) { self.tick() }
     }
 
-    /// After a stall (this process was stopped, a turn took long) peers' messages may wait in the
-    /// sockets, and ticking first could start an election against a leader that is well: so the
-    /// sockets are read before, once, and the ticks that were missed are left out.
+    /// After a stall (a paused process or a long turn), peer messages may be waiting in the
+    /// sockets, and ticking first could start an election against a healthy leader. So the tick is
+    /// postponed once to read the sockets, and the missed ticks are skipped.
     private func tick() {
         guard !isStopped else { return }
         let now = NIODeadline.now()
@@ -273,9 +272,9 @@ final class MemberLoop {
         scheduleTick()
     }
 
-    /// Tells the member how many ticks are due that have not come: it may have been deposed
-    /// meanwhile, and what is granted or renewed now must not count from the last tick. To be asked
-    /// before anything that only the leader may do: requests can be read before the tick.
+    /// Tells the member how many ticks are overdue. It may have been deposed meanwhile, and leases
+    /// granted or renewed now must not count from the last tick. Call it before any leader-only
+    /// operation, since requests can be read before the tick.
     func noticeLateness() {
         let delay = .now() - nextTick
         guard delay > .zero else { return }
@@ -283,7 +282,8 @@ final class MemberLoop {
         member.noticeLateness(ticks: missedTicks + ticks)
     }
 
-    /// Call during long work between turns. The followers would take the silence for a failure.
+    /// Sends extra heartbeats. Call it during long work between turns, or the followers would take
+    /// the silence for a failure.
     func keepLeading() {
         let now = NIODeadline.now()
         guard now > nextTick, now > nextExtraHeartbeat, !isIdle else { return }
@@ -321,7 +321,7 @@ final class MemberLoop {
         if !turn.loggedWrites.isEmpty { onLoggedWrites?(turn.loggedWrites) }
         if turn.membershipChanged {
             transport.update(member.membership)
-            // An only voter may campaign now and need not wait for a tick.
+            // A sole voter may campaign now and need not wait for a tick.
             wake()
         }
         if !turn.messages.isEmpty { transport.send(turn.messages) }
@@ -366,7 +366,7 @@ final class MemberLoop {
         log.release(before: index) { result in
             guard case .failure(let error) = result, error != .stopped else { return }
             loop.eventLoop.execute {
-                // The log is none the worse for it: the next release tries again.
+                // Harmless: the next release retries.
                 loop.value.logger.warning(
                     "failed to purge old WAL segments",
                     metadata: ["why": "\(error)"]
@@ -386,7 +386,7 @@ final class MemberLoop {
 
     private func committed(_ number: UInt64, _ result: Result<Void, BackendError>) {
         isCommitting = false
-        // Once halted the backend may be closed already.
+        // After `halt`, the backend may already be closed.
         guard !isIdle else { return }
         switch result {
         case .success:
@@ -430,12 +430,13 @@ final class MemberLoop {
 
     // MARK: Leadership
 
-    /// Calls back with true when that member leads, with false when an election timeout is over.
+    /// Calls back with true once member `id` is the leader, or with false after an election
+    /// timeout.
     func awaitLeader(_ id: MemberID, _ done: @escaping (Bool) -> Void) {
         awaitLeader(id, within: heartbeat * Int64(member.configuration.electionTicks), done)
     }
 
-    /// The same for a time; nil means any leader.
+    /// Waits up to `time` for member `id` to become the leader; nil means any leader.
     func awaitLeader(
         _ id: MemberID?,
         within time: TimeAmount,
@@ -468,8 +469,9 @@ final class MemberLoop {
         }
     }
 
-    /// A leader that is about to end gives its office to the voter that has been connected longest,
-    /// so that nobody has to wait for an election; calls back when that is done or has no sense.
+    /// Before a leader stops, transfers leadership to the longest-connected voter to avoid an
+    /// election timeout. Calls back when the transfer has finished or timed out, or at once if
+    /// there is nothing to transfer.
     func handOver(_ done: @escaping () -> Void) {
         guard !isStopped, member.isLeader, let heir = member.heir else { return done() }
         logger.info("leadership transfer starting", metadata: ["to": "\(heir)"])
@@ -481,7 +483,7 @@ final class MemberLoop {
         }
     }
 
-    // MARK: Ends
+    // MARK: Shutdown
 
     func fail(_ fatal: Fatal) {
         guard !isStopped else { return }
@@ -499,7 +501,8 @@ final class MemberLoop {
         }.nonisolated()
     }
 
-    /// A removed member goes on for a moment, so that its last messages reach peers and clients.
+    /// A removed member exits after a short delay, so that its last messages reach peers and
+    /// clients.
     private func leave(in delay: TimeAmount, _ what: String) {
         onRemoved?()
         onRemoved = nil

@@ -1,7 +1,7 @@
 import NIOCore
 
-/// How many views of the backend are open at a time for one kind of job. Each holds on to the space
-/// of what is deleted meanwhile, and LMDB allows 126 readers. Further jobs wait in line.
+/// Limits the open backend views for one kind of job; further jobs are queued. Each view prevents
+/// freed space from being reused, and LMDB allows only 126 readers.
 final class ViewSlots {
     private var free: Int
     private var line = CircularBuffer<() -> Void>()
@@ -14,7 +14,7 @@ final class ViewSlots {
 
     var hasFreeSlot: Bool { free > 0 }
 
-    /// Runs `job`, now or later; it must `release` in the end. False when the line is too long.
+    /// Runs `job` now or later; the job must call `release`. Returns false if the queue is full.
     func take(_ job: @escaping () -> Void) -> Bool {
         guard free == 0 else {
             free -= 1

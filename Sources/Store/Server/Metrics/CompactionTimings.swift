@@ -9,7 +9,7 @@ struct CompactionTimings {
     private var pauses = Histogram(doublingFrom: 1, count: 13)
     private var indexPauses = Histogram(doublingFrom: 0.5, count: 14)
     private var slices = 0
-    /// Of the compaction in progress.
+    /// The start of the compaction in progress.
     private var start: NIODeadline?
     private var lastUnixSeconds: Int64 = 0
 

@@ -16,7 +16,7 @@ final class RequestTimings {
         self.slow = slow
     }
 
-    /// What to call at the end of each call of a unary method.
+    /// The observer to call when a call of this unary method ends.
     func observer(of path: String) -> Observer {
         let type = Self.type(of: path)
         let usual = type.map(durations)

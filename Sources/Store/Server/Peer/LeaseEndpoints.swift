@@ -5,8 +5,8 @@ import NIOCore
 import NIOHTTP1
 import SwiftProtobuf
 
-/// `/leases` and `/leases/internal` of the peer port: what other members ask the leader for their
-/// clients. Paths, statuses, texts and bodies are etcd's.
+/// `/leases` and `/leases/internal` on the peer port, where followers forward lease requests to the
+/// leader. Paths, statuses, messages and bodies match etcd's.
 final class LeaseEndpoints {
     static let renewal = "/leases"
     static let inquiry = "/leases/internal"

@@ -1,11 +1,11 @@
 package import EtcdProto
 package import Raft
 
-/// Which messages of a peer may reach Raft. The network can send anything; some of it would be
-/// taken for the member's own, some a real etcd never sends.
+/// Decides which peer messages may reach Raft. It drops local-only message types and malformed
+/// messages that etcd never sends.
 package enum MessageFilter {
     package static func accepts(_ message: Message, local: MemberID) -> Bool {
-        // A peer that spoke in this member's name could vote and acknowledge for it.
+        // A peer that used this member's ID could vote and acknowledge entries on its behalf.
         guard message.to.rawValue == local.rawValue, message.from != .none,
             message.from != message.to
         else { return false }

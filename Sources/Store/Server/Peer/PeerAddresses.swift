@@ -1,4 +1,4 @@
-/// The places where a peer listens, of which one is used until it fails.
+/// A peer's URLs. One is used until it fails.
 final class PeerAddresses {
     typealias Place = ListenURL
 
@@ -17,7 +17,7 @@ final class PeerAddresses {
         places.isEmpty ? nil : places[picked % places.count]
     }
 
-    /// Goes on to the next place, unless somebody else already has.
+    /// Moves on to the next URL, unless another caller already has.
     func failed(_ place: Place) {
         if place == current { picked = (picked + 1) % places.count }
     }

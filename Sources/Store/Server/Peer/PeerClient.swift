@@ -8,9 +8,9 @@ struct PeerRequest {
     var headers: HTTPHeaders = [:]
     var body: [UInt8] = []
     var timeout = TimeAmount.seconds(2)
-    /// Whether the connection is kept for the next one: for what is asked often.
+    /// Whether to keep the connection for reuse. Set it for frequent requests.
     var keepsConnection = false
-    /// A longer answer is given up.
+    /// A longer response fails the request.
     var maxAnswerBytes = 4 << 20
 
     fileprivate func head(to place: PeerAddresses.Place) -> HTTPRequestHead {
@@ -24,8 +24,8 @@ struct PeerRequest {
     }
 }
 
-/// Asks peers over HTTP: a request has a connection for itself until its answer is there, and the
-/// next one may use that again.
+/// An HTTP client for peers, with a connection pool. Each request has a connection to itself until
+/// its response arrives.
 final class PeerClient {
     enum Failure: Error {
         case tooMany
@@ -41,7 +41,7 @@ final class PeerClient {
     private var idle: [PeerAddresses.Place: [PeerConnection]] = [:]
     private var openCount = 0
 
-    /// Beyond this, a question fails at once, and whoever asks may try again.
+    /// Beyond this, a request fails at once; the caller may retry.
     private static let maxConnections = 256
     private static let maxIdle = 8
 
@@ -50,7 +50,8 @@ final class PeerClient {
         self.eventLoop = eventLoop
     }
 
-    /// Calls back once, in time, with the whole answer, whatever its status.
+    /// Calls back exactly once, within the timeout, with the complete response regardless of its
+    /// status.
     func ask(_ request: PeerRequest, at place: PeerAddresses.Place, _ reply: @escaping Reply) {
         let question = PeerConnection.Question(
             request: request,
@@ -89,7 +90,7 @@ final class PeerClient {
     }
 }
 
-/// One connection of a `PeerClient`: one question at a time.
+/// One connection of a `PeerClient`, with one request at a time.
 private final class PeerConnection: ChannelInboundHandler {
     typealias InboundIn = HTTPClientResponsePart
     typealias OutboundOut = HTTPClientRequestPart
@@ -109,7 +110,7 @@ private final class PeerConnection: ChannelInboundHandler {
     private var wasOpened = false
     private var timer: Scheduled<Void>?
 
-    /// A connection that nobody uses is given up after this.
+    /// An idle connection is closed after this long.
     private static let idleTime = TimeAmount.seconds(30)
 
     init(_ client: PeerClient, channel: any Channel, to place: PeerAddresses.Place) {
@@ -144,7 +145,7 @@ private final class PeerConnection: ChannelInboundHandler {
         channel.close(promise: nil)
     }
 
-    /// Only a whole answer leaves the connection in a state in which another can follow.
+    /// The connection can be reused only after a complete response.
     private func finish(_ result: Result<HTTPAnswer, any Error>) {
         guard let question else { return }
         self.question = nil

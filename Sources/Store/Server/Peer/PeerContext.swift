@@ -3,15 +3,15 @@ import Logging
 import NIOCore
 import Raft
 
-/// What all connections to peers share.
+/// State shared by all peer connections.
 struct PeerContext {
     let identity: PeerIdentity
     let dialer: PeerDialer
     let eventLoop: any EventLoop
     let logger: Logger
-    /// Takes a message that has passed the filter.
+    /// Receives a message that has passed `MessageFilter`.
     let receive: (Message) -> Void
-    /// A peer answered that this member was removed from the cluster.
+    /// Called when a peer reports that this member was removed from the cluster.
     let onRemoved: (MemberID) -> Void
 
     /// etcd's limits for a connection that makes no progress.

@@ -6,7 +6,7 @@ import NIOCore
 import NIOHTTP1
 import Raft
 
-/// What a member answers on its peer port.
+/// The HTTP endpoints of the peer port.
 final class PeerEndpoints {
     private let loop: MemberLoop
     private let announced: AnnouncedVersion
@@ -24,7 +24,7 @@ final class PeerEndpoints {
         logins = auth.sharing
     }
 
-    /// A message by post: what a stream carries is bounded by the sender, but here anybody sends.
+    /// The size limit for a message sent by `POST /raft`, which any client can call.
     private static let messageBytes = 64 << 20
     private static let smallBodyBytes = 64 << 10
 
@@ -142,7 +142,7 @@ final class PeerEndpoints {
             let list = String(decoding: MemberInfo.json(list: membership.members), as: UTF8.self)
             return .json(list + "\n", ["X-Etcd-Cluster-ID": identity.clusterID.description])
         case "/version":
-            // Which version it is to peers may be another one than to clients.
+            // The version advertised to peers may differ from the one advertised to clients.
             let headers: HTTPHeaders = ["X-Server-Version": announced.peer.description]
             return .json(VersionDocument.text(announced, loop.member), headers)
         default:
@@ -154,7 +154,7 @@ final class PeerEndpoints {
         head.uri.prefix { $0 != "?" }
     }
 
-    /// Why a message is not even read; nil when it is.
+    /// The response that rejects a message before its body is read, or nil to accept it.
     private func objection(to head: HTTPRequestHead) -> HTTPAnswer? {
         guard head.method == .POST else { return .methodNotAllowed("POST") }
         return identity.incompatibility(of: head.headers).map { problem in
@@ -189,7 +189,7 @@ final class PeerEndpoints {
         }
     }
 
-    /// One snapshot at a time: each is as large as the keyspace.
+    /// Accepts one snapshot at a time, since each is as large as the keyspace.
     private func takeSnapshot(_ head: HTTPRequestHead) -> HTTPExchange.Reception {
         if let objection = objection(to: head) { return .answer(objection) }
         let headers = identity.answerHeaders

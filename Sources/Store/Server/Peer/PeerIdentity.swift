@@ -2,8 +2,8 @@ package import EtcdProto
 package import Member
 package import NIOHTTP1
 
-/// Who this member is to its peers: what its requests say in their headers, and what it demands of
-/// theirs. Header names and words are etcd's rafthttp.
+/// This member's identity in peer requests, and the checks on its peers' headers. Header names and
+/// error messages match etcd's rafthttp.
 package struct PeerIdentity: Sendable {
     package let memberID: MemberID
     package let clusterID: ClusterID
@@ -22,7 +22,7 @@ package struct PeerIdentity: Sendable {
         self.peerURLs = peerURLs
     }
 
-    /// What every request to a peer carries; `to` only on streams.
+    /// The headers of every request to a peer. `peer` is given only for streams.
     package func headers(to peer: MemberID? = nil) -> HTTPHeaders {
         var headers: HTTPHeaders = [
             "X-Server-From": memberID.description,
@@ -38,7 +38,7 @@ package struct PeerIdentity: Sendable {
         return headers
     }
 
-    /// What every answer to a peer carries.
+    /// The headers of every response to a peer.
     package var answerHeaders: HTTPHeaders {
         [
             "X-Server-Version": version.description,
@@ -46,8 +46,8 @@ package struct PeerIdentity: Sendable {
         ]
     }
 
-    /// Why a request cannot be of a peer of this cluster: the bodies that go with status 412. A
-    /// missing version counts as 2.0.0.
+    /// The body of the 412 response if the request has an incompatible version or another cluster
+    /// ID; otherwise nil. A missing version counts as 2.0.0.
     package func incompatibility(of headers: HTTPHeaders) -> String? {
         let old = ServerVersion(major: 2, minor: 0)
         let server = headers.first(name: "X-Server-Version").map { ServerVersion($0) ?? old } ?? old

@@ -3,15 +3,16 @@ import NIOCore
 import Prometheus
 import Raft
 
-/// The way to one peer: two streams that the peer has opened to us, and posts when they are
-/// missing. What does not fit into a bounded queue is dropped and reported, as Raft expects.
+/// The connections to one peer. Messages that do not fit into a bounded queue are dropped and
+/// reported, as Raft expects.
 ///
-/// Appends use the msgApp stream, else the message stream; everything else the message stream;
-/// and without a stream each message is a post.
+/// The peer opens two streams to this member. Appends use the msgApp stream if it is open;
+/// everything else uses the message stream. Without a stream, each message is sent by POST.
 final class PeerLink {
     let id: MemberID
     private(set) var addresses: PeerAddresses
-    /// Known from its own headers only, not (yet) from the membership: it gets answers by post.
+    /// The peer is known only from its request headers, not yet from the membership. Messages to it
+    /// are sent by POST.
     let isRemote: Bool
     private var writers: [StreamKind: StreamWriter] = [:]
     private(set) var readers: [StreamReader] = []
@@ -79,16 +80,16 @@ final class PeerLink {
         events.unreachable(id)
     }
 
-    /// Sends what `send` has gathered: one write for each stream.
+    /// Sends what `send` has buffered, with one write per stream.
     func flush() {
         for kind in StreamKind.allCases { writers[kind]?.flush() }
     }
 
-    /// The peer has opened a stream: it replaces an older one of its kind.
+    /// Adds a stream that the peer has opened, replacing any older one of its kind.
     func attach(_ writer: StreamWriter) {
         writers[writer.kind]?.close()
         writers[writer.kind] = writer
-        // The peer lives, so there is no sense in waiting before the next dial.
+        // The peer is up, so skip the backoff before the next dial.
         for reader in readers { reader.hurry() }
     }
 
@@ -104,8 +105,8 @@ final class PeerLink {
         for reader in readers { reader.checkSilence() }
     }
 
-    /// Measures the round-trip time every few seconds, before etcd closes an idle connection. A
-    /// failed probe has no time; the streams detect that the peer is gone.
+    /// Measures the round-trip time every few seconds, before etcd closes an idle connection.
+    /// Failed probes are not recorded; the streams detect that the peer is gone.
     func probe(with client: PeerClient) {
         let start = NIODeadline.now()
         guard isConnected, start >= nextProbe, let place = addresses.current else { return }
@@ -124,16 +125,17 @@ final class PeerLink {
         events.connection(id, isConnected)
     }
 
-    /// The peer is there: at least one stream from it is open.
+    /// Whether at least one stream from the peer is open.
     var isConnected: Bool {
         readers.contains { $0.isOpen }
     }
 }
 
-/// What the transport tells the member about its peers.
+/// The transport's callbacks about peers.
 struct PeerEvents {
-    /// Messages to the peer do not arrive.
+    /// Messages to the peer were lost.
     let unreachable: (MemberID) -> Void
-    /// The streams from the peer: true with the first that opens, false when none is left.
+    /// Called with true when the first stream from the peer opens, and with false when the last
+    /// closes.
     let connection: (MemberID, Bool) -> Void
 }

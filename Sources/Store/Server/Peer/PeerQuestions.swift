@@ -6,8 +6,8 @@ import NIOCore
 import NIOHTTP1
 import Raft
 
-/// What members ask each other on the peer port besides Raft, and what takes a while to answer:
-/// checksums, promotions of learners at the leader, whether a downgrade is under way.
+/// The peer endpoints outside Raft that respond asynchronously: hashes, learner promotion at the
+/// leader, and downgrade status.
 final class PeerQuestions {
     private let loop: MemberLoop
     private let auth: Authenticator
@@ -129,7 +129,7 @@ final class PeerQuestions {
         }
     }
 
-    /// etcd's status codes and texts, which say to the asking member which error it was.
+    /// Uses etcd's status codes and messages, by which the forwarding member recognizes the error.
     private func promote(_ text: Substring, _ reply: @escaping Reply) {
         guard let number = UInt64(text) else {
             return reply(
@@ -155,7 +155,7 @@ final class PeerQuestions {
         }
     }
 
-    /// As etcd writes errors that it does not tell apart: as JSON of its v2 API.
+    /// Formats other errors as etcd does, as v2 API JSON.
     private static func failure(_ error: EtcdError, _ headers: HTTPHeaders) -> HTTPAnswer {
         let isTimeout = [
             EtcdError.timeout, .timeoutDueToLeaderFail, .timeoutDueToConnectionLost,
@@ -173,7 +173,7 @@ final class PeerQuestions {
 }
 
 extension EtcdError {
-    /// Below the client API etcd's errors begin with their package.
+    /// The message as etcd's internal packages report it, without `etcdserver: `.
     var messageWithoutPrefix: String {
         let prefix = "etcdserver: "
         return message.hasPrefix(prefix) ? String(message.dropFirst(prefix.count)) : message

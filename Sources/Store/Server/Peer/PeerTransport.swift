@@ -9,14 +9,14 @@ import Raft
 final class PeerTransport {
     private let context: PeerContext
     private let events: PeerEvents
-    /// For what members ask each other besides Raft.
+    /// For peer requests other than Raft messages.
     let client: PeerClient
     private var links: [MemberID: PeerLink] = [:]
     private var nextBeat: Scheduled<Void>?
     /// One entry for each link. It is kept when a link is replaced, as when a remote joins.
     private(set) var metrics: [MemberID: PeerMetrics] = [:]
 
-    /// Strangers of this cluster that said where they listen; etcd keeps them without a bound.
+    /// The limit on remotes (see `addRemote`). etcd has no limit.
     private static let maxRemotes = 64
 
     init(context: PeerContext, events: PeerEvents) {
@@ -28,7 +28,7 @@ final class PeerTransport {
     var identity: PeerIdentity { context.identity }
     var dialer: PeerDialer { context.dialer }
 
-    /// Begins to keep the streams alive.
+    /// Starts the periodic link heartbeats and probes.
     func start() {
         nextBeat = context.eventLoop.assumeIsolated().scheduleTask(
             in: PeerContext.heartbeatInterval
@@ -47,7 +47,8 @@ final class PeerTransport {
         links = [:]
     }
 
-    /// Makes the links those of the members. A remote is kept until it is a member or removed.
+    /// Updates the links to match the membership. A remote is kept until it becomes a member or is
+    /// removed.
     func update(_ membership: Membership) {
         let members = membership.members.filter { $0.id != identity.memberID }
         for (id, link) in links {
@@ -64,8 +65,8 @@ final class PeerTransport {
         metrics = metrics.filter { links[$0.key] != nil }
     }
 
-    /// Remembers where a stranger of this cluster can be answered: a member that joined while this
-    /// one was away, or whose addition it has not applied yet.
+    /// Records the URLs of a peer that is not in the local membership, so that it can be replied
+    /// to: a member that joined while this one was down, or whose addition is not applied here yet.
     func addRemote(_ id: MemberID, urls: [String]) {
         let remotes = links.values.count { $0.isRemote }
         guard links[id] == nil, id != identity.memberID, remotes < Self.maxRemotes else { return }
@@ -96,7 +97,7 @@ final class PeerTransport {
         for link in touched { link.flush() }
     }
 
-    /// The link to a member; nil for strangers and remotes.
+    /// The link to a member; nil for unknown peers and remotes.
     func link(to id: MemberID) -> PeerLink? {
         links[id].flatMap { $0.isRemote ? nil : $0 }
     }

@@ -49,7 +49,6 @@ final class Poster {
         connection?.close()
     }
 
-    /// The next message to send, if one waits.
     func next() -> [UInt8]? {
         guard let body = queue.popFirst() else { return nil }
         metrics.bytesSent += body.count
@@ -72,7 +71,8 @@ final class Poster {
         }
     }
 
-    /// A connection has gone; what it had not answered is lost, and Raft is told.
+    /// Handles a closed connection. A message that was in flight is lost, which is reported to
+    /// Raft.
     func closed(_ handler: PosterHandler, withLoss: Bool) {
         guard connection === handler else { return }
         connection = nil

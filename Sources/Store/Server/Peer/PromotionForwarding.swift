@@ -4,12 +4,12 @@ import Member
 import NIOCore
 import NIOHTTP1
 
-/// Promotes a learner: only the leader knows whether it has caught up, so another member passes the
-/// request on, until there is an answer or the time of a request is over.
+/// Promotes a learner. Only the leader knows whether it has caught up, so a follower forwards the
+/// request, retrying until it gets a result or the request times out.
 final class PromotionForwarding {
     private let loop: MemberLoop
     private let id: MemberID
-    /// The client's, for the leader to check.
+    /// The client's token, for the leader to check.
     private let token: String?
     private let reply: Member.MembersReply
     private let deadline: NIODeadline
@@ -61,13 +61,13 @@ final class PromotionForwarding {
         }
     }
 
-    /// There is no leader at present, or it is another one by now.
+    /// Retries after a tick, because there is no leader or the leader has changed.
     private func askLater() {
         let tick = TimeAmount.milliseconds(Int64(loop.member.configuration.tickMilliseconds))
         loop.eventLoop.assumeIsolated().scheduleTask(in: tick) { self.run() }
     }
 
-    /// What an answer means; nil when it says nothing about the promotion.
+    /// The result in the leader's response, or nil if the request should be retried.
     private static func verdict(_ answer: HTTPAnswer) -> Result<[MemberInfo], EtcdError>? {
         let text = String(decoding: answer.body, as: UTF8.self)
         switch answer.status {
@@ -83,7 +83,8 @@ final class PromotionForwarding {
         case .serviceUnavailable where text.contains(EtcdError.unhealthy.message):
             return .failure(.unhealthy)
         case .internalServerError:
-            // Asking again would not help. A client that has only a certificate is anonymous there.
+            // Retrying would not help. A client that has only a certificate is anonymous to the
+            // leader.
             return PeerQuestions.denials.first { text.contains($0.message) }.map { .failure($0) }
         default: return nil
         }

@@ -7,8 +7,9 @@ import NIOHTTP1
 import NIOPosix
 import Raft
 
-/// Takes one snapshot from a peer: the message first, which Raft must have a use for, then the
-/// data, which is checked and loaded beside the keyspace before Raft is asked.
+/// Receives one snapshot from a peer. The Raft message comes first, and the transfer is dropped if
+/// the member does not need it. The data is then verified and loaded next to the current keyspace
+/// before the snapshot is offered to Raft.
 final class SnapshotReceiver {
     private let loop: MemberLoop
     private let sink: any SnapshotSink
@@ -22,11 +23,11 @@ final class SnapshotReceiver {
     private var isAccepted = false
     private var isOver = false
     private var isReleased = false
-    /// Asks for more of the body, when what came before is written.
+    /// Called when the buffered data is written, to resume reading the body.
     var onReadable: (() -> Void)?
 
     private static let maxMessageBytes = 64 << 20
-    /// So much of the data waits in memory to be written.
+    /// The limit on data buffered in memory.
     private static let maxGatheredBytes = 1 << 20
 
     init(_ loop: MemberLoop, _ sink: any SnapshotSink) {
@@ -34,7 +35,7 @@ final class SnapshotReceiver {
         self.sink = sink
     }
 
-    /// Takes a piece of the body. False: no more, until `onReadable`.
+    /// Takes a chunk of the body. Returns false to pause reading until `onReadable`.
     func take(_ bytes: inout ByteBuffer) -> Bool {
         guard failure == nil else { return true }
         gathered.writeBuffer(&bytes)
@@ -49,7 +50,7 @@ final class SnapshotReceiver {
         writeNext()
     }
 
-    /// The connection has gone, or the request was answered.
+    /// Call when the connection has closed or the response was sent.
     func close() {
         isOver = true
         recordEnd(isSuccess: false)
@@ -65,7 +66,7 @@ final class SnapshotReceiver {
         onFinish = nil
     }
 
-    /// Makes room for another snapshot, but not while this one is still being written or loaded.
+    /// Allows the next snapshot, but not while this one is still being written or loaded.
     private func releaseIfDone() {
         guard isOver, !isWriting, !isReleased else { return }
         isReleased = true
@@ -98,7 +99,7 @@ final class SnapshotReceiver {
                 MessageFilter.accepts(message, local: loop.transport.identity.memberID)
             else { return fail(.badRequest, "expected a snapshot for this member") }
             self.message = message
-            // What is of no use need not be sent; etcd takes it all and drops it then.
+            // Skip loading a snapshot that is not needed. etcd loads all of it and then drops it.
             guard loop.member.isNews(message) else { return fail(.noContent, "") }
             onFinish = senderMetrics?.snapshotsReceived.begin()
         } catch {
@@ -143,13 +144,13 @@ final class SnapshotReceiver {
         }
         let sink = sink
         work({ try sink.finish(as: expected) }) { isLoaded in
-            // It may have come too late to be of use.
+            // The snapshot may have become obsolete during the transfer.
             self.isAccepted = isLoaded && self.loop.install(message)
             answer()
         }
     }
 
-    /// Runs what may wait for a disk elsewhere; an error becomes the answer.
+    /// Runs disk work on another thread. An error becomes the response.
     private func work(
         _ body: @escaping @Sendable () throws -> Void,
         _ done: @escaping (Bool) -> Void

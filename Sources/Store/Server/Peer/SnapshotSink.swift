@@ -47,7 +47,7 @@ final class SpooledSnapshot: SnapshotSink, @unchecked Sendable {  // one thread 
 /// A `SnapshotStream`, which is loaded as it arrives.
 final class StreamedSnapshot: SnapshotSink, @unchecked Sendable {  // one thread at a time
     static let path = "/raft/rows"
-    /// In every request of a member that serves that path.
+    /// Sent in every request by a member that serves `path`.
     static let supportHeader = "X-Etcd-Member-Rows"
     /// The bytes that the rows take in the sender's database.
     static let sizeHeader = "X-Etcd-Member-Database-Size"

@@ -1,7 +1,7 @@
 import DiskIO
 import Synchronization
 
-/// Where the files of snapshots on their way to and from peers lie, for as long as that takes.
+/// Temporary files for snapshots that are being sent to or received from peers.
 final class SnapshotSpool: Sendable {
     let disk: any Disk
     private let directory: String
@@ -15,13 +15,13 @@ final class SnapshotSpool: Sendable {
         self.disk = disk
     }
 
-    /// What the log takes while a snapshot lies there.
+    /// Space kept free for the WAL while a snapshot file exists.
     private static let reserve: Int64 = 256 << 20
 
-    /// A new, empty file.
+    /// Creates an empty file.
     ///
-    /// - Throws: `.noSpace` where there is none for another copy of the database: a member that
-    ///   fills its own disk ends.
+    /// - Throws: `.noSpace` if another copy of the database would not fit, since a member that
+    ///   fills its own disk exits.
     func create() throws(DiskError) -> any DiskFile {
         try create(nextName(), in: directory, size: try disk.status(store)?.size ?? 0)
     }
@@ -73,7 +73,7 @@ final class SnapshotSpool: Sendable {
         return try disk.open("\(directory)/\(name)", .create)
     }
 
-    /// Throws `.noSpace` unless a copy of the database would leave room for the log.
+    /// Throws `.noSpace` unless a copy of the database would leave `reserve` free for the WAL.
     func checkSpace(for size: Int64, in place: String? = nil) throws(DiskError) {
         let directory = place ?? directory
         guard try disk.freeSpace(directory) - SnapshotSpool.reserve >= size else {
@@ -82,7 +82,7 @@ final class SnapshotSpool: Sendable {
         }
     }
 
-    /// Closes and removes a file of it. What cannot be removed goes at the next start.
+    /// Closes and removes a spool file. Leftovers are removed at the next start.
     func discard(_ file: any DiskFile) {
         _ = try? disk.remove(file.path)
         // Freeing gigabytes at once would delay the log's syncs. Closing frees whatever is left.

@@ -9,12 +9,12 @@ import NIOPosix
 import Raft
 import Synchronization
 
-/// Sends the keyspace to a follower that the log cannot help any more. The request's body is the
+/// Sends a snapshot to a follower that is behind the compacted log. The request body is the
 /// message's length (8 bytes, big-endian), the message, and a `SnapshotStream`.
 ///
 /// etcd and older releases get a bbolt file instead, which has to be written first.
 struct SnapshotTransfer: Sendable {
-    /// What Raft wants to say; the snapshot in it is completed with what the file holds.
+    /// Raft's snapshot message. Its snapshot is replaced by one that describes the data sent.
     let message: Message
     let view: any BackendView
     let databaseSize: Int64
@@ -34,8 +34,8 @@ struct SnapshotTransfer: Sendable {
     }
 
     private static let pieceBytes = 512 << 10
-    /// How long a silent peer may accept no more of the body. One that responds may be waiting
-    /// for its disk, since it loads the rows as they arrive.
+    /// How long a write may block while the peer is silent. A peer that still answers heartbeats
+    /// may just be waiting for its disk, since it loads the rows as they arrive.
     private static let writeTimeout = TimeAmount.seconds(30)
 
     /// The peer responds only once it has loaded the file, which can take minutes. Keepalive probes
@@ -48,7 +48,7 @@ struct SnapshotTransfer: Sendable {
         let pool = NIOThreadPool.singleton
         // The last view of a replaced database frees its file, which takes time.
         defer { pool.submit { _ in view.close() } }
-        // etcd 3.5 knows of members from the message alone, so it has to fit the rows.
+        // etcd 3.5 takes the membership from the message alone, so it must match the rows.
         let members = try await pool.runIfActive { try Membership(restoring: view).v2Store }
         return isStreamed ? try await sendRows(members) : try await sendFile(members)
     }
@@ -177,7 +177,7 @@ struct SnapshotTransfer: Sendable {
     }
 }
 
-/// Waits for the status of the one answer.
+/// Waits for the response status.
 private final class AnswerWaiter: ChannelInboundHandler {
     typealias InboundIn = HTTPClientResponsePart
 
@@ -192,7 +192,7 @@ private final class AnswerWaiter: ChannelInboundHandler {
     }
 
     func channelInactive(context: ChannelHandlerContext) {
-        answer.fail(SnapshotTransfer.Failure.closed)  // without effect after an answer
+        answer.fail(SnapshotTransfer.Failure.closed)  // no effect after a response
         context.fireChannelInactive()
     }
 

@@ -2,12 +2,12 @@ package import EtcdProto
 package import NIOCore
 package import Raft
 
-/// Reads what `StreamEncoder` writes, from bytes that arrive in pieces.
+/// Incrementally decodes what `StreamEncoder` writes.
 ///
-/// Nothing is set aside because a length or a count says so: memory grows only with what has
-/// really arrived, up to `maxMessageBytes`.
+/// Memory is never reserved based on a length or count from the network. It grows only with the
+/// bytes received, up to `maxMessageBytes`.
 package struct StreamDecoder {
-    /// Why a stream cannot be read on; the connection is closed and dialled again.
+    /// A decoding error. The connection is then closed and redialed.
     package enum Failure: Error, Hashable, Sendable {
         case tooLarge(UInt64)
         case unknownKind(UInt8)
@@ -29,7 +29,7 @@ package struct StreamDecoder {
     /// More entries than a leader ever puts into one append, whose size is about 1 MiB.
     private static let maxEntries: UInt64 = 1 << 20
 
-    /// `local` and `remote` are the addressee and the sender of continued appends.
+    /// `local` and `remote` are the recipient and the sender of continued appends.
     package init(
         _ kind: StreamKind,
         local: MemberID,
@@ -100,7 +100,7 @@ package struct StreamDecoder {
         guard let commit = buffer.readInteger(as: UInt64.self), var message = partial?.message
         else { return nil }
         partial = nil
-        // Wrapping, because the index came from the network; Raft refuses what makes no sense.
+        // Wrapping addition, because the index came from the network; Raft rejects invalid values.
         index = LogIndex(rawValue: index.rawValue &+ UInt64(message.entries.count))
         message.commit = LogIndex(rawValue: commit)
         return message
@@ -111,7 +111,7 @@ package struct StreamDecoder {
         return try Self.decode(bytes)
     }
 
-    /// The bytes behind a prefix and a length, or nil while they have not all arrived.
+    /// The length-prefixed bytes after `prefix` bytes, or nil until all have arrived.
     private mutating func nextValue(skipping prefix: Int) throws(Failure) -> [UInt8]? {
         let start = buffer.readerIndex + prefix
         guard let length = buffer.getInteger(at: start, as: UInt64.self) else { return nil }

@@ -1,17 +1,17 @@
 package import EtcdProto
 package import NIOHTTP1
 
-/// Decides whether a peer may read a stream from us, with etcd's order of checks, status codes and
-/// words: the dialling member acts on both.
+/// Decides whether a peer may open a stream. The order of checks, status codes and messages match
+/// etcd's, because the dialing member acts on them.
 package enum StreamHandshake {
     package enum Verdict: Hashable, Sendable {
         case open(StreamKind, peer: MemberID)
         case refuse(status: Int, body: String)
-        /// The sender is no member here, but says where it listens.
+        /// The sender is not in the local membership; `urls` are from its headers.
         case stranger(MemberID, urls: [String])
     }
 
-    /// `isRemoved` and `isMember` ask the membership as applied here.
+    /// `isRemoved` and `isMember` query the locally applied membership.
     package static func judge(
         _ head: HTTPRequestHead,
         identity: PeerIdentity,

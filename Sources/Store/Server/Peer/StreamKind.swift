@@ -7,7 +7,7 @@ package enum StreamKind: String, Sendable, CaseIterable {
     /// Appends from the leader, in a form that leaves out what the previous one implies.
     case msgApp = "msgapp"
 
-    /// Where a peer serves it; the dialling member's id follows.
+    /// The URL path; the dialing member's ID is appended.
     package var path: String { "/raft/stream/\(rawValue)" }
 }
 

@@ -4,8 +4,7 @@ import NIOCore
 import NIOHTTP1
 import Raft
 
-/// Our end of a stream that we read: it dials the peer, again and again, for as long as the peer
-/// is a member.
+/// Reads one stream from a peer, and redials for as long as the peer is a member.
 final class StreamReader {
     let kind: StreamKind
     private let peer: MemberID
@@ -21,7 +20,7 @@ final class StreamReader {
     }
     private let onChange: () -> Void
     private var lastRead = NIODeadline.now()
-    /// The last failure logged: a peer that is away is mentioned once.
+    /// The last failure logged, so that an unreachable peer is logged only once.
     private var lastReason = ""
 
     init(
@@ -64,7 +63,7 @@ final class StreamReader {
             }
     }
 
-    /// Dials at once instead of when the pause is over.
+    /// Dials immediately, skipping the backoff.
     func hurry() {
         failures = 0
         dial()
@@ -77,13 +76,13 @@ final class StreamReader {
         channel = nil
     }
 
-    /// Closes a stream on which nothing, not even a heartbeat, has come for etcd's read timeout.
+    /// Closes the stream if nothing, not even a heartbeat, has arrived within etcd's read timeout.
     func checkSilence() {
         guard let channel, NIODeadline.now() - lastRead > PeerContext.readTimeout else { return }
         channel.close(promise: nil)
     }
 
-    /// What goes out once connected.
+    /// The request that opens the stream.
     func request(at place: PeerAddresses.Place) -> HTTPRequestHead {
         var headers = context.identity.headers(to: peer)
         headers.add(name: "Host", value: place.authority)
@@ -120,7 +119,7 @@ final class StreamReader {
         lastRead = .now()
     }
 
-    /// The peer says with status 410 that this member was removed.
+    /// Handles status 410, by which the peer reports that this member was removed.
     func removed() {
         isStopped = true
         context.onRemoved(peer)
@@ -137,7 +136,7 @@ final class StreamReader {
         retry(because: reason)
     }
 
-    /// Pauses for etcd's 100 ms, then longer and longer up to a second.
+    /// Redials with a backoff from etcd's 100 ms up to one second.
     private func retry(because reason: String) {
         guard !isStopped else { return }
         if reason != lastReason {

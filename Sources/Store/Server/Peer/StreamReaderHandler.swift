@@ -2,7 +2,7 @@ import NIOCore
 import NIOHTTP1
 import TLS
 
-/// Asks for a stream when connected and decodes the answer's body as it comes.
+/// Requests a stream once connected, and decodes the response body as it arrives.
 final class StreamReaderHandler: ChannelInboundHandler {
     typealias InboundIn = HTTPClientResponsePart
     typealias OutboundOut = HTTPClientRequestPart

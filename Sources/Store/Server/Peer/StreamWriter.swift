@@ -2,24 +2,24 @@ import EtcdProto
 import NIOCore
 import Raft
 
-/// Our end of a stream that a peer reads: the endless, chunked body of our response to its request.
+/// Writes a stream to a peer, as the chunked body of the response to its request.
 ///
-/// It frames the chunks itself: the HTTP encoder takes three writes and their promises for each.
+/// It frames the chunks itself, because the HTTP encoder needs three writes and promises per chunk.
 final class StreamWriter {
     let kind: StreamKind
-    /// Of the HTTP encoder, so that writes go below it.
+    /// The HTTP encoder's context, so that writes bypass it.
     private let context: ChannelHandlerContext
     private let channel: any Channel
     private var encoder: StreamEncoder
-    /// The next chunk, after room for its size.
+    /// The next chunk, starting with space for its size.
     private var gathered = ByteBuffer()
     private var gatheredCount = 0
     /// Bytes handed to the channel that the socket has not taken.
     private var unsentBytes = 0
-    /// Beats since anything left while something was waiting.
+    /// Consecutive heartbeats during which data was waiting and none was sent.
     private var stuckBeats = 0
 
-    /// As many messages as etcd's streams queue, and as many bytes as make sense behind a socket.
+    /// The message limit matches etcd's stream queue. `maxUnsentBytes` also bounds the memory.
     private static let maxGathered = 4_096
     private static let maxUnsentBytes = 64 << 20
     private static let pieceBytes = 256 << 10
@@ -32,7 +32,7 @@ final class StreamWriter {
         encoder = StreamEncoder(kind)
     }
 
-    /// Queues a message; false when the stream is full or has gone.
+    /// Queues a message; false if the stream is full or closed.
     func write(_ message: Message) -> Bool {
         guard channel.isActive, gatheredCount < Self.maxGathered,
             unsentBytes + gathered.readableBytes < Self.maxUnsentBytes
@@ -46,7 +46,7 @@ final class StreamWriter {
         return true
     }
 
-    /// In pieces, so that a reader that takes them slowly is seen to take them.
+    /// Writes in pieces, so that a slow reader's progress is visible.
     func flush() {
         guard gatheredCount > 0 else { return }
         gathered.setInteger(Self.hexDigits(UInt32(gathered.readableBytes - 10)), at: 0)
@@ -78,7 +78,7 @@ final class StreamWriter {
         }
     }
 
-    /// Keeps the reader from giving up, or gives up on a reader that takes nothing.
+    /// Sends a link heartbeat, or closes the stream if the reader has stalled.
     func beat() {
         if unsentBytes > 0 {
             stuckBeats += 1

@@ -6,7 +6,7 @@ import NIOCore
 ///
 /// Several sockets may share one limit. It is confined to their event loop.
 final class ConnectionLimit {
-    /// For files and peers, as in etcd.
+    /// File descriptors reserved for files and peers, as in etcd.
     private static let reserved = 150
 
     private let limit: Int

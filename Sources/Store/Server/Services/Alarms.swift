@@ -1,6 +1,6 @@
 package import EtcdProto
 
-/// The words for alarms.
+/// Display names for alarms.
 package enum Alarms {
     static func name(of alarm: AlarmType) -> String {
         switch alarm {

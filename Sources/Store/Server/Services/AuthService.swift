@@ -221,7 +221,8 @@ final class AuthService {
         let auth = calls.member.keyspace.auth
         guard auth.isEnabled else { return reply(.failure(.authNotEnabled)) }
         guard let user = auth.user(request.name) else { return reply(.failure(.authFailed)) }
-        // The login counts for this user, and waits in its turn, even if the password is wrong.
+        // Attribute the login to this user for statistics and fair queueing, even if the password
+        // is wrong.
         call.user = request.name
         guard !user.options.noPassword else { return reply(.failure(.noPasswordUser)) }
         hasher.verify(request.password, against: Array(user.password), for: call) { result in

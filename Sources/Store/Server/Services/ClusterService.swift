@@ -3,7 +3,7 @@ import GRPC
 import Keyspace
 import Member
 
-/// `etcdserverpb.Cluster`: who belongs to the cluster, and changes of that.
+/// `etcdserverpb.Cluster`: lists and changes the membership.
 final class ClusterService {
     private let calls: ServiceCalls
 
@@ -49,7 +49,7 @@ final class ClusterService {
         member.addMember(
             peerURLs: request.peerUrls,
             isLearner: request.isLearner,
-            // etcd leaves the token out here; the time tells equal URLs apart.
+            // etcd leaves the token out of the member ID here; the time distinguishes equal URLs.
             token: "",
             unixSeconds: WallClock.milliseconds() / 1_000
         ) { result in

@@ -1,7 +1,7 @@
 import GRPC
 
-/// The gRPC methods of a member. What etcd has and this does not is answered as grpc-go answers
-/// for an unknown service or method.
+/// Routes gRPC calls to a member's services. Unimplemented etcd methods fail as unknown services or
+/// methods do in grpc-go.
 final class EtcdRouter: GRPCRouter {
     private let kv: KVService
     private let watch: WatchService

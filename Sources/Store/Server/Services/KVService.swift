@@ -5,7 +5,8 @@ import Member
 import NIOCore
 import SwiftProtobuf
 
-/// `etcdserverpb.KV`: reads from this member's state behind a barrier, writes through the log.
+/// `etcdserverpb.KV`. Reads use the local state after a read barrier; writes go through the Raft
+/// log.
 final class KVService {
     private let calls: ServiceCalls
     private let maxOperations: Int
@@ -175,7 +176,8 @@ final class KVService {
             try member.keyspace.auth.checkUnchanged(since: reader)
             var response = try member.keyspace.read(request)
             response.header = calls.header(revision: response.header.revision)
-            // The reader of ranges waits for room, and counts its response at once.
+            // Redo a large response with `RangeReading`, which waits for the memory budget and
+            // charges it.
             guard response.isLarge else { return reply(.success(response)) }
             read(.transaction(request), call) { reply(.failure($0)) }
         } catch {
@@ -200,7 +202,7 @@ final class KVService {
         }
     }
 
-    /// Whether a request is well-formed; if not, it has been answered.
+    /// Whether the request is valid. If not, the error has been sent.
     private func passes<Response>(
         _ check: () throws(EtcdError) -> Void,
         _ reply: ServiceCalls.Reply<Response>
@@ -214,7 +216,8 @@ final class KVService {
         }
     }
 
-    /// Runs `body`, if needed once the local state is certain to hold all that was acknowledged.
+    /// Runs `body` on the loop. If `isNeeded`, first waits for a ReadIndex barrier, so that the
+    /// local state includes all acknowledged writes.
     private func behindBarrier<Response>(
         isNeeded: Bool,
         _ reply: @escaping ServiceCalls.Reply<Response>,

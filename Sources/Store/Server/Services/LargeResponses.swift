@@ -20,7 +20,7 @@ final class LargeResponses {
 
     func hasRoom(for bytes: Int) -> Bool { bytes <= Self.threshold || hasRoom }
 
-    /// Calls `retry` once there is room, unless the call has ended by then.
+    /// Calls `retry` once the budget allows it, unless the call has ended by then.
     func awaitRoom(for call: ServerCall, _ retry: @escaping () -> Void) {
         waiting.append((call, retry))
         guard !budget.isWanted else { return }
@@ -39,8 +39,8 @@ final class LargeResponses {
         stream.send(budget.charging(message))
     }
 
-    /// Other threads make the room, so it is polled. One call goes at a time, since its size is
-    /// known only when it is answered.
+    /// Other threads free the budget, so it is polled. Calls resume one at a time, since a
+    /// response's size is known only once it is built.
     private func scheduleCheck() {
         eventLoop.assumeIsolated().scheduleTask(in: .milliseconds(2)) {
             while self.waiting.first?.call.isOver == true { self.waiting.removeFirst() }

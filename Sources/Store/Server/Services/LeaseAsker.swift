@@ -4,23 +4,23 @@ import Member
 import NIOCore
 import NIOHTTP1
 
-/// Puts questions about leases to whoever leads, here or elsewhere, until there is an answer or no
-/// time left. They do not go through the log, so Raft does not find the leader for them.
+/// Sends lease requests to the leader, local or remote, retrying until a response or a timeout.
+/// They do not go through the log, so Raft does not forward them.
 final class LeaseAsker {
     private let loop: MemberLoop
 
-    /// The keys of a lease may be many.
+    /// A lease may have many keys.
     private static let maxAnswerBytes = 64 << 20
 
-    /// Before the next try after one that gave nothing.
+    /// The delay before a retry.
     private static let pause = TimeAmount.milliseconds(50)
 
     init(loop: MemberLoop) {
         self.loop = loop
     }
 
-    /// Calls back with nil when there is no such lease; not at all when nobody wants to know any
-    /// more.
+    /// Calls back with nil if the lease does not exist. Does not call back once `isWanted` returns
+    /// false.
     func ask<Answer>(
         _ question: LeaseQuestion<Answer>,
         isWanted: @escaping () -> Bool,

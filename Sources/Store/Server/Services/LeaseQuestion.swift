@@ -4,13 +4,13 @@ import Keyspace
 import Member
 import SwiftProtobuf
 
-/// Something about a lease that only the leader can answer: how this member does when it leads,
-/// and how it asks another that does.
+/// A lease request that only the leader can serve: how to run it locally, and how to forward it.
 struct LeaseQuestion<Answer> {
     enum Outcome {
         case found(Answer)
         case notFound
-        /// Who was asked does not know, perhaps because it leads no more or not yet.
+        /// No usable response, perhaps because the member asked is not the leader. The request is
+        /// retried.
         case unclear
         case failed(EtcdError)
     }
@@ -18,12 +18,12 @@ struct LeaseQuestion<Answer> {
     let askHere: (Member, @escaping (Outcome) -> Void) -> Void
     let path: String
     let body: () throws -> [UInt8]
-    /// Nil: that is no answer to this question.
+    /// Returns nil if the body is not a response to this request.
     let decode: ([UInt8]) -> Answer?
 }
 
 extension LeaseQuestion<Int64> {
-    /// Gives the lease its whole time anew; the answer is that time in seconds.
+    /// Renews the lease; the result is its TTL in seconds.
     static func renewal(of id: LeaseID) -> LeaseQuestion {
         LeaseQuestion(
             askHere: { member, reply in

@@ -5,14 +5,14 @@ import Member
 import NIOCore
 import SwiftProtobuf
 
-/// `etcdserverpb.Lease`: grants and ends go through the log, renewals and what is left of a lease
-/// to the leader directly.
+/// `etcdserverpb.Lease`. Grants and revocations go through the Raft log; keep-alives and TTL
+/// queries go directly to the leader.
 final class LeaseService {
     private let calls: ServiceCalls
     private let asker: LeaseAsker
     private let accounting: ClientAccounting
 
-    /// So much of answers may wait for a client before no more of its requests are taken.
+    /// Reading from a keep-alive stream pauses while more than this is unsent.
     private static let maxUnsentBytes = 64 << 10
 
     init(_ calls: ServiceCalls, _ accounting: ClientAccounting) {
@@ -126,9 +126,9 @@ final class LeaseService {
         }
     }
 
-    // MARK: Keeping alive
+    // MARK: Keep-alive
 
-    /// One request after the other: the next is taken when the one before is answered.
+    /// Handles requests one at a time, reading the next only after responding.
     private func keepAlive(_ stream: ServerStream) {
         stream.onMessage = { [weak stream] message in
             guard let stream else { return }
@@ -151,8 +151,8 @@ final class LeaseService {
         }
         var response = LeaseKeepAliveResponse()
         response.id = request.id
-        // Of the time before the renewal: a client that sees it succeed at a revision may rely on
-        // the lease at that revision.
+        // Take the header before the renewal, so that a client may rely on the lease at the
+        // header's revision.
         response.header = calls.header()
         let question = LeaseQuestion.renewal(of: LeaseID(request.id))
         asker.ask(question, isWanted: { !stream.isOver }) { result in
@@ -172,7 +172,7 @@ final class LeaseService {
         }
     }
 
-    /// Takes the next request, unless the client does not read the answers.
+    /// Reads the next request, once the client has caught up with the responses.
     private static func resume(_ stream: ServerStream) {
         guard stream.bufferedBytes > maxUnsentBytes else { return stream.resumeReading() }
         stream.onWritable = { [weak stream] in

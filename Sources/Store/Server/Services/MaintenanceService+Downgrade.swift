@@ -2,7 +2,7 @@ import EtcdProto
 import Keyspace
 import Member
 
-// Downgrading: the cluster's version is lowered so that members of the version before may join.
+// Downgrades, which lower the cluster version so that members of the previous version may join.
 extension MaintenanceService {
     func downgrade(
         _ request: DowngradeRequest,
@@ -31,7 +31,7 @@ extension MaintenanceService {
 }
 
 extension EtcdError {
-    /// gRPC's code for what a server's Go error says without one: unknown.
+    /// Uses gRPC's Unknown code, as etcd does for a plain Go error.
     fileprivate static let unknownMethod = EtcdError(
         code: 2,
         message: "etcdserver: unknown method"

@@ -4,7 +4,7 @@ import Keyspace
 import Member
 import Raft
 
-/// `etcdserverpb.Maintenance`: how this one member does.
+/// `etcdserverpb.Maintenance`.
 final class MaintenanceService {
     let calls: ServiceCalls
     private let announced: AnnouncedVersion
@@ -84,7 +84,7 @@ final class MaintenanceService {
         message: "etcdserver: there is no such alarm, or no such action"
     )
 
-    /// Alarms go through the log, asking for them too.
+    /// All alarm requests go through the log, including GET.
     private func alarm(
         _ request: AlarmRequest,
         _ call: ServerCall,
@@ -95,7 +95,7 @@ final class MaintenanceService {
         }
         switch (request.action, request.alarm) {
         case (.UNRECOGNIZED, _), (_, .UNRECOGNIZED):
-            // In the log it would end every real member, at each start again.
+            // In the log, this entry would crash every upstream etcd member, on every restart.
             return reply(.failure(MaintenanceService.unknownAlarm))
         default: break
         }
@@ -153,12 +153,12 @@ final class MaintenanceService {
         calls.loop.defragment { result in reply(result.map { DefragmentResponse() }) }
     }
 
-    /// Learners give snapshots, too.
+    /// Learners serve snapshots too.
     private func snapshot(_ stream: ServerStream) {
         if stream.metadata["hasleader"] == "true" && member.leader == .none {
             return stream.finish(ServiceCalls.status(.noLeader))
         }
-        // A call that ends before its message must not hold itself.
+        // Capture weakly, to avoid a retain cycle if the call ends before its message arrives.
         stream.onMessage = { [weak stream] _ in
             guard let stream else { return }
             stream.onMessage = nil

@@ -61,9 +61,10 @@ final class RangeReading {
     }
 
     private func continueWalk() {
-        // A client that gave up asks again, and the two reads would slow each other down.
+        // Stop for a canceled call: the client will retry, and the two reads would slow each other
+        // down.
         guard !call.isOver else { return }
-        // A snapshot has taken the place of the keyspace: it is at least as new.
+        // A snapshot has replaced the keyspace with one that is at least as new.
         guard keyspace === calls.member.keyspace else { return begin() }
         do throws(EtcdError) {
             if walk == nil, let transaction {
@@ -98,7 +99,7 @@ final class RangeReading {
         }
     }
 
-    /// Drops what was read, and starts again when clients have taken other responses.
+    /// Drops what was read, and restarts once the large-response budget allows it.
     private func beginWithRoom() {
         transaction = nil
         calls.largeResponses.awaitRoom(for: call) { self.calls.loop.perform { self.begin() } }

@@ -122,7 +122,7 @@ final class RangeStreaming {
         stream.finish(status)
     }
 
-    /// The stream's callbacks and this object hold each other.
+    /// Breaks the retain cycle between the stream's callbacks and this object.
     private func letGo() {
         stream.onMessage = nil
         stream.onEnd = nil

@@ -7,8 +7,8 @@ import NIOPosix
 final class RangeThreads {
     private static let count = min(max(System.coreCount - 1, 1), 8)
 
-    /// What the member's loop reads of a range itself. Handing it over costs CPU time, which pays
-    /// sooner where cores are spare.
+    /// The bytes of a range that the member's loop reads itself. Handing off costs CPU time, so the
+    /// threshold is lower when there are spare cores.
     static let bytesOnLoop = System.coreCount > 2 ? 128 << 10 : 1 << 20
 
     static let pool = {
@@ -25,7 +25,7 @@ final class RangeThreads {
     /// Whether a job would start at once.
     var isIdle: Bool { freeSlots > 0 }
 
-    /// Runs `job`, now or when it is the party's turn; it must `release` in the end.
+    /// Runs `job` now or in the party's turn; the job must call `release`.
     func acquire(for party: Authenticator.Party, records: Int, _ job: @escaping () -> Void) {
         guard isIdle else { return queue.append(job, of: party, cost: records) }
         freeSlots -= 1

@@ -6,10 +6,11 @@ import NIOCore
 import Raft
 
 extension ServiceCalls {
-    /// A method with messages both ways. Learners refuse it, and so do members without a leader
-    /// to clients that want one; they end its open streams if they have none for long.
+    /// A bidirectional streaming method. Learners reject it. For clients that require a leader, a
+    /// member without one rejects it too, and later closes the stream if it loses the leader for
+    /// long.
     ///
-    /// - Parameter needsData: The method reads the keyspace, so a member that is behind refuses it.
+    /// - Parameter needsData: The method reads the keyspace, so a member that is behind rejects it.
     func streaming(needsData: Bool = true, _ body: @escaping (ServerStream) -> Void) -> GRPCMethod {
         .streaming { stream in
             if self.member.isLearner {
@@ -29,8 +30,8 @@ extension ServiceCalls {
     }
 }
 
-/// Streams that end when the member has been without a leader for three election timeouts: their
-/// clients would wait in vain, while other members may have one.
+/// Closes streams that require a leader once the member has had none for three election timeouts,
+/// so that their clients can try another member.
 final class LeaderLoss {
     private let loop: MemberLoop
     private var streams: [ObjectIdentifier: ServerStream] = [:]

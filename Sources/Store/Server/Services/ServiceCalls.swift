@@ -6,15 +6,15 @@ import NIOCore
 import Raft
 import SwiftProtobuf
 
-/// The way in and out of every unary call: decoding, what is checked before any service sees the
-/// call, errors as gRPC statuses, headers, encoding.
+/// Shared handling of unary calls: decoding, admission checks, conversion of errors to gRPC
+/// statuses, headers and encoding.
 final class ServiceCalls {
     let loop: MemberLoop
     let leaderLoss: LeaderLoss
     let auth: Authenticator
     let largeResponses: LargeResponses
 
-    /// A call's answer, to be given once.
+    /// Sends a call's result. Call it once.
     typealias Reply<Response> = (Result<Response, EtcdError>) -> Void
 
     init(loop: MemberLoop, auth: Authenticator) {
@@ -26,8 +26,8 @@ final class ServiceCalls {
 
     var member: Member { loop.member }
 
-    /// A method. Learners and members that are behind refuse it, unless it is one of the few that
-    /// they serve.
+    /// A unary method. Learners and members that are behind reject a request unless `isServed`
+    /// allows it.
     func unary<Request: SwiftProtobuf.Message, Response: SwiftProtobuf.Message>(
         requiring requirement: Authenticator.Requirement = .nothing,
         servedByLearners isServed: @escaping (Request) -> Bool = { _ in false },
@@ -38,7 +38,8 @@ final class ServiceCalls {
         }
     }
 
-    /// The same for a method that needs the call: for its user, or to see whether it was canceled.
+    /// A unary method whose body also gets the call, to identify its user or check for
+    /// cancellation.
     func unary<Request: SwiftProtobuf.Message, Response: SwiftProtobuf.Message>(
         requiring requirement: Authenticator.Requirement = .nothing,
         servedByLearners isServed: @escaping (Request) -> Bool = { _ in false },
@@ -49,7 +50,7 @@ final class ServiceCalls {
             do {
                 request = try Request(clientRequest: call.request)
             } catch {
-                // The words of grpc-go, of which clients see the beginning.
+                // Uses grpc-go's message prefix.
                 let text = "grpc: error unmarshalling request: \(error)"
                 return call.fail(GRPCStatus(.internalError, text))
             }
@@ -72,8 +73,8 @@ final class ServiceCalls {
         }
     }
 
-    /// Calls back, unless the call is canceled, once its token can be judged: with the reason to
-    /// reject the call, or nil.
+    /// Waits until the call's token can be validated, then calls back with the reason to reject the
+    /// call, or nil. Does not call back for a canceled call.
     func admit(
         _ call: ServerCall,
         _ requirement: Authenticator.Requirement,
@@ -85,7 +86,7 @@ final class ServiceCalls {
         }
     }
 
-    /// Replicates a command in the caller's name; `answer` picks the response of its kind.
+    /// Proposes a command as the calling user. `answer` extracts the matching response.
     func propose<Response>(
         _ command: consuming InternalRaftRequest,
         for call: ServerCall,
@@ -164,7 +165,7 @@ final class ServiceCalls {
 
     // MARK: Headers
 
-    /// Without a revision, as the Cluster service answers.
+    /// A header without a revision, as the Cluster service sends.
     var bareHeader: ResponseHeader {
         var header = ResponseHeader()
         header.clusterID = member.configuration.clusterID.rawValue

@@ -10,39 +10,41 @@ import NIOCore
 import NIOPosix
 import SwiftProtobuf
 
-/// One call of `Maintenance.Snapshot`: the keyspace as etcd's database file, in pieces, and at last
+/// One call of `Maintenance.Snapshot`: streams the keyspace as an etcd database file, followed by
 /// its checksum.
 ///
-/// The file is written first, because each piece says how much is to come, and so that the view is
-/// held no longer than the disk needs. From there on a piece is read when the client has taken most
-/// of what was sent before: a slow client costs a file, not memory.
+/// The file is written first, because each message states the remaining size, and so that the view
+/// is held only as long as the disk needs. Each piece is then read once the client has taken most
+/// of the previous ones, so a slow client costs disk space, not memory.
 ///
 ///     waiting -> (a free view) -> writing the file -> reading <-> sending -> over
 final class SnapshotSending {
     private let stream: ServerStream
     private let loop: MemberLoop
     private let spool: SnapshotSpool
-    /// For the delta log. etcd ignores that request, and sends everything.
+    /// Whether only the auth data was requested, for the delta log. Upstream etcd ignores that and
+    /// sends everything.
     private let isUsersOnly: Bool
     private var file: (any DiskFile)?
     private var size: Int64 = 0
     private var offset: Int64 = 0
     private var checksum = SHA256()
     private var storageVersion = ""
-    /// Another thread has the file.
+    /// Another thread is using the file.
     private var isBusy = false
     private var isOver = false
-    /// One of the few places, until its file is gone.
+    /// Whether it holds a slot of `snapshotFiles`.
     private var hasPlace = false
     private var timer: Scheduled<Void>?
     private let startTime = NIODeadline.now()
 
-    /// etcd's, in octets.
+    /// etcd's chunk size.
     private static let messageBytes = 32 << 10
     private static let pieceBytes = 8 * messageBytes
-    /// A client that takes nothing for so long is given up: its file is in the way of others.
+    /// The call fails if the client reads nothing for this long, since its slot blocks other
+    /// snapshots.
     private static let patience = TimeAmount.minutes(10)
-    /// Below this many unsent octets the next piece is read.
+    /// The next piece is read when fewer bytes than this are unsent.
     private static let unsentBytes = 2 * pieceBytes
 
     init(_ stream: ServerStream, _ loop: MemberLoop) {
@@ -58,7 +60,7 @@ final class SnapshotSending {
         let hasSlot = loop.snapshotFiles.take {
             self.hasPlace = true
             guard !self.isOver else { return self.releasePlace() }
-            // What was acknowledged before the call is in the snapshot.
+            // Flush first, so that the snapshot includes all writes acknowledged before the call.
             self.loop.flushBackend { self.loop.perform { self.writeFile() } }
         }
         if !hasSlot { fail(.tooManyRequests) }
@@ -133,7 +135,7 @@ final class SnapshotSending {
         return version
     }
 
-    // MARK: Sending it
+    // MARK: Sending
 
     private func sendMore() {
         guard let file, !isBusy, !isOver, stream.bufferedBytes < Self.unsentBytes else { return }
@@ -162,7 +164,7 @@ final class SnapshotSending {
         }
     }
 
-    /// The file was changed by somebody else.
+    /// Another process truncated the file.
     private struct Cut: Error {
         let path: String
     }
@@ -197,7 +199,7 @@ final class SnapshotSending {
         stream.finish(.ok)
     }
 
-    // MARK: Ends
+    // MARK: Cleanup
 
     private func fail(_ error: EtcdError) {
         guard !isOver else { return }
@@ -214,7 +216,7 @@ final class SnapshotSending {
         discard()
     }
 
-    /// Removes the file, once nobody reads it, and gives its place to the next.
+    /// Removes the file and releases its slot, unless another thread is still using it.
     private func discard() {
         guard !isBusy else { return }
         releasePlace()
@@ -239,7 +241,7 @@ final class SnapshotSending {
 }
 
 extension EtcdError {
-    /// gRPC's code for what a server's Go error says without one: unknown.
+    /// Uses gRPC's Unknown code, as etcd does for a plain Go error.
     fileprivate static func snapshot(_ error: any Error) -> EtcdError {
         EtcdError(code: GRPCCode.unknown.rawValue, message: "\(error)")
     }

@@ -7,10 +7,10 @@ import NIOCore
 import Raft
 import SwiftProtobuf
 
-/// `etcdserverpb.Watch`: the streams of clients, joined to the hub that knows what to tell them.
+/// `etcdserverpb.Watch`: connects client streams to the `WatchHub`.
 ///
-/// Events of a turn are queued before its reads are answered, and leave with the answers of the
-/// turn in one flush for each connection.
+/// A turn's events are queued before its reads are served, and go out with the turn's responses in
+/// one flush per connection.
 final class WatchService {
     private let calls: ServiceCalls
     private let progressInterval: Int64
@@ -56,7 +56,8 @@ final class WatchService {
         for session in sessions.values { end(session, ServiceCalls.status(.stopped)) }
     }
 
-    /// Clients resume their watches at another member, unless they asked to be told.
+    /// Closes all streams so that clients resume at another member. Those that require a leader get
+    /// `noLeader` instead.
     private func sendAway() {
         reportResumeRevisions()
         for session in sessions.values {
@@ -112,7 +113,7 @@ final class WatchService {
         send()
     }
 
-    /// Sends what the hub has to tell, and sees to it that it catches up.
+    /// Sends the hub's replies, and schedules a catch-up if any watcher is behind.
     private func send() {
         let term = calls.member.term.rawValue
         for reply in hub.takeReplies() {
@@ -140,7 +141,7 @@ final class WatchService {
         sessions[session.id] = session
         stream.onCancel = { self.close(session) }
         stream.onWritable = { self.wrote(session) }
-        // A client that says no more still listens: `onEnd` ends nothing, as in etcd.
+        // As in etcd, the stream stays open after the client half-closes, so there is no `onEnd`.
         stream.onMessage = { self.received($0, session) }
     }
 
@@ -152,7 +153,7 @@ final class WatchService {
                 options: .clientRequest
             )
         } catch {
-            // The words of grpc-go, of which clients see the beginning.
+            // Uses grpc-go's message prefix.
             let text = "grpc: failed to unmarshal the received message: \(error)"
             return end(session, GRPCStatus(.internalError, text))
         }
@@ -203,7 +204,8 @@ final class WatchService {
         sessions[session.id] = nil
     }
 
-    /// Reports of a stream come at equal intervals, those of many streams not all at once.
+    /// Each stream gets a fixed interval with random jitter, so that streams do not all report at
+    /// once.
     private func scheduleReport(_ session: WatchSession) {
         guard session.report == nil else { return }
         let interval = progressInterval + Int64.random(in: 0...progressInterval / 10)

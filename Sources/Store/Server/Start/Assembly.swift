@@ -6,14 +6,14 @@ import Member
 import NIOCore
 import Raft
 
-/// The parts of a member, put together on its event loop.
+/// The components of a member, created and connected on its event loop.
 final class Assembly {
-    /// All that is known before the first file is opened.
+    /// Everything that is decided before the first file is opened.
     struct Plan: Sendable {
         let settings: Settings
         let directory: DataDirectory
         let disk: any Disk
-        /// What to do without a log; nil when there is one.
+        /// Whether to bootstrap or join; nil if a WAL exists.
         let first: Startup.First?
         /// Members of the cluster that is joined.
         let remotes: [MemberInfo]
@@ -38,8 +38,8 @@ final class Assembly {
 
     init(_ plan: Plan) throws(Fatal) {
         let settings = plan.settings
-        // A log that was only just begun needs no force; nor does one that has been forced, and is
-        // opened anew when others belong to the cluster again.
+        // `--force-new-cluster` applies only here, to an existing WAL. Reopening must not force
+        // again, because other members may have joined by then.
         let isForced = settings.forcesNewCluster && plan.first == nil
         let replica = try Replica(opening: plan, isForced: isForced)
         identity = replica.identity
@@ -75,7 +75,7 @@ final class Assembly {
             logger.info("ready to serve client requests")
             initDaemon?.notifyReady(logger)
         }
-        // Another handler knows no destination for lines that are not its own.
+        // Only `LineLogHandler` can write these lines; with another handler they go to stderr.
         let lines = logger.handler as? LineLogHandler ?? LineLogHandler(level: .info, asJSON: true)
         loop.onLoggedWrites = { lines.write($0) }
         readyTime = .nanoseconds(settings.readyNanoseconds)
@@ -108,7 +108,7 @@ final class Assembly {
         try clientPort.accept(channel, role: role)
     }
 
-    /// Lets open calls finish and takes no new ones; calls back when all clients have gone.
+    /// Rejects new calls and lets open ones finish. Calls back when all clients have disconnected.
     func drainClients(_ done: @escaping () -> Void) {
         let others = clientThreads?.drain() ?? loop.eventLoop.makeSucceededVoidFuture()
         clientPort.drain { others.assumeIsolated().whenComplete { _ in done() } }
@@ -119,8 +119,8 @@ final class Assembly {
         clientThreads?.closeAll()
     }
 
-    /// A cluster without a quorum may come back when others are started, and whoever starts them
-    /// may wait for this one's word first.
+    /// Reports readiness after the timeout, even without a quorum. The init system may be waiting
+    /// for this member before it starts the others that would restore the quorum.
     private func promiseToServe() {
         guard !loop.isStopped, let ready = loop.onReady else { return }
         loop.logger.warning("timed out waiting for the ready notification")

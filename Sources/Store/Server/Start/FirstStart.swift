@@ -6,12 +6,13 @@ import NIOHTTP1
 import NIOPosix
 import TLS
 
-/// What a member that has no log yet finds out before it makes one: which cluster it founds or
-/// joins, as whom, and that nobody has been there before it.
+/// Decides how a member without a WAL starts: which cluster it bootstraps or joins, and with which
+/// ID. Also checks that the member has not been bootstrapped before.
 struct FirstStart {
     let settings: Settings
-    /// Whose log a crash has left here that never began. When it was to found this very cluster,
-    /// founding is gone on with: such a log is proof that nothing was promised and then lost.
+    /// The IDs in a WAL whose first start crashed before it was complete. If that start was
+    /// bootstrapping this same cluster, bootstrapping resumes: such a WAL proves that no votes or
+    /// acknowledged entries were lost.
     let unbegun: (member: MemberID, cluster: ClusterID)?
     let dialer: PeerDialer
     let eventLoop: any EventLoop
@@ -57,10 +58,10 @@ struct FirstStart {
         return Decision(first: .bootstrap(cluster, member: local.id), peers: [])
     }
 
-    /// The cluster's own list gives the ids: they depend on when each member was added. A peer that
-    /// lags behind does not list this member yet, so others are asked as well.
+    /// Takes the IDs from the running cluster's member list, since they depend on when each member
+    /// was added. A lagging peer may not list this member yet, so the others are asked too.
     ///
-    /// - Parameter deadline: Until then, it tries again if no peer responds and a name does not
+    /// - Parameter deadline: Until then, it retries if no peer responds and a name does not
     ///   resolve. Nil on the first attempt.
     private func join(
         _ cluster: InitialCluster,
@@ -119,9 +120,9 @@ struct FirstStart {
         )
     }
 
-    /// A cluster that has agreed on a newer version than ours may use what we do not know, and
-    /// older members than 3.5 do not know what we put into the log. Peers that do not answer are no
-    /// reason against joining.
+    /// Refuses to join if the cluster version is newer than ours, since it may use unknown
+    /// features, or if a peer is older than 3.5, since it cannot apply our log entries. Peers that
+    /// do not respond are ignored.
     private func refuseOtherVersions(of peers: [MemberInfo]) async throws(Fatal) {
         let own = settings.announced
         for url in peers.flatMap(\.peerURLs) {
@@ -153,8 +154,8 @@ struct FirstStart {
         return Fatal(.bootstrapRefused, what, remedy: remedy)
     }
 
-    /// Founding again, from an empty directory, what already runs would forget what this member
-    /// promised: etcd refuses it too. Peers that do not answer are no reason against founding.
+    /// Refuses, as etcd does, to bootstrap from an empty directory if this member has already run:
+    /// it would forget its votes and acknowledged entries. Peers that do not respond are ignored.
     private func refuseSecondBootstrap(
         _ local: MemberInfo,
         _ cluster: InitialCluster,
@@ -169,7 +170,7 @@ struct FirstStart {
         }
         for running in answers where running.clusterID == cluster.clusterID {
             guard let known = running.members.first(where: { $0.id == local.id }),
-                // Names are known from the start, client URLs once it has served.
+                // A member has a name from the start, but client URLs only once it has served.
                 !known.clientURLs.isEmpty
             else { continue }
             throw Fatal(
@@ -189,7 +190,7 @@ struct FirstStart {
         return Running(clusterID: clusterID, members: members)
     }
 
-    /// What a peer answers; nil for one that cannot be asked: it has not told anything.
+    /// The peer's response, or nil if it is unreachable.
     private func get(_ path: String, from url: String) async throws(UnresolvedName) -> HTTPAnswer? {
         guard let place = PeerAddresses(urls: [url]).current else { return nil }
         let promise = eventLoop.makePromise(of: HTTPAnswer.self)

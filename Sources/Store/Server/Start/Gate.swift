@@ -1,9 +1,8 @@
 import NIOCore
 import NIOHTTP1
 
-/// Where accepted connections go: to a member that is still being put together, or to its ports.
-/// A peer that comes too early is told so at once, since it may be waiting for the answer before
-/// it starts itself.
+/// Routes accepted connections to the member once it is assembled. Until then, peers get an
+/// immediate 503, since they may be waiting for a response before they start.
 final class Gate {
     private var assembly: Assembly?
 

@@ -1,18 +1,18 @@
 import Logging
 
-/// The one who started the process and waits for its word: systemd, for a unit of `Type=notify`,
-/// which Debian's `etcd.service` is.
+/// Sends readiness notifications to systemd, for a `Type=notify` unit such as Debian's
+/// `etcd.service`.
 struct InitDaemon {
-    /// The path of a datagram socket, with `@` in front in the abstract name space.
+    /// The path of a datagram socket. A leading `@` means the abstract namespace.
     let socket: String
 
-    /// What `NOTIFY_SOCKET` names; nil when nobody waits.
+    /// Nil if `NOTIFY_SOCKET` is not set.
     init?(_ environment: [String: String]) {
         guard let socket = environment["NOTIFY_SOCKET"], !socket.isEmpty else { return nil }
         self.socket = socket
     }
 
-    /// Says that the member serves. Whoever cannot be reached is not worth a member's life.
+    /// Reports that the member is ready. A failure is only logged.
     func notifyReady(_ logger: Logger) {
         logger.info("notifying init daemon")
         let failed = UnixDatagram.send(Array("READY=1".utf8), to: socket)

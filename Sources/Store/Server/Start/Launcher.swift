@@ -4,10 +4,10 @@ import Logging
 import NIOCore
 import NIOPosix
 
-/// The life of the process `etcd-member`: flags, start, signals, end.
+/// The main function of `etcd-member`: parses flags, starts the member and handles signals.
 package enum Launcher {
-    /// Runs a member until it is told to stop; the exit code says how it ended. To be called on the
-    /// main thread before there is any other: it waits for signals there.
+    /// Runs a member until a signal stops it, then exits with an `ExitCode`. Call it on the main
+    /// thread before any other thread exists; it waits for signals there.
     ///
     /// - Parameters:
     ///   - commands: The offline commands, as `--help` lists them.
@@ -50,7 +50,7 @@ package enum Launcher {
             }
             end(with: flags.located(error), logger: logger)
         }
-        // Each client takes one, and the log needs some.
+        // Each client connection takes a file descriptor, and the WAL needs some too.
         _ = clinux_raise_descriptors()
         clinux_retain_free_memory()
         Signals.block()
@@ -61,7 +61,7 @@ package enum Launcher {
         for warning in settings.warnings { logger.warning("\(warning)") }
         if settings.skipsSyncs { skipSyncs(logger) }
         let starting = Task { [settings] in await start(settings, logger, sink) }
-        // Awaited here, because a line that is not written does not ask for what is in it.
+        // Not inlined into the log call, whose arguments are not evaluated at a higher log level.
         let first = Signals.next()
         logger.info("received signal; shutting down", metadata: ["signal": "\(first)"])
         // A member that is joining stops waiting for its peers' names.
@@ -71,7 +71,7 @@ package enum Launcher {
             sink.flush()
             exit(ExitCode.stopped.rawValue)
         }
-        // Whoever asks a second time does not want to wait.
+        // A second signal exits immediately.
         let second = Signals.next()
         logger.warning(
             "received second signal; exiting immediately",
@@ -113,7 +113,7 @@ package enum Launcher {
                 clientLoops: threads > 0
                     ? MultiThreadedEventLoopGroup(numberOfThreads: threads) : nil,
                 logger: logger,
-                // Nothing may go on after this: what is in memory may not be what is on disk.
+                // Exit at once: the state in memory may no longer match the disk.
                 onFatal: { fatal in fail(fatal) }
             )
             logger.info(
@@ -151,7 +151,7 @@ package enum Launcher {
     }
 }
 
-/// Text for people and scripts, written with one system call each.
+/// Unbuffered standard output and standard error.
 package enum StandardStream: Int32, Sendable {
     case output = 1
     case error = 2
@@ -159,12 +159,12 @@ package enum StandardStream: Int32, Sendable {
     package func write(_ text: String) {
         var text = text
         text.withUTF8 { bytes in
-            // A stream that is gone has nobody who could be told.
+            // There is nowhere to report a failed write.
             _ = unsafe Glibc.write(rawValue, bytes.baseAddress, bytes.count)
         }
     }
 
-    /// All of it, whatever it is; false where that cannot be.
+    /// Writes all of the bytes; false on an error.
     package func write(_ bytes: [UInt8]) -> Bool {
         var rest = bytes[...]
         while !rest.isEmpty {
@@ -178,6 +178,5 @@ package enum StandardStream: Int32, Sendable {
         return true
     }
 
-    /// Whether people look at it.
     package var isTerminal: Bool { isatty(rawValue) == 1 }
 }

@@ -2,8 +2,8 @@ import Glibc
 import NIOCore
 import NIOPosix
 
-/// The sockets that a member listens on for one purpose. They are bound first, so that a port in
-/// use is found before anything is changed on disk, and accept once there is somebody to serve.
+/// The listening sockets of one flag. They are bound early, so that a port conflict is found before
+/// anything changes on disk, and start accepting later.
 final class Listener: Sendable {
     private let channels: [any Channel]
 
@@ -54,7 +54,7 @@ final class Listener: Sendable {
                     let tcp =
                         bootstrap
                         .serverChannelOption(.socketOption(reuse), value: reusesPort ? 1 : 0)
-                    // Without IPv6 this fails. The bind below reports what concerns IPv4 too.
+                    // This fails without IPv6. The bind below reports errors that affect IPv4 too.
                     if host == "0.0.0.0", !namesIPv6(urls, port: port),
                         let dualStack = try? await tcp.bind(host: "::", port: port).get()
                     {

@@ -8,10 +8,10 @@ package import NIOCore
 import NIOPosix
 import Raft
 
-/// A member that runs: its data, its loop, its ports.
+/// A running member: its data directory, event loop and ports.
 package final class MemberServer: Sendable {
     package let identity: Identity
-    /// Where clients and peers can connect, also when the flags said port 0.
+    /// The bound addresses, with the actual port if the flags specified port 0.
     package let clientAddresses: [SocketAddress]
     package let peerAddresses: [SocketAddress]
 
@@ -22,11 +22,12 @@ package final class MemberServer: Sendable {
     private let directory: DataDirectory
     private let logger: Logger
 
-    /// How long open calls may go on after the member was told to stop.
+    /// How long open calls may continue during shutdown.
     private static let drainTime = TimeAmount.seconds(2)
 
-    /// Starts a member on one event loop and returns when it listens; it serves once it has found
-    /// the others, which the log says. `onFatal` is told, on the loop, when it cannot go on.
+    /// Starts a member on one event loop and returns once it is listening. It logs that it is ready
+    /// once it has reached its peers. `onFatal` is called on the loop if the member cannot
+    /// continue.
     ///
     /// - Parameter clientLoops: Other loops for the connections of `--listen-client-urls`.
     package static func start(
@@ -85,7 +86,7 @@ package final class MemberServer: Sendable {
         }
     }
 
-    /// How the member begins; nil when it has begun, and goes on from its log.
+    /// Whether to bootstrap or join; nil if the member restarts from its WAL.
     private static func firstStart(
         _ settings: Settings,
         _ directory: DataDirectory,
@@ -146,7 +147,7 @@ package final class MemberServer: Sendable {
         }
     }
 
-    /// Compares the data with the others' before anybody is served from them.
+    /// Compares the local data with the peers' before any client is served.
     private static func refuseCorruption(
         _ assembly: NIOLoopBound<Assembly>,
         _ plan: Assembly.Plan
@@ -158,7 +159,8 @@ package final class MemberServer: Sendable {
         let voters = try await plan.eventLoop.submit {
             assembly.value.loop.member.membership.voters.map(\.id)
         }.get()
-        // Else it may be the one that is right, and must not be replaced for it (safety rule 19).
+        // Report corruption only if a majority of voters disagrees. Otherwise this member may hold
+        // the correct data, and must not be replaced.
         let isOutvoted = voters.count(where: differing.contains) > voters.count / 2
         let closed = plan.eventLoop.flatSubmit {
             assembly.value.loop.halt()
@@ -194,8 +196,8 @@ package final class MemberServer: Sendable {
         logger = plan.logger
     }
 
-    /// Hands leadership and logins over, stops accepting, lets open calls finish for a moment,
-    /// brings everything applied into the backend and closes the files.
+    /// Transfers leadership and logins, stops accepting connections, briefly lets open calls
+    /// finish, flushes the backend and closes the files.
     package func stop() async {
         logger.info("stopping")
         let assembly = assembly
@@ -209,7 +211,7 @@ package final class MemberServer: Sendable {
         let drained = eventLoop.makePromise(of: Void.self)
         eventLoop.execute {
             assembly.value.drainClients { drained.succeed() }
-            // They would go on for ever.
+            // Watch streams never finish by themselves.
             assembly.value.watches.stop()
             assembly.value.loop.eventLoop.assumeIsolated().scheduleTask(in: Self.drainTime) {
                 assembly.value.closeClients()
@@ -228,7 +230,7 @@ package final class MemberServer: Sendable {
         logger.info("stopped")
     }
 
-    /// Ends at once, as a crash would for everything but the files, which are closed. For tests.
+    /// Stops abruptly, like a crash, except that the files are closed. For tests.
     package func kill() async {
         await ports.close()
         await halt()
@@ -249,14 +251,14 @@ package final class MemberServer: Sendable {
         directory.release()
     }
 
-    /// Waits for a future that only fails when the loop is gone, which is as good as done.
+    /// Ignores errors: these futures fail only if the loop has already shut down.
     private func settle(_ future: EventLoopFuture<Void>) async {
         _ = try? await future.get()
     }
 
     // MARK: For tests and tools
 
-    /// Whether this member leads, and the number of its term.
+    /// The leader and term as this member sees them.
     package func leadership() async throws -> (leader: MemberID, term: UInt64) {
         let assembly = assembly
         return try await eventLoop.submit {

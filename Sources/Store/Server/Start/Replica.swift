@@ -7,8 +7,8 @@ import Member
 import Storage
 import Synchronization
 
-/// A member on its files, with the threads that write them. It is opened when the process starts,
-/// and again when a snapshot has taken the place of what the files held.
+/// A member opened on its files, with the threads that write them. It is opened at startup, and
+/// again after a snapshot has replaced the files.
 struct Replica {
     let identity: Identity
     let member: Member
@@ -17,8 +17,8 @@ struct Replica {
     let backend: BackendThread
 
     /// - Parameters:
-    ///   - isForced: this member becomes all of its cluster before it is opened.
-    ///   - checksPages: false for files that this process has checked or written.
+    ///   - isForced: Applies `--force-new-cluster` before opening the member.
+    ///   - checksPages: False for files that this process has already checked or written.
     init(opening plan: Assembly.Plan, isForced: Bool = false, checksPages: Bool = true)
         throws(Fatal)
     {
@@ -44,7 +44,7 @@ struct Replica {
                 contents: opened.contents,
                 logger: plan.logger
             )
-            // Came together with the keyspace, but has nothing in common with it.
+            // The WAL was returned together with the keyspace, but shares no state with it.
             nonisolated(unsafe) let wal = opened.wal
             log = LogWriter(
                 wal: unsafe wal,
@@ -86,7 +86,7 @@ struct Replica {
         return opened
     }
 
-    /// The words of etcd, which operators and dashboards look for.
+    /// Logs slow syncs with etcd's message, which runbooks and dashboards search for.
     private static func syncReporter(
         _ timings: DiskTimings,
         _ logger: Logger
@@ -126,7 +126,7 @@ struct Replica {
         return forced.log
     }
 
-    /// Finishes what is queued for the files and closes them.
+    /// Finishes the queued writes and stops the threads.
     func close() async {
         log.stop()
         await backend.stop()

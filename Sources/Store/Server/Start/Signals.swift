@@ -1,16 +1,16 @@
 import Glibc
 
-/// SIGINT and SIGTERM as values: they are blocked in all threads, and one waits for them.
+/// Synchronous handling of SIGINT and SIGTERM: all threads block them, and one waits for them.
 enum Signals {
-    /// To be called before any other thread is started, because threads inherit what is blocked.
+    /// Call it before starting any other thread, because threads inherit the signal mask.
     static func block() {
-        // A peer that has gone is an error of a write, not the end of the process.
+        // A write to a closed connection must fail, not kill the process.
         signal(SIGPIPE, SIG_IGN)
         var set = ending
         unsafe pthread_sigmask(SIG_BLOCK, &set, nil)
     }
 
-    /// Waits for the next of them; its name.
+    /// Waits for the next signal and returns its name.
     static func next() -> String {
         var set = ending
         var number: Int32 = 0

@@ -39,13 +39,13 @@ final class CertificateLedger: Sendable {
         }
     }
 
-    /// How many clients without a connection are remembered at least. A periodic job is one.
+    /// The minimum number of disconnected clients, such as periodic jobs, that are remembered.
     private static let departedClients = 1_000
 
     private let start = NIODeadline.now()
     private let state = Mutex(State())
 
-    /// Enters a connection, if its client presented a certificate. Call it on the channel's loop,
+    /// Records a connection, if its client presented a certificate. Call it on the channel's loop,
     /// after the handshake.
     ///
     /// - Parameter drain: Asks the client to reconnect. It is called on that loop.

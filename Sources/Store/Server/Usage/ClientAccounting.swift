@@ -5,7 +5,7 @@ import Member
 import NIOCore
 import Prometheus
 
-/// Enters calls in the ledger, and reports it for `top` and as metrics.
+/// Records calls in a `ClientLedger`, and reports them for `top` and as metrics.
 final class ClientAccounting {
     static let path = "/etcdmember.Clients/Top"
 
@@ -18,10 +18,11 @@ final class ClientAccounting {
     private let calls: ServiceCalls
     private let watches: WatchService
     private let ledger = ClientLedger()
-    /// By the client's port. Spares most calls the formatting and hashing of their address.
+    /// A cache indexed by client port, which saves most calls from formatting and hashing their
+    /// address.
     private var origins = [Origin?](repeating: nil, count: 4_096)
     private var periodStarts = (previous: NIODeadline.now(), current: NIODeadline.now())
-    /// Of the leases that were granted through this member.
+    /// The owners of the leases granted through this member.
     private var leaseOwners: [LeaseID: ClientName] = [:]
     private var leaseCounts: [ClientName: Int] = [:]
     private weak var keyspace: Keyspace?
@@ -47,7 +48,7 @@ final class ClientAccounting {
 
     // MARK: Calls
 
-    /// What to call at the end of each call of a unary method.
+    /// The observer to call when a call of this unary method ends.
     func unaryObserver(of path: String) -> RequestTimings.Observer {
         guard path != Self.path else { return { _, _ in } }
         let method = path.split(separator: "/").last ?? ""
@@ -66,7 +67,7 @@ final class ClientAccounting {
             account.add(counts)
             // A slow request weighs as much as a large one: a millisecond counts as a kilobyte.
             let weight = counts.weight + Int(counts.seconds * 1e6)
-            // Of a busy client's light requests, every seventh stands for the others.
+            // For a busy client, sample only every seventh cheap request.
             let step = account.counts.requests > 1_000 && weight < 100_000 ? 7 : 1
             guard account.counts.requests.isMultiple(of: step) else { return }
             account.prefixes.note(call.request, keyPaths, weight: step * weight)

@@ -37,8 +37,8 @@ package struct ClientCounts {
     var weight: Int { 256 * requests + (1 << 20) * logins + receivedBytes + sentBytes }
 }
 
-/// What each client has done in the current period and the one before, and each user since the
-/// start. Its memory does not depend on the number of clients.
+/// Usage per client for the current and previous period, and per user since startup. Its memory
+/// does not depend on the number of clients.
 package final class ClientLedger {
     package final class Account {
         fileprivate(set) var counts = ClientCounts()
@@ -81,7 +81,8 @@ package final class ClientLedger {
         return account
     }
 
-    /// Makes room for newcomers, one of which may be the client that everybody is looking for.
+    /// Merges the least busy half into `others` to make room for new clients, one of which may be
+    /// the heaviest.
     private func mergeLeastBusy() {
         let others = current.removeValue(forKey: .others) ?? Account(nil)
         let ranked = current.sorted { $0.value.counts.weight < $1.value.counts.weight }
@@ -105,7 +106,7 @@ package final class ClientLedger {
 
     package var countsByUser: [String: ClientCounts] { totals.mapValues(\.counts) }
 
-    /// Both periods, with what the clients hold now.
+    /// The usage over both periods, with each client's current watches and leases.
     package func usage(watches: [ClientName: Int], leases: [ClientName: Int]) -> [ClientUsage] {
         var counts: [ClientName: ClientCounts] = [:]
         var prefixes: [ClientName: [[UInt8]: Int]] = [:]

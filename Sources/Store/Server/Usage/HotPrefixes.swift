@@ -4,7 +4,8 @@ import ProtobufWire
 /// The prefixes that a client uses most, by the Misra-Gries algorithm: one with over a fifth of the
 /// weight is always among them.
 struct HotPrefixes {
-    /// Where an encoded request has its key, as paths of field numbers. The first that fits counts.
+    /// Candidate locations of the key in an encoded request, as paths of field numbers. The first
+    /// match is used.
     typealias KeyPaths = [[UInt64]]
 
     private(set) var weights: [(prefix: [UInt8], weight: Int)] = []

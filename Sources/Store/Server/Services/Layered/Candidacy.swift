@@ -11,9 +11,9 @@ import SwiftProtobuf
 final class Candidacy {
     struct Won {
         let entry: QueueEntry
-        /// Of the transaction that created or found the key.
+        /// The header of the transaction that created or found the key.
         let firstHeader: ResponseHeader
-        /// Of the response that showed the key to be the owner's.
+        /// The header of the response that confirmed ownership.
         let lastHeader: ResponseHeader
     }
 

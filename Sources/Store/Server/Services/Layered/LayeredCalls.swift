@@ -6,8 +6,8 @@ import NIOCore
 import Raft
 import SwiftProtobuf
 
-/// The way in and out of the services of `LayeredRouter`. It checks no permissions: the calls that
-/// they make on the client's behalf do.
+/// Admits, decodes and encodes calls for the services of `LayeredRouter`. It checks no permissions;
+/// the inner calls made on the client's behalf do.
 final class LayeredCalls {
     typealias Reply<Response> = (Result<Response, GRPCStatus>) -> Void
 

@@ -4,12 +4,12 @@ package import Keyspace
 import NIOCore
 import ProtobufWire
 
-/// Makes `WatchResponse` messages of replies, by hand: the records of the keyspace are the bytes of
-/// `mvccpb.KeyValue` messages, so events are put together without taking them apart.
+/// Encodes replies as `WatchResponse` messages by hand. Stored records are already encoded
+/// `mvccpb.KeyValue` messages, so events are assembled without decoding them.
 ///
 /// Events that successive watchers share are encoded once, and their messages share that buffer.
 package struct WatchMessages {
-    /// Messages with fragments are split so that they stay below it.
+    /// The size limit for messages of watches that allow fragments.
     private let mostBytes: Int
     private let meter: EventMeter
     private var header = ResponseHeader()
@@ -28,7 +28,7 @@ package struct WatchMessages {
         self.mostBytes = mostBytes
     }
 
-    /// Calls with each message of a reply.
+    /// Calls `body` with each message of a reply.
     package mutating func encode(
         _ reply: WatchReply,
         term: UInt64,
@@ -93,7 +93,8 @@ package struct WatchMessages {
         return begin(watch: watch, reserving: 0).readableBytes + size >= mostBytes
     }
 
-    /// Each as large as fits, of one event at least; all but the last are marked.
+    /// Makes each fragment as large as fits, with at least one event. All but the last have
+    /// `fragment` set.
     private func encodeFragments(_ events: [WatchEvent], watch: Int64, _ body: (ByteBuffer) -> Void)
     {
         let sizes = events.map { fieldSize(length: $0.wireSize) }
@@ -132,7 +133,7 @@ package struct WatchMessages {
 }
 
 extension WatchEvent {
-    /// Of the `mvccpb.Event`: type, kv, prev_kv.
+    /// The encoded size of the `mvccpb.Event`: type, kv and prev_kv.
     fileprivate var wireSize: Int {
         (isDeletion ? 2 : 0) + fieldSize(length: keyValue.count)
             + (previous.map { fieldSize(length: $0.count) } ?? 0)

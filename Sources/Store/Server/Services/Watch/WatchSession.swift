@@ -17,7 +17,7 @@ final class WatchSession {
         self.id = id
     }
 
-    /// A client that does not take replies may ask for nothing more.
+    /// Pauses reading requests from a client that is not reading its replies.
     func setPaused(_ isPaused: Bool) {
         guard isPaused != self.isPaused else { return }
         self.isPaused = isPaused
