@@ -7,8 +7,8 @@ import Raft
 import Server
 import Storage
 
-/// `check wal`, `check store`, `check snapshot`: what files hold and whether a member could use
-/// them, without changing anything. They go on behind damage where something can be told.
+/// `check wal`, `check store` and `check snapshot`: report what the files hold and whether a member
+/// could use them, without changing them. They continue past damage where possible.
 enum CheckCommands {
     static let log = Command(
         name: "check wal",

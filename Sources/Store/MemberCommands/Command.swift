@@ -1,25 +1,23 @@
 import DiskIO
 package import Server
 
-/// One thing that `etcd-member` does for people besides being a member, such as
-/// `etcd-member snapshot status FILE`.
+/// An offline subcommand of `etcd-member`, such as `etcd-member snapshot status FILE`.
 package struct Command: Sendable {
-    /// The words that name it: `snapshot status`.
+    /// For example, `snapshot status`.
     let name: String
-    /// What its operands are, for the usage line: `FILE`.
+    /// The operands for the usage line, such as `FILE`.
     let operands: String
     let operandCount: ClosedRange<Int>
-    /// One sentence.
+    /// The description for `--help`.
     let meaning: String
     let flags: [Flag]
-    /// Whole command lines.
     let examples: [String]
     let run: @Sendable (Call) throws(Fatal) -> ExitCode
 
-    /// A command line, understood.
+    /// A parsed command line.
     struct Call {
         let flags: FlagParser
-        /// Completes relative paths.
+        /// The base for relative paths.
         let workingDirectory: String
         let disk: any Disk = FileDisk()
 
@@ -52,7 +50,7 @@ package struct Command: Sendable {
         shorthand: "w"
     )
 
-    /// All that there are, in the order in which `--help` lists them.
+    /// In the order in which `--help` lists them.
     static let all: [Command] = [
         SnapshotCommands.status, SnapshotCommands.restore, SalvageCommand.salvage,
         PastCommand.snapshot, StageCommand.stage, ContentCommands.get, ContentCommands.diff,
@@ -66,7 +64,8 @@ package struct Command: Sendable {
         all.map { "  \($0.name) \($0.operands)\n    \($0.meaning)" }
     }
 
-    /// Runs what the arguments name; nil when they begin with a flag, and so are a member's.
+    /// Runs the command that the arguments name. Returns nil if they are empty or start with a
+    /// flag, which means running a member.
     package static func run(
         _ arguments: [String],
         workingDirectory: String
@@ -104,7 +103,8 @@ package struct Command: Sendable {
         return try command.run(Call(flags: flags, workingDirectory: workingDirectory))
     }
 
-    /// The words are no command: those that they begin, if help is asked for, else an error.
+    /// Handles arguments that name no command: prints help for the matching commands if requested,
+    /// and fails otherwise.
     private static func explain(
         _ arguments: [String],
         _ words: ArraySlice<String>

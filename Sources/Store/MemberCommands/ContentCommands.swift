@@ -5,7 +5,7 @@ import Member
 import Server
 import Storage
 
-/// `snapshot get` and `snapshot diff`: what is in a snapshot file, without a server.
+/// `snapshot get` and `snapshot diff`: read a snapshot file without a server.
 enum ContentCommands {
     static let get = Command(
         name: "snapshot get",
@@ -87,7 +87,7 @@ enum ContentCommands {
         }
     }
 
-    /// What is cut off would pass for all that there is.
+    /// Fails on a write error, because truncated output would look complete.
     static func print(_ bytes: [UInt8]) throws(Fatal) {
         guard StandardStream.output.write(bytes) else {
             throw Fatal(
@@ -98,7 +98,7 @@ enum ContentCommands {
         }
     }
 
-    /// One key that is not the same in both.
+    /// A key that differs between the two snapshots.
     private struct Difference {
         let key: Data
         let before: KeyValue?
@@ -107,12 +107,13 @@ enum ContentCommands {
         func text(_ format: OutputFormat) -> String {
             let sign = before == nil ? "+" : after == nil ? "-" : "~"
             guard format == .json else { return "\(sign) \(name(of: key))\n" }
-            // Keys and values are any bytes, and are written as etcdctl writes them.
+            // Keys and values are binary, so they are Base64-encoded, as in etcdctl.
             let values = [("key", key), ("before", before?.value), ("after", after?.value)]
                 .compactMap { name, bytes in
                     bytes.map { "\"\(name)\":\"\($0.base64EncodedString())\"" }
                 }
-            // For whoever puts keys back: was it written since, and does it go by itself?
+            // A caller that restores keys needs to know whether each was modified since, and
+            // whether it has a lease.
             let lease = [before, after].compactMap { $0?.lease }.first { $0 != 0 }
             let numbers = [("modRevision", before?.modRevision), ("lease", lease)]
                 .compactMap { name, number in number.map { "\"\(name)\":\($0)" } }
@@ -121,8 +122,7 @@ enum ContentCommands {
         }
     }
 
-    /// The key, on one line and without orders to a terminal: what is no text has its bytes
-    /// as `\x0a`.
+    /// The key on one line, safe for a terminal. Bytes that are not text are escaped, as in `\x0a`.
     static func name(of key: Data) -> String {
         let isText = key.allSatisfy { $0 >= 0x20 && $0 != 0x7F }
         if isText, let text = String(validating: key, as: UTF8.self) { return text }
@@ -155,14 +155,14 @@ enum ContentCommands {
     }
 }
 
-/// The keys of a snapshot file with their values, in order, some at a time.
+/// Iterates over a snapshot's keys and values in order, a page at a time.
 private struct SortedKeys {
     private let keyspace: Keyspace
     private var page: ArraySlice<KeyValue> = []
     private var request = RangeRequest()
     private var hasMore = true
 
-    /// Their values are in memory together, and each may have some megabytes.
+    /// Kept small, because a page is held in memory and each value may be several megabytes.
     private static let pageSize: Int64 = 100
 
     init(of keyspace: Keyspace, beginningWith prefix: String) throws(Fatal) {
@@ -177,7 +177,7 @@ private struct SortedKeys {
 
     mutating func removeFirst() throws(Fatal) {
         guard let last = page.popFirst() else { return }
-        // The next key that there can be.
+        // The smallest key after the last one.
         request.key = last.key + [0]
         if page.isEmpty, hasMore { try fill() }
     }
@@ -188,7 +188,7 @@ private struct SortedKeys {
         hasMore = answer.more
     }
 
-    /// The first key that does not begin with a prefix; a single 0: there is none.
+    /// The range end for a prefix. A single zero byte means no upper bound.
     private static func end(of prefix: Data) -> Data {
         var end = prefix
         while let last = end.popLast() {

@@ -2,7 +2,7 @@ import DiskIO
 import Keyspace
 import Server
 
-/// Ends the command if the file system fails.
+/// Converts a file system error into a `Fatal`.
 func onDisk<Result>(_ body: () throws(DiskError) -> Result) throws(Fatal) -> Result {
     do {
         return try body()
@@ -11,7 +11,7 @@ func onDisk<Result>(_ body: () throws(DiskError) -> Result) throws(Fatal) -> Res
     }
 }
 
-/// Ends the command if the backend fails.
+/// Converts a backend error into a `Fatal`.
 func inBackend<Result>(_ body: () throws(BackendError) -> Result) throws(Fatal) -> Result {
     do {
         return try body()

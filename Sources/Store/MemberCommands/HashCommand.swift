@@ -6,7 +6,7 @@ import LMDBStore
 import Member
 import Server
 
-/// `hashkv`: the checksum by which members compare themselves, of files that nobody serves.
+/// `hashkv`: computes the `HashKV` checksum offline, from a data directory or snapshot file.
 enum HashCommand {
     static let hashKV = Command(
         name: "hashkv",
@@ -29,7 +29,7 @@ enum HashCommand {
         let leases = call.format == .json ? [try InspectCommand.leaseCount(in: view)] : []
         let keyspace: Keyspace
         do throws(KeyspaceError) {
-            // An index of all keys may take more memory than there is.
+            // Avoid building a key index, which may not fit into memory.
             if revision == 0 {
                 let rows = try SettledRows(of: view)
                 let values = rows.hash.row(keys: rows.keyCount).values + leases
@@ -59,9 +59,9 @@ enum HashCommand {
     }
 }
 
-/// What a command's operand means: a data directory, a store in it, or a snapshot file.
+/// Resolves an operand that is a data directory, its store directory, or a snapshot file.
 enum StorePath {
-    /// The directory that holds LMDB's files; nil for what is no directory.
+    /// The directory that holds LMDB's files; nil if the operand is a file.
     static func store(of call: Command.Call) throws(Fatal) -> String? {
         let path = call.operand
         do throws(DiskError) {
@@ -80,7 +80,7 @@ enum StorePath {
         )
     }
 
-    /// The rows to be looked at.
+    /// A read-only view of the operand's data.
     static func view(of call: Command.Call) throws(Fatal) -> any BackendView {
         if let store = try store(of: call) {
             do {

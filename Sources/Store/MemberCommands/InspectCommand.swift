@@ -29,7 +29,7 @@ enum InspectCommand {
         return .stopped
     }
 
-    /// Without the roles.
+    /// Loads the auth state and users, but not the roles.
     static func authStore(in view: any BackendView) throws(Fatal) -> AuthStore {
         var rows: [Bucket: AuthStore.Rows] = [:]
         for bucket in [Bucket.auth, .authUsers] {
@@ -50,7 +50,7 @@ enum InspectCommand {
         }
     }
 
-    /// The users that the operator has made for EtcdUsers are known by their roles.
+    /// The users that the operator created for EtcdUsers are recognized by their role names.
     private static func users(in view: any BackendView) throws(Fatal) -> [OutputRow.Value] {
         let auth = try authStore(in: view)
         let names = auth.names(withOwnRole: "etcd-operator.dev/").filter { !$0.contains(",") }

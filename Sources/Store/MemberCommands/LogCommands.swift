@@ -4,7 +4,7 @@ import Raft
 import Server
 import Storage
 
-/// `wal raise-commit`: the one thing that is ever changed in a log whose member does not run.
+/// `wal raise-commit`: the only offline command that modifies an upstream etcd WAL.
 enum LogCommands {
     static let raiseCommit = Command(
         name: "wal raise-commit",
@@ -43,7 +43,7 @@ enum LogCommands {
         return .stopped
     }
 
-    /// An etcd that runs has the database's lock.
+    /// Takes the database's lock, which fails while etcd is running.
     private static func lock(_ path: String, on disk: any Disk) throws(Fatal) -> any DiskLock {
         let database = path + "/member/snap/db"
         do throws(DiskError) {

@@ -1,7 +1,7 @@
 import DiskIO
 import Server
 
-/// A file that appears under its name when it is complete and durable.
+/// Creates a file atomically: it gets its name only once it is complete and durable.
 enum NewFile {
     /// - Parameter body: Fills the file and makes it durable.
     static func make<Result>(
@@ -14,7 +14,7 @@ enum NewFile {
         let parent = "/" + path.split(separator: "/").dropLast().joined(separator: "/")
         let file: any DiskFile
         do throws(DiskError) {
-            // What was left by one that was cut off.
+            // Remove the leftovers of an interrupted run.
             try disk.removeAll(part)
             file = try disk.open(part, .create)
         } catch {

@@ -1,19 +1,18 @@
 import Server
 
-/// etcdutl's forms of output.
+/// etcdutl's output formats.
 enum OutputFormat: String, CaseIterable {
-    /// One line, values with commas between.
+    /// Comma-separated values on one line.
     case simple
-    /// A box with a head.
     case table
     case json
     /// A line for each value: `"Revision" : 4`.
     case fields
 }
 
-/// A few named values, printed as etcdutl prints such: what the names are differs by format.
+/// A few named values, printed in etcdutl's style. Each format has its own names for them.
 struct OutputRow {
-    /// A value by its names: in a table's head, in JSON, among fields.
+    /// A value with its names as a table heading, a JSON key and a field.
     struct Value {
         enum Content {
             case number(Int64)
@@ -24,7 +23,7 @@ struct OutputRow {
         let json: String
         let field: String
         let content: Content
-        /// What people read, where that is something else than the content.
+        /// The human-readable form, if it differs from the content.
         var shown: String?
     }
 
@@ -57,7 +56,7 @@ struct OutputRow {
     }
 }
 
-// Rows of our own, which etcdutl does not print: a field is named as the head.
+// For values that etcdutl does not print. The field name equals the heading.
 extension OutputRow.Value {
     init(_ head: String, _ json: String, _ number: Int64, shown: String? = nil) {
         self.init(head: head, json: json, field: head, content: .number(number), shown: shown)
@@ -85,7 +84,7 @@ extension OutputRow.Value {
     }
 }
 
-/// Bytes for people, in powers of a thousand: `20 kB`, `1.2 MB`.
+/// Human-readable sizes in decimal units: `20 kB`, `1.2 MB`.
 enum ByteText {
     static func readable(_ bytes: Int64) -> String {
         guard bytes >= 10 else { return "\(bytes) B" }
@@ -96,7 +95,7 @@ enum ByteText {
             scale *= 1000
             unit += 1
         }
-        // Rounded to one place behind the point, which is shown below ten.
+        // Values below ten are shown with one decimal.
         let tenths = Int64((Double(bytes) / Double(scale) * 10).rounded(.toNearestOrAwayFromZero))
         if tenths >= 100 { return "\((tenths + 5) / 10) \(units[unit])" }
         return "\(tenths / 10).\(tenths % 10) \(units[unit])"

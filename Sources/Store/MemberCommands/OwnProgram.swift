@@ -1,15 +1,14 @@
 import Glibc
 import Server
 
-/// This program once more, for work that can end a process.
+/// Runs this binary as a child process, for work that may crash.
 enum OwnProgram {
-    /// How a process ended.
     enum End: Hashable {
         case exited(Int32)
         case killed(signal: Int32)
     }
 
-    /// Runs it with the same standard streams, and waits for its end.
+    /// Runs the child with the same standard streams, and waits for it to exit.
     static func run(_ arguments: [String]) throws(Fatal) -> End {
         var words = unsafe (["etcd-member"] + arguments).map { unsafe strdup($0) }
         unsafe words.append(nil)
@@ -33,7 +32,7 @@ enum OwnProgram {
                 )
             }
         }
-        // As the macros of wait(2) take a status apart.
+        // Decodes the status as the wait(2) macros do.
         let signal = status & 0x7F
         return signal == 0 ? .exited(status >> 8 & 0xFF) : .killed(signal: signal)
     }

@@ -5,7 +5,7 @@ import Member
 import Server
 import SwiftProtobuf
 
-/// `snapshot at`: a snapshot that nobody has taken.
+/// `snapshot at`: builds a snapshot for a given revision.
 enum PastCommand {
     static let snapshot = Command(
         name: "snapshot at",
@@ -80,7 +80,7 @@ enum PastCommand {
         return revision
     }
 
-    /// What is made of it, or read from it, would pass for whole.
+    /// Rejects a file with a wrong checksum, since output derived from it would look intact.
     static func refuseDamaged(_ file: any DiskFile) throws(Fatal) {
         do throws(DiskError) {
             guard case .wrong = try SnapshotChecksum(of: file) else { return }
@@ -94,7 +94,7 @@ enum PastCommand {
         )
     }
 
-    /// The deltas; a folder stands for all that is in it, in the order of names.
+    /// The paths of the delta files. A directory stands for all its files, in name order.
     static func paths(of call: Command.Call) throws(Fatal) -> [String] {
         var paths: [String] = []
         do throws(DiskError) {
@@ -113,7 +113,7 @@ enum PastCommand {
 struct DeltaFiles: Sendable {
     let paths: [String]
 
-    /// More than any holds: they are cut at 8 MiB, and one transaction is smaller.
+    /// A generous size limit: segments are cut at 8 MiB, and one transaction is smaller than this.
     private static let mostBytes = 1 << 28
 
     func each(on disk: any Disk) -> PastView.Deltas {

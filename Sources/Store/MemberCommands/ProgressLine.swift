@@ -1,7 +1,7 @@
 import NIOCore
 import Server
 
-/// How far a long work is, on one line of the terminal; nothing where nobody looks.
+/// A one-line progress indicator on standard error, shown only on a terminal.
 final class ProgressLine {
     private let verb: String
     private let total: Int64
@@ -23,7 +23,7 @@ final class ProgressLine {
         StandardStream.error.write("\r\(verb): \(text)   ")
     }
 
-    /// Leaves the line to what follows.
+    /// Clears the line.
     func end() {
         if hasWritten { StandardStream.error.write("\r\u{1B}[K") }
     }

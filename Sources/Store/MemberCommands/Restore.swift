@@ -10,8 +10,8 @@ import Storage
 
 /// One run of `snapshot restore`.
 ///
-/// Everything is made in a directory beside the one asked for, which gets its name when all of it
-/// is durable: a restore that was cut off leaves nothing that a member would start on.
+/// It builds the data in a sibling directory and renames that once everything is durable, so an
+/// interrupted restore leaves nothing that a member could start from.
 struct Restore {
     private let call: Command.Call
     private let name: String
@@ -21,13 +21,13 @@ struct Restore {
     /// Nil if the WAL goes into the data directory.
     private let walDirectory: String?
     private let rewriting: Startup.Rewriting
-    /// Whose form the keyspace is to have.
+    /// The database format to write.
     private let form: Form
 
     enum Form: String, CaseIterable {
-        /// This program's.
+        /// etcd-member's format.
         case lmdb
-        /// A real etcd's.
+        /// Upstream etcd's format.
         case bbolt
 
         var program: String { self == .lmdb ? "etcd-member" : "etcd" }
@@ -131,7 +131,7 @@ struct Restore {
         let work = target + ".restoring"
         let began = NIODeadline.now()
         try onDisk { () throws(DiskError) in
-            // What an earlier restore has left that was cut off.
+            // Remove the leftovers of an interrupted restore.
             try call.disk.removeAll(work)
             try call.disk.createDirectory(work + "/member")
         }
@@ -189,7 +189,7 @@ struct Restore {
         "/" + path.split(separator: "/").dropLast().joined(separator: "/")
     }
 
-    /// Data that is there already is never touched.
+    /// Fails unless the target is missing or empty. Existing data is never touched.
     private func refuseUsedDirectory() throws(Fatal) {
         do throws(DiskError) {
             guard let status = try call.disk.status(target) else { return }
@@ -244,7 +244,7 @@ struct Restore {
     }
 
     /// Copies the rows while another thread verifies the file's checksum. Loading is safe for any
-    /// bytes, and nothing is made of the rows until both have succeeded.
+    /// bytes, and the rows are not used until both have succeeded.
     private func load(
         _ file: any DiskFile,
         into backend: LMDBBackend,
@@ -365,9 +365,10 @@ struct Restore {
         }
     }
 
-    /// Reads back what was written, before anybody can start on it.
+    /// Reads back the restored data and compares it with the source, before any member can start
+    /// from it.
     ///
-    /// - Parameter restored: Nil: it cannot even be opened.
+    /// - Parameter restored: Nil if it could not be opened.
     private func compare(
         _ restored: (any BackendView)?,
         with source: any BackendView,

@@ -9,8 +9,7 @@ import Raft
 import Server
 import Storage
 
-/// `snapshot salvage`: what is left of a cluster, from a copy of one member's files and nothing
-/// else.
+/// `snapshot salvage`: writes a snapshot from a copy of a single member's data directory.
 enum SalvageCommand {
     static let salvage = Command(
         name: "snapshot salvage",
@@ -69,7 +68,8 @@ enum SalvageCommand {
     ) throws(Fatal) -> Salvage {
         let predatesAuth = try directory.predatesAuth()
         do throws(StartError) {
-            // Twice what is there, whatever quota the member had: the log may hold as much again.
+            // Map twice the current size, whatever the member's quota was: the WAL may hold as much
+            // data again.
             let rows = directory.member + "/store/data.mdb"
             let size: Int64
             do throws(DiskError) {

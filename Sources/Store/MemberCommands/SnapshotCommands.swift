@@ -137,7 +137,7 @@ enum SnapshotCommands {
         Command.writeOut,
     ]
 
-    /// Errors that say that a file is not whole, as the end of a command.
+    /// Converts a snapshot error into a `Fatal`.
     static func damaged<Result>(
         _ body: () throws(SnapshotError) -> Result
     ) throws(Fatal) -> Result {

@@ -4,7 +4,7 @@ import LMDBStore
 import Member
 import Server
 
-/// `snapshot stage`: the data of a standby.
+/// `snapshot stage`: loads and updates the staged data of a standby.
 enum StageCommand {
     static let stage = Command(
         name: "snapshot stage",

@@ -4,15 +4,14 @@ import Member
 import Server
 import Storage
 
-/// What a keyspace's rows are, and everything that is wrong with them as far as it can be told.
+/// The findings of `check store` and `check snapshot`: a summary of the rows, and any problems.
 struct StoreReport {
-    /// What was found, in lines of name and value.
     private(set) var facts: [(name: String, value: String)] = []
-    /// Each is enough that a member would not start, or would lie.
+    /// Any of these would stop a member from starting, or make it serve wrong data.
     private(set) var problems: [String] = []
     private var hiddenProblems = 0
 
-    /// More would not be read.
+    /// Further problems are only counted.
     private static let shownProblems = 20
 
     init(_ view: any BackendView) {
@@ -62,7 +61,7 @@ struct StoreReport {
         note("bucket \(bucket.rawValue)", text)
     }
 
-    /// What the rows say together; only asked where each is whole.
+    /// Summarizes the keyspace and membership. Call it only if all rows are valid.
     private mutating func summarise(_ view: any BackendView) {
         do {
             let backend = ReadOnlyBackend(view)

@@ -4,7 +4,8 @@ import Keyspace
 import Server
 import SwiftProtobuf
 
-/// `tail`: the end of a stopped member's database. It reads only the rows that it needs.
+/// `tail`: the last revision and changes in a stopped member's database. It reads only the rows
+/// that it needs.
 enum TailCommand {
     static let tail = Command(
         name: "tail",

@@ -9,17 +9,15 @@ import Raft
 import Server
 import SwiftProtobuf
 
-/// The files that a real etcd has where a member of ours has LMDB, as `etcdutl snapshot restore`
-/// leaves them (the log beside them is the same in both):
+/// Writes upstream etcd's equivalent of the LMDB store, as `etcdutl snapshot restore` does. The WAL
+/// is the same for both.
 ///
 ///     member/snap/db                                        the keyspace, in bbolt
 ///     member/snap/0000000000000001-0000000000000003.snap    Raft's snapshot: term, index
 ///
-/// etcd begins with the newest `.snap` for which the log has a marker. In it are who takes part,
-/// and the members as the old v2 store, which is where etcd 3.4 and 3.5 look for them. The file
-/// holds
-/// `snappb.Snapshot`: the checksum of the second field's bytes, and those bytes, a
-/// `raftpb.Snapshot`.
+/// etcd starts from the newest `.snap` for which the WAL has a marker. It holds the Raft
+/// configuration, and the members as a v2 store, where etcd 3.4 and 3.5 look for them. The file is
+/// a `snappb.Snapshot`: a checksum and an encoded `raftpb.Snapshot`.
 struct UpstreamFiles {
     let disk: any Disk
     /// The `member` directory.
@@ -27,7 +25,7 @@ struct UpstreamFiles {
 
     private var snapshots: String { directory + "/snap" }
 
-    /// Writes both, from rows that a restore has made for the members of this cluster. Durable.
+    /// Durably writes both files from a backend that was restored for this cluster.
     func write(_ backend: any Backend, of cluster: InitialCluster) throws(Fatal) {
         let view: any BackendView
         do {

@@ -65,7 +65,7 @@ private struct UsageCounter {
     struct Totals {
         var keys: Int64 = 0
         var liveBytes: Int64 = 0
-        /// Of replaced values, deleted keys and their tombstones.
+        /// The size of replaced values, deleted keys and their tombstones.
         var historyBytes: Int64 = 0
         var recentWrites: Int64 = 0
 
