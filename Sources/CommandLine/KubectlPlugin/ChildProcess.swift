@@ -94,7 +94,7 @@ final class ChildProcess {
         return (signal == 0 ? (status >> 8) & 0xFF : 128 + signal, bytes)
     }
 
-    /// Only before `finish`, after which the process ID may be another's.
+    /// Call it only before `finish`, after which the process ID may be reused.
     func terminate() { _ = kill(pid, SIGTERM) }
 
     private static func makePipe() throws -> (reader: Int32?, writer: Int32?) {
@@ -106,7 +106,7 @@ final class ChildProcess {
 
     /// Returns 0 or an error number.
     ///
-    /// - Parameter descriptors: Ours, by the number that the child gets them as.
+    /// - Parameter descriptors: Maps each descriptor number in the child to one of ours.
     private static func spawn(_ command: [String], _ descriptors: [Int32: Int32], pid: inout pid_t)
         -> Int32
     {

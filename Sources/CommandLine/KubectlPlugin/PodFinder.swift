@@ -3,7 +3,7 @@ import Verbs
 /// Finds the Pod behind an address, among those that the user may list.
 struct PodFinder {
     private let kubectl: Kubectl
-    /// kubectl's options for where to look, the widest first. Those that fail are dropped.
+    /// kubectl's namespace options to try, widest first. Those that fail are dropped.
     private var scopes: [String]
     private var known: [String: (pod: String?, at: ContinuousClock.Instant)] = [:]
 
@@ -17,10 +17,10 @@ struct PodFinder {
         scopes = ["--all-namespaces", "--namespace=\(namespace)"]
     }
 
-    /// `NAMESPACE/NAME`.
+    /// Returns `NAMESPACE/NAME`.
     mutating func pod(at address: String) throws -> String? {
         guard !["", "127.0.0.1", "::1"].contains(address) else { return nil }
-        // Addresses pass from one Pod to another.
+        // Pod addresses are reused, so cache entries expire.
         if let (pod, at) = known[address], .now - at < .seconds(60) { return pod }
         let pod = try lookUp(address)
         known[address] = (pod, .now)

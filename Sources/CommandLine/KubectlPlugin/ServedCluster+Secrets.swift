@@ -8,9 +8,9 @@ import KubernetesModel
 import TLS
 import Verbs
 
-/// What a client needs from a cluster's Secrets, read with the user's own permissions.
+/// Reads client credentials from a cluster's Secrets, with the user's own permissions.
 extension ServedCluster {
-    /// By name. With provided certificates, there is only `ca.crt`.
+    /// The client's TLS files by name. With provided certificates, there is only `ca.crt`.
     func clientFiles() throws -> [String: String] {
         let files = try secret("\(object.name)-client")
         if files["ca.crt"] != nil {
@@ -19,7 +19,7 @@ extension ServedCluster {
         throw noCertificates
     }
 
-    /// The same, with the operator's certificate where none is issued for applications.
+    /// Like `clientFiles`, but uses the operator's certificate if none is issued for applications.
     func identityFiles(_ spec: ClusterSpec) throws -> [String: String] {
         var files = try clientFiles()
         let source = spec.tls.provided.operator

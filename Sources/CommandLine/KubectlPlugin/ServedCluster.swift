@@ -37,10 +37,11 @@ struct ServedCluster: ClusterHandle {
 
     var workPod: String { "\(object.name)-work" }
 
-    /// The API server's, which `status.observedGeneration` follows. The record counts its own.
+    /// The API server's generation, which `status.observedGeneration` follows. The record has a
+    /// separate counter.
     var generation: Int64 { object.generation }
 
-    /// Of the cluster's Pods and other objects.
+    /// The label selector of the cluster's Pods and other objects.
     var selector: String { "etcd-operator.dev/cluster=\(object.name)" }
 
     var hasStore: Bool { !object["spec", "backup", "store"].fields.isEmpty }

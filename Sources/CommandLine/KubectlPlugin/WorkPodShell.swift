@@ -28,7 +28,7 @@ struct WorkPodShell {
         return try kubectl.start(words + arguments.dropFirst(options.count), pipes: pipes)
     }
 
-    /// Prints the verb's output as it comes, and exits as it does.
+    /// Streams the command's output, and fails with its exit code.
     func run(_ verb: [String], _ arguments: [String], showsProgress: Bool = false) throws {
         let child = try start(verb, arguments, showsProgress: showsProgress)
         try child.printOutput()
@@ -94,7 +94,7 @@ struct WorkPodShell {
 }
 
 extension ChildProcess {
-    /// Copies the output to ours, unchanged unless that is a terminal.
+    /// Copies the child's output to standard output, unchanged unless that is a terminal.
     func printOutput() throws {
         let terminal = Terminal.standardOutput
         var pending: [UInt8] = []

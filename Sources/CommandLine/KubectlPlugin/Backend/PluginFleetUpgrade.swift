@@ -93,7 +93,7 @@ final class PluginFleetUpgrade {
     private func advance() throws -> String? {
         for name in upgrade.restarting { try refresh(name) }
         while let name = upgrade.next {
-            // Its turn may come hours after it was first read.
+            // Reread the cluster: its turn may come hours after it was first read.
             guard let served = try refresh(name), upgrade.next == name else { continue }
             try served.restart(dryRun: false, shownAs: name.description)
             upgrade.start(name, at: now)
@@ -103,7 +103,8 @@ final class PluginFleetUpgrade {
 
     // MARK: - Reading
 
-    /// The status does not have the image, and the Pods' own may be rewritten by a webhook.
+    /// Reads the member image from the operator's Pods. The status does not have it, and a webhook
+    /// may have rewritten the image of the member Pods.
     private static func operatorImage(_ kubectl: Kubectl) throws -> String {
         let remedy = "specify the operator's image with --operator-image"
         let selector = "--selector=app.kubernetes.io/component=etcd-operator"

@@ -3,7 +3,7 @@ import ClusterAPI
 import KubernetesAPI
 import Verbs
 
-/// A cluster's backups, which the same verbs reach in its work Pod.
+/// Runs the backup commands in a cluster's work Pod.
 struct ServedBackups: KubectlBackend, BackupSource, BackupVerifier {
     typealias Creator = ServedBackupCreator
     typealias Verifier = ServedBackups
@@ -64,7 +64,7 @@ struct ServedBackupCreator: KubectlBackend, BackupCreator {
         }
         let limit = try timeout.map { try duration($0, option: "--timeout") }
         let shell = try scope.shell()
-        // An EtcdBackup cannot ask for that.
+        // An EtcdBackup resource cannot request a takeover.
         if takingOver {
             return try shell.run(["backup", "create"], ["--take-over"], showsProgress: true)
         }

@@ -13,7 +13,8 @@ extension ServedCluster {
         let user = call.says("--user") ? nil : try administrator(of: cluster)
         call.setDefaults(["user": user.map { "\($0.name):\($0.password)" }])
         let files = urls[0].hasPrefix("https://") ? try identityFiles(cluster.spec) : [:]
-        // They need not cover 127.0.0.1. The API server has connected the port to the right Pod.
+        // Provided certificates need not cover 127.0.0.1. The API server has connected the port to
+        // the right Pod.
         if cluster.spec.tls.mode == .provided, !files.isEmpty {
             call.setDefaults(["insecure-skip-tls-verify": "true"])
         }
@@ -61,7 +62,8 @@ extension ServedCluster {
         }
     }
 
-    /// The path of a file that goes with this process, however that ends: it may hold a key.
+    /// The path of an unlinked temporary file. It may hold a private key, so it must disappear with
+    /// this process, however that exits.
     private func unlinkedFile(with text: String) throws -> String {
         guard let file = unsafe tmpfile(), unsafe fputs(text, file) >= 0, unsafe fflush(file) == 0
         else {

@@ -61,7 +61,7 @@ private struct RestoreRun {
             return try schedule(try checkedRequest(shell), of: served)
         }
         if options.undo { try await awaitSafetyBackup(of: served) }
-        // The spec is patched while the Pod is still wanted, so that it keeps an uploaded file.
+        // Patch the spec before releasing the work Pod, so that the Pod keeps an uploaded file.
         try await shell.withPod {
             let output = try ask(shell, uploading: source)
             if options.plan {
@@ -71,8 +71,9 @@ private struct RestoreRun {
         }
     }
 
-    /// For a source that needs no work Pod to name it. A check that cannot run does not prevent the
-    /// restore, because the operator repeats it before it stops a member.
+    /// Builds the request for a source that can be resolved without the work Pod. A check that
+    /// cannot run does not prevent the restore, because the operator repeats it before it stops a
+    /// member.
     private func checkedRequest(_ shell: WorkPodShell) throws -> Object {
         var wanted = options.goal.wanted
         wanted.id = options.newID()
@@ -187,10 +188,11 @@ private struct RestoreRun {
 }
 
 extension RestoreOptions {
-    /// For the same command in a work Pod, which gets a file on its standard input.
+    /// The arguments for the same command in a work Pod, which reads a file from its standard
+    /// input.
     fileprivate var forwarded: [String] {
         var words: [String] = plan ? ["--plan"] : []
-        // An earlier release takes no time or revision in --to.
+        // Earlier releases accept no time or revision in --to.
         words.append("--to=\(toName)")
         if let time = goal.wanted.time { words.append("--time=\(time)") }
         if let revision = goal.wanted.revision { words.append("--revision=\(revision)") }

@@ -159,7 +159,7 @@ struct PluginAdopt: AsyncParsableCommand {
         return (String(parts[0]), String(parts[1]))
     }
 
-    // MARK: - Beginning
+    // MARK: - Starting an adoption
 
     private func makePlan(for source: String) async throws -> AdoptionPlan {
         let statefulSet = try kubectl.get("statefulsets.apps", source)
@@ -244,7 +244,7 @@ struct PluginAdopt: AsyncParsableCommand {
         }.joined()
     }
 
-    // MARK: - An adoption that has begun
+    // MARK: - An adoption in progress
 
     private func steer(_ cluster: Object) throws {
         let settings: [Any?] = [replicas, etcdImage, caSecret, clientSecret, rootPasswordSecret]

@@ -153,7 +153,7 @@ private struct ReportFiles {
         return try Object(json: Array(text.utf8))
     }
 
-    /// Nil if kubectl fails, which then has said why.
+    /// Nil if kubectl fails, in which case it has printed the error.
     private mutating func output(of command: [String], for file: String) throws -> String? {
         line.show("reading \(file)")
         let (code, bytes) = try cluster.kubectl.start(command, pipes: .output).finish()

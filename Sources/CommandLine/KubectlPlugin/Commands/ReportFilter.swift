@@ -66,7 +66,8 @@ enum ReportFilter {
 
     private static func filter(line: Substring) -> String {
         guard let entry = try? Object(json: Array(line.utf8)), !entry.fields.isEmpty else {
-            // Ours start with a time, a level and a label. A panic may quote anything.
+            // Our own lines start with a time, a level and a label. Others, such as a panic, may
+            // quote anything.
             let words = line.split(separator: " ", maxSplits: 3)
             guard words.count == 4, ["agent:", "etcd-operator:"].contains(words[2]) else {
                 return Redaction.mark
