@@ -1,12 +1,12 @@
 package import ArgumentParser
 
-/// The arguments that tell a verb where its clusters are. Each verb has a protocol that adds what
-/// it needs from there.
+/// The arguments that tell a command where its clusters are: locally or on Kubernetes. Each command
+/// refines this protocol with the operations that it needs.
 package protocol Backend: ParsableArguments {
     static var kind: BackendKind { get }
-    /// How a shell completes a cluster's name.
+    /// Shell completion for cluster names.
     static var clusterNames: CompletionKind? { get }
-    /// The same, including members.
+    /// Shell completion for cluster and member names.
     static var memberNames: CompletionKind? { get }
 }
 

@@ -2,14 +2,14 @@ package import ClusterAPI
 package import EtcdAdmin
 package import Planning
 
-/// A backend for the verbs that take one cluster, and the same arguments everywhere.
+/// A backend for the commands that act on one cluster and have the same arguments on both backends.
 package protocol ClusterSource: Backend {
     associatedtype Cluster: ClusterHandle
 
     /// - Parameter words: `NAME`, `KIND NAME` or `KIND/NAME`.
     func cluster(_ words: [String]) throws -> Cluster
 
-    /// Also takes a member's name, or no word if the namespace has one cluster. A cluster has
+    /// Also accepts a member's name, or no name if the namespace has one cluster. A cluster has
     /// priority over a member of the same name.
     func clusterOrMember(_ words: [String]) throws -> (cluster: Cluster, member: String?)
 }
@@ -21,7 +21,7 @@ package protocol ClusterHandle {
     /// The cluster with its status.
     func resource() throws -> EtcdCluster
 
-    /// Runs `body` with the URLs at which this machine reaches the members, and the root role.
+    /// Runs `body` with the URLs at which this machine reaches the members, and root credentials.
     func connect(
         to members: [MemberStatus],
         of cluster: EtcdCluster,
@@ -40,7 +40,7 @@ package protocol ClusterHandle {
     /// The EtcdUser of this name, which may be another cluster's.
     func user(named name: String) throws -> UserResource?
 
-    /// By file name; empty until the operator has written them.
+    /// The user's credential files by name; empty until the operator has written them.
     func credentials(of user: UserResource) throws -> [String: String]
 
     func usesTLS(_ spec: ClusterSpec) throws -> Bool

@@ -4,7 +4,7 @@ package import Controller
 import Libc
 import Synchronization
 
-/// Why a command did not do what was asked, with the exit code for scripts.
+/// A command's error message, with an exit code for scripts.
 package struct CommandFailure: Error, CustomStringConvertible {
     package enum Code: Int32 {
         case failed = 1
@@ -20,7 +20,7 @@ package struct CommandFailure: Error, CustomStringConvertible {
         self.init(code, lines: (remedy.isEmpty ? what : "\(what); \(remedy)").escapingControls())
     }
 
-    /// For text whose line breaks are meant, such as an excerpt from a file.
+    /// Keeps the text's line breaks, as for an excerpt from a file.
     package init(_ code: Code, lines: String) {
         self.code = code
         description = lines
@@ -53,7 +53,7 @@ extension CommandFailure {
         )
     }
 
-    /// One of several failures of a command that goes on.
+    /// Prints the failure without exiting, for a command that continues with other clusters.
     package func tell(about name: ClusterName) {
         let label = Terminal.standardError.paint("error:", .red)
         let lines: String = "\(label) \(name): \(self)\n"

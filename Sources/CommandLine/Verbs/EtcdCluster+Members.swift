@@ -2,7 +2,7 @@ package import ClusterAPI
 import Planning
 
 extension EtcdCluster {
-    /// For a command that needs a running member and finds none.
+    /// The error for a command that needs a running member and finds none.
     var noRunningMember: CommandFailure {
         guard status?.phase == Plan.Phase.standby.rawValue else {
             return CommandFailure(
@@ -29,7 +29,7 @@ extension EtcdCluster {
         )
     }
 
-    /// The client URLs, or why there are none.
+    /// The client URLs. Throws if there are none yet.
     package func publishedEndpoints() throws -> [String] {
         if let endpoints = status?.endpoints, !endpoints.isEmpty { return endpoints }
         throw CommandFailure(

@@ -2,10 +2,9 @@ import Dispatch
 import Libc
 import Synchronization
 
-/// The signals that ask the program to end, as something to wait for in place of their sudden
-/// effect.
+/// Catches termination signals so that they can be awaited.
 ///
-/// Only the first is held back: a second one ends the program at once, as an impatient user wants.
+/// Only the first signal is caught; a second one terminates the process immediately.
 package struct Interruption: Sendable {
     private let signals: AsyncStream<Int32>
     private let arrival = Arrival()
@@ -14,8 +13,8 @@ package struct Interruption: Sendable {
         let hasCome = Atomic(false)
     }
 
-    /// From here on SIGINT, SIGTERM and SIGHUP no longer kill the program. A signal that it was
-    /// started to ignore, as `nohup` does with SIGHUP, stays ignored.
+    /// From now on, SIGINT, SIGTERM and SIGHUP no longer kill the process. A signal that was
+    /// ignored at startup, as SIGHUP is under `nohup`, stays ignored.
     package init() {
         let (signals, continuation) = AsyncStream.makeStream(
             of: Int32.self,
@@ -52,7 +51,7 @@ package struct Interruption: Sendable {
         let end = ContinuousClock.now + time
         while !arrival.hasCome.load(ordering: .relaxed) {
             guard .now < end else { return false }
-            // A canceled task ends as if it was interrupted.
+            // Treat cancellation as an interruption.
             guard (try? await Task.sleep(for: .milliseconds(50))) != nil else { break }
         }
         return true

@@ -31,7 +31,7 @@ package struct Program {
             } else {
                 try command.run()
             }
-            // A truncated file would pass for the whole output.
+            // Fail on a write error, because truncated output would look complete.
             let failure = Terminal.failure.load(ordering: .relaxed)
             if failure != 0, !(command is any ServiceCommand) {
                 let why = systemMessage(failure)
@@ -42,8 +42,7 @@ package struct Program {
         }
     }
 
-    /// Prints why the program ends, and ends it: help to the standard output, all else to the
-    /// standard error.
+    /// Prints the error and exits. Help goes to standard output, everything else to standard error.
     private func leave(with error: any Error) -> Never {
         switch error {
         case let failure as CommandFailure: leave(with: failure)
@@ -67,7 +66,7 @@ package struct Program {
     private func leave(with failure: CommandFailure) -> Never {
         let label = Terminal.standardError.paint("error:", .red)
         var lines: String = "\(label) \(failure)\n"
-        // Code that both command lines share names the local one in its advice.
+        // Shared code suggests `etcd-operator` commands; rewrite them for the plugin.
         let isInWorkPod = environment("WRITER_PLACE") != nil
         if kind == .kubectl || isInWorkPod {
             lines.replace("`etcd-operator ", with: "`kubectl etcd-operator ")

@@ -6,12 +6,12 @@ package struct ProgramCall {
     /// With its arguments. Never empty.
     package let program: [String]
 
-    /// Whether the program's arguments have a flag.
+    /// Whether the arguments include this flag.
     package func says(_ flag: String) -> Bool {
         program.dropFirst().contains { $0 == flag || $0.hasPrefix("\(flag)=") }
     }
 
-    /// Also behind a wrapper such as `timeout`.
+    /// Whether the program is `etcdctl snapshot save`, possibly behind a wrapper such as `timeout`.
     private var savesSnapshot: Bool {
         let call = program.drop { $0.split(separator: "/").last?.hasPrefix("etcdctl") != true }
         let words = call.filter { !$0.hasPrefix("-") }
@@ -45,8 +45,8 @@ package struct ProgramCall {
         _ = unsafe unsetenv("ETCDCTL_API")
     }
 
-    /// Sets the variable of each flag, unless the user has. etcdctl rejects a flag together with
-    /// its variable, so that of a given flag is unset.
+    /// Sets each flag's `ETCDCTL_` variable, unless the user already has. If the flag itself is
+    /// given, the variable is unset, because etcdctl rejects having both.
     package func setDefaults(_ values: [String: String?]) {
         for (flag, value) in values {
             let variable = "ETCDCTL_" + flag.uppercased().replacing("-", with: "_")

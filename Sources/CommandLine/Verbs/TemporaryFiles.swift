@@ -15,7 +15,7 @@ package func removeWhenInterrupted(_ paths: [String], first: @escaping @Sendable
         first()
         if let word = lastWord.withLock({ $0 }) { Terminal.standardError.write(word + "\n") }
         for path in paths { try? FileManager.default.removeItem(atPath: path) }
-        // Without what is done at the end: other threads are still at work.
+        // Skip the exit handlers, because other threads are still running.
         _exit(CommandFailure.Code.failed.rawValue)
     }
 }

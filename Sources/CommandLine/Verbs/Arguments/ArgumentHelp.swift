@@ -13,7 +13,7 @@ let optionalClusterHelp = ArgumentHelp(
     valueName: "cluster"
 )
 
-/// The same where other positional arguments follow.
+/// Help for a cluster argument that other positional arguments follow.
 package let clusterNameHelp = ArgumentHelp("The cluster: NAME or etcdcluster/NAME.")
 
 /// Help for the argument of `logs`.

@@ -1,7 +1,7 @@
 import ArgumentParser
 import ClusterAPI
 
-/// What `get` lists: the resource kinds, and the parts of a cluster.
+/// The kinds that `get` lists: resources, and a cluster's members, backups and events.
 package enum ListedKind: String, CaseIterable {
     case clusters, members, backups, events
     case etcdBackups = "etcdbackups"

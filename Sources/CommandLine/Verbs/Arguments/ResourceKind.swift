@@ -46,7 +46,7 @@ package enum ResourceKind: CaseIterable, ExpressibleByArgument {
         }
     }
 
-    /// Throws for a name that no kind has.
+    /// Throws for an unknown kind.
     package init(checking name: String) throws {
         if let kind = ResourceKind(name) {
             self = kind

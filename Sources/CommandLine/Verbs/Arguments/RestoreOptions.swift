@@ -3,7 +3,7 @@ package import ClusterAPI
 package import Controller
 import SystemClock
 
-/// What `restore` goes back to.
+/// The options that select what `restore` restores.
 package struct RestoreOptions: ParsableArguments {
     package init() {}
 
@@ -114,7 +114,7 @@ package struct RestoreOptions: ParsableArguments {
     }
 
     private func validate(_ prefix: String) throws {
-        // As where a variable of a script is not set.
+        // An unset shell variable must not select all keys.
         guard !prefix.isEmpty else {
             throw ValidationError("--only-prefix must not be empty; omit it to restore all keys")
         }
@@ -123,7 +123,8 @@ package struct RestoreOptions: ParsableArguments {
                 "--only-prefix cannot be used with --from-file, --from-url, --undo or --id"
             )
         }
-        // With spec.backup.continuous the latest is a moment ago, and has the accident too.
+        // With spec.backup.continuous, latest is only moments old and includes the damage to be
+        // undone.
         guard time != nil || revision != nil || to != "latest" else {
             throw ValidationError(
                 "--only-prefix requires --time, --revision, or --to with a backup name"
@@ -137,7 +138,7 @@ package struct RestoreOptions: ParsableArguments {
         return named.time == nil && named.revision == nil ? to : "latest"
     }
 
-    /// What --to, --time and --revision name.
+    /// The restore point selected by --to, --time and --revision.
     package var goal: PointInTime {
         var goal = PointInTime(to)
         if let time { goal.wanted.time = time }
@@ -146,8 +147,8 @@ package struct RestoreOptions: ParsableArguments {
         return goal
     }
 
-    /// Throws if an option that is about editing the spec comes with --only-prefix, which edits
-    /// none.
+    /// Throws if an option that concerns the spec edit is combined with --only-prefix, which does
+    /// not edit the spec.
     package func checkEditsSpec(if isGiven: Bool, _ option: String) throws {
         guard isGiven, onlyPrefix != nil else { return }
         throw ValidationError(
@@ -163,7 +164,7 @@ package struct RestoreOptions: ParsableArguments {
 }
 
 extension ClusterSpec.Restore {
-    /// As `spec.restore` is written.
+    /// The value of `spec.restore`.
     package var tree: FieldTree {
         var cluster = EtcdCluster(metadata: Metadata(name: ""))
         cluster.spec.restore = self

@@ -2,7 +2,7 @@ package import ArgumentParser
 package import ClusterAPI
 import SystemClock
 
-/// From when on lines and events are shown.
+/// `--since`, for commands that show log lines or events.
 package struct SinceOption: ParsableArguments {
     package init() {}
 
@@ -22,13 +22,13 @@ package struct SinceOption: ParsableArguments {
         get throws { try since.map { try duration($0, option: "--since") } }
     }
 
-    /// The moment, counted from now; nil when all is wanted.
+    /// The earliest time to show; nil without `--since`.
     package var start: Timestamp? {
         get throws { try age.map { wallNow().advanced(by: .zero - $0) } }
     }
 }
 
-/// A duration that was given to an option.
+/// Parses the value of a duration option.
 package func duration(_ text: String, option: String) throws -> Duration {
     do throws(ValueError) {
         return try Duration(parsing: text)

@@ -2,7 +2,7 @@ package import ArgumentParser
 
 /// A cluster's backups. Each method prints its own result.
 ///
-/// A moment is a point in time as the user typed it. Except to `verify`, it may be `now`.
+/// `moment` is a point in time as the user typed it. All methods except `verify` also accept `now`.
 package protocol BackupSource: Backend {
     associatedtype Creator: BackupCreator
     associatedtype Verifier: BackupVerifier
@@ -17,10 +17,10 @@ package protocol BackupSource: Backend {
     func compare(_ from: String, _ to: String, prefix: String, asJSON: Bool) async throws
     func exportToStandardOutput(_ moment: String) async throws
 
-    /// The file or directory in which an export to `path` is unfinished.
+    /// The temporary file or directory of an export to `path`.
     func workPath(of path: String) -> String
 
-    /// Prints nothing, and returns the name of what it has exported.
+    /// Prints nothing, and returns the name of the exported backup or point in time.
     func export(_ moment: String, to path: String) async throws -> String
 }
 

@@ -5,10 +5,10 @@ package import Controller
 package protocol JournalSource: Backend {
     var isWatching: Bool { get }
 
-    /// Passes the entries to `show`, oldest first. When watching, goes on with new entries until
+    /// Passes the entries to `show`, oldest first. When watching, continues with new entries until
     /// `show` returns false.
     ///
-    /// - Parameter warns: Whether to say so when the entries may be stale.
+    /// - Parameter warns: Whether to warn if the entries may be stale.
     func readJournal(
         of words: [String],
         warns: Bool,

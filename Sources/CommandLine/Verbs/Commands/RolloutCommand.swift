@@ -8,10 +8,10 @@ package protocol RestartTarget: Backend {
 }
 
 package protocol RolloutSource: Backend {
-    /// Passes the progress to `look` repeatedly, and at the deadline, until that returns false or
-    /// the program is interrupted.
+    /// Passes the progress to `look` repeatedly, and once at the deadline, until `look` returns
+    /// false or the process is interrupted.
     ///
-    /// - Parameter look: It also gets the cluster's name for messages.
+    /// - Parameter look: Also gets the cluster's name, for messages.
     func followRollout(
         of words: [String],
         deadline: ContinuousClock.Instant?,

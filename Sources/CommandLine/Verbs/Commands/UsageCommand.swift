@@ -33,7 +33,7 @@ package struct UsageCommand<Source: UsageSource>: AsyncParsableCommand {
     package func run() async throws { try await source.showUsage(options) }
 }
 
-/// What `usage` counts.
+/// The options of `usage`.
 package struct UsageOptions: ParsableArguments {
     package init() {}
 

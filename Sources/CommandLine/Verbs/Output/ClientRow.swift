@@ -7,7 +7,8 @@ struct ClientRow: Printable {
     enum Column: String, CaseIterable, ExpressibleByArgument {
         case requests, errors, logins, received, sent, time, watches, leases
 
-        /// A total below this burdens no cluster, so having all of it does not make a client busy.
+        /// The floor for a column's total, so that having all of a negligible load does not rank a
+        /// client as busy.
         fileprivate var modestTotal: Double {
             switch self {
             case .requests, .watches, .leases: 1_000

@@ -2,14 +2,14 @@ package import ClusterAPI
 import PlainText
 import Planning
 
-/// Everything known of one cluster, for people.
+/// The text that `describe` prints for one cluster.
 package struct ClusterDescription {
     package let cluster: EtcdCluster
     package let events: [Event]
     /// The local operator's process. Nil on Kubernetes, which has no process IDs or port slots.
     let operatorState: String?
     private let layout = Layout(width: Terminal.standardOutput.columns)
-    /// Events shown; `events` has them all.
+    /// The number of most recent events to show.
     private let maxEvents = 12
 
     package init(_ cluster: EtcdCluster, events: [Event], operatorState: String?) {
@@ -77,7 +77,7 @@ package struct ClusterDescription {
         return layout.section("Warnings", lines.joined())
     }
 
-    /// One paragraph for each, since all that is known of a member is wider than a screen.
+    /// One paragraph per member, since a table row would be wider than the screen.
     private var members: String {
         guard let members = cluster.status?.members, !members.isEmpty else { return "" }
         return layout.section("Members", members.map(paragraph).joined())
@@ -159,7 +159,7 @@ package struct ClusterDescription {
     private var restores: String {
         guard let status = cluster.status else { return "" }
         var shown = status.restores ?? []
-        // One that has not begun is in no list yet.
+        // A restore that has not started is not in `restores` yet.
         if let last = status.restore, last.id != shown.first?.id { shown.insert(last, at: 0) }
         guard !shown.isEmpty else { return "" }
         var table = Table(["ID", "PHASE", "TIME", "TOOK", "REVISION", "MESSAGE"])
@@ -176,7 +176,7 @@ package struct ClusterDescription {
 
     private var spec: String {
         var shown = cluster
-        // What people show to others must not let them in: the rest of the URL may be a secret.
+        // This output is often shared, and the URL may contain credentials.
         if let url = shown.spec.restore?.url {
             shown.spec.restore?.url = url.withoutURLSecrets
         }
@@ -209,7 +209,7 @@ package struct ClusterDescription {
 }
 
 extension EtcdCluster {
-    /// The generation of the spec, and which one the status speaks of if that is another.
+    /// The spec's generation, and the observed one if it differs.
     var generations: String {
         let observed = status?.observedGeneration ?? 0
         let current = metadata.generation

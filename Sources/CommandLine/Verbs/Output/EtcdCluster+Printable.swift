@@ -30,7 +30,7 @@ extension EtcdCluster: Printable {
 
     package var reference: String { "etcdcluster/\(metadata.name)" }
 
-    /// The phase, with what it does not say: `Running,SpecRejected`, `Recovering,NoQuorum`.
+    /// The phase, with the reason for any problem: `Running,SpecRejected`, `Recovering,NoQuorum`.
     var standing: String {
         guard let status else { return "Pending" }
         let phase = Planning.Plan.Phase(rawValue: status.phase)
@@ -45,6 +45,6 @@ extension EtcdCluster: Printable {
         return "\(status.phase),\(ready.reason)"
     }
 
-    /// Members that serve, of those that are wanted.
+    /// Ready and desired members, such as `2/3`.
     var readiness: String { "\(status?.readyReplicas ?? 0)/\(spec.replicas)" }
 }

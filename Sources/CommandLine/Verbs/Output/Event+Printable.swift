@@ -20,7 +20,7 @@ extension Event: Printable {
 
     package var tree: FieldTree { FieldTree(encoding: self) }
 
-    /// The message, with how often it was so: `(12 times in 5m)`.
+    /// The message, with its repeat count: `(12 times in 5m)`.
     package var repeated: String {
         guard count > 1 else { return message }
         let span = Duration.seconds(time.seconds - (firstTime ?? time).seconds)

@@ -1,22 +1,22 @@
 import ClusterAPI
 
-/// How a description for people is laid out: values beside their names, tables below headings, and
-/// nothing wider than the screen if there is one.
+/// Lays out human-readable descriptions: values next to their names, tables below headings, and
+/// lines wrapped to the terminal width.
 package struct Layout {
     private static let column = 14
 
-    /// The columns of the screen; nil when nobody looks, and lines may be as long as they are.
+    /// The terminal width; nil disables wrapping.
     package let width: Int?
 
     package init(width: Int?) { self.width = width }
 
-    /// `Name:         value`, wrapped below itself.
+    /// `Name:         value`, with a hanging indent when wrapped.
     package func pair(_ name: String, _ value: String) -> String {
         let text = value.escapingControls()
         return pair(name, width.map { wrapped(text, to: max(20, $0 - Layout.column)) } ?? [text])
     }
 
-    /// Several values below each other.
+    /// A name with one value per line.
     package func pair(_ name: String, _ values: [String]) -> String {
         let label = "\(name.escapingControls()):"
         let gap = String(repeating: " ", count: max(1, Layout.column - label.count))
@@ -31,11 +31,10 @@ package struct Layout {
         return "\(title.escapingControls()):\n" + lines.map { "  \($0)\n" }.joined()
     }
 
-    /// A heading and a table.
     package func section(_ title: String, _ table: Table) -> String {
         section(title, table.text(within: inner.width))
     }
 
-    /// For what stands in a section.
+    /// The layout for the indented content of a section.
     package var inner: Layout { Layout(width: width.map { $0 - 2 }) }
 }

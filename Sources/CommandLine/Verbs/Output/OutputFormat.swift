@@ -3,7 +3,7 @@ package import ClusterAPI
 
 /// How a command prints resources. All formats show the same values.
 package enum OutputFormat: String, ExpressibleByArgument, CaseIterable {
-    /// One row for each, the most important columns.
+    /// One row per item, with the main columns.
     case table
     /// More columns.
     case wide
@@ -63,13 +63,13 @@ package protocol Printable {
 }
 
 extension OutputFormat {
-    /// For people: it looks current, and says nothing when there is nothing to show.
+    /// Whether the format is meant for people rather than scripts.
     package var isTable: Bool { self == .table || self == .wide }
 
-    /// The items as text that ends with a newline. One that was asked for by name is printed by
-    /// itself, several as a list, as kubectl does.
+    /// The items as text that ends with a newline. As in kubectl, an item requested by name is
+    /// printed by itself, and several as a list.
     ///
-    /// - Parameter namespaces: A first column tells the namespaces, for lists that mix them.
+    /// - Parameter namespaces: Adds a NAMESPACE column, for lists that span namespaces.
     package func text<Item: Printable>(of items: [Item], asList: Bool, namespaces: Bool = false)
         -> String
     {

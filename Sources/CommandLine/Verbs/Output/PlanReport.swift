@@ -1,10 +1,10 @@
 package import ClusterAPI
 
-/// What the operator will do next about one cluster and why not sooner, and what is not as it
-/// should be meanwhile.
+/// The output of `plan` for one cluster: the operator's next step, what it waits for, and any
+/// abnormal conditions and unhealthy members.
 package struct PlanReport: Hashable {
     package let cluster: EtcdCluster
-    /// The operator at work, if there is one.
+    /// The process ID of the running operator, if any.
     package let operatorID: Int32?
     /// False on Kubernetes, where it is unknown whether an operator is running.
     let isLocal: Bool
@@ -17,7 +17,7 @@ package struct PlanReport: Hashable {
 
     private var plan: PlanStatus? { cluster.status?.plan }
 
-    /// Those that say something worse than that all is well.
+    /// The abnormal conditions.
     private var conditions: [Condition] {
         (cluster.status?.conditions ?? []).filter { !$0.isAsItShouldBe }
     }
@@ -26,7 +26,7 @@ package struct PlanReport: Hashable {
         (cluster.status?.members ?? []).filter { $0.health != .healthy }
     }
 
-    /// For people.
+    /// The human-readable report.
     package func text(_ layout: Layout) -> String {
         let status = cluster.status
         var heading = [
@@ -90,7 +90,7 @@ extension PlanReport: Printable {
         let members: [MemberStatus]
     }
 
-    /// The conditions and members are only those that are not as they should be.
+    /// Includes only abnormal conditions and unhealthy members.
     package var tree: FieldTree {
         FieldTree(
             encoding: Document(
@@ -110,7 +110,7 @@ extension PlanReport: Printable {
 }
 
 extension Condition {
-    /// A cluster that is left alone has each of these so.
+    /// Whether the condition has its value for a healthy, idle cluster.
     var isAsItShouldBe: Bool {
         switch type {
         case .degraded, .progressing, .specMissing, .reconciling, .stalled: status == .false

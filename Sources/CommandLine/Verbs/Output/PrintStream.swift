@@ -1,12 +1,12 @@
-/// Prints resources as they come, for output that goes on: rows below one row of headings, or a
-/// document for each, as kubectl does.
+/// Formats a stream of resources, as kubectl's `--watch` does: rows under a single header, or one
+/// document per item.
 package struct PrintStream<Item: Printable> {
     private let format: OutputFormat
     private let namespaces: Bool
     private var table: Table
     private var isFirst = true
 
-    /// - Parameter namespaces: A first column tells the namespaces.
+    /// - Parameter namespaces: Adds a NAMESPACE column.
     package init(_ format: OutputFormat, namespaces: Bool = false, noHeaders: Bool = false) {
         self.format = format
         self.namespaces = namespaces
@@ -16,7 +16,7 @@ package struct PrintStream<Item: Printable> {
         if noHeaders { _ = table.take() }
     }
 
-    /// The text that shows these items after those before; empty for none.
+    /// The text for the next items; empty if there are none.
     package mutating func text(of items: [Item]) -> String {
         guard !items.isEmpty else { return "" }
         switch format {

@@ -1,10 +1,10 @@
 import ClusterAPI
 import Synchronization
 
-/// What a long work is at, on one line of the terminal; nothing where nobody looks.
+/// A one-line progress message on standard error, shown only on a terminal.
 package final class StatusLine: Sendable {
-    /// The kubectl plugin passes it before a verb in a work Pod, whose standard error is a pipe to
-    /// the user's terminal.
+    /// Forces progress output. The kubectl plugin passes it before a command in a work Pod, whose
+    /// standard error is a pipe to the user's terminal.
     package static let forcingWord = "--show-progress"
     static let isForced = Atomic(false)
 
@@ -23,7 +23,7 @@ package final class StatusLine: Sendable {
         }
     }
 
-    /// Leaves the line to what follows.
+    /// Clears the line.
     package func end() {
         shown.withLock { shown in
             if shown != nil { replace(with: "") }

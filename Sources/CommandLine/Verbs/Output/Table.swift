@@ -1,13 +1,12 @@
 import ClusterAPI
 
-/// Rows under headings, in columns as wide as their widest cell and three spaces apart, without
-/// lines around them: what `cut`, `awk` and people can read alike.
+/// A borderless table with three spaces between columns, readable by people and by `cut` or `awk`.
 package struct Table {
     private static let gap = 3
-    /// Less is not wrapped to: a column of single words helps nobody.
+    /// The minimum width to which the last column is wrapped.
     private static let leastWidth = 24
 
-    /// Rows that were not taken yet.
+    /// The rows since the last `take`.
     private var rows: [[String]]
     private var widths: [Int]
 
@@ -26,7 +25,7 @@ package struct Table {
     /// Lines with a newline after each; the last column is not padded.
     package var text: String { text(within: nil) }
 
-    /// The same with the last column wrapped, if it can be, so that no line is wider.
+    /// Like `text`, but wraps the last column to fit `width` where possible.
     package func text(within width: Int?) -> String {
         rows.map { row in
             var line = ""
@@ -42,15 +41,15 @@ package struct Table {
         }.joined()
     }
 
-    /// The rows that were added since the last time, for output that goes on: columns never become
-    /// narrower, so that later rows stand below earlier ones.
+    /// Removes and returns the rows added since the last call, for streaming output. Columns never
+    /// shrink, so later rows line up with earlier ones.
     package mutating func take() -> String {
         defer { rows = [] }
         return text
     }
 }
 
-/// The text in lines of so many columns, broken between words; a longer word stands alone.
+/// Wraps text between words. A word longer than `width` gets its own line.
 func wrapped(_ text: String, to width: Int) -> [String] {
     var lines: [String] = []
     for word in text.split(separator: " ", omittingEmptySubsequences: false) {

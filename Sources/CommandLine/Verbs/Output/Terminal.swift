@@ -2,7 +2,7 @@ import ClusterAPI
 import Libc
 package import Synchronization
 
-/// Where output goes, and whether a person watches it.
+/// An output stream and its terminal capabilities.
 package struct Terminal: Sendable {
     package static let standardOutput = Terminal(descriptor: 1)
     package static let standardError = Terminal(descriptor: 2)
@@ -24,12 +24,12 @@ package struct Terminal: Sendable {
     private static let boldMarker = "\u{5FFFE}"
     private static let resetMarker = "\u{6FFFE}"
 
-    /// The error with which the standard output has refused some of it, such as that of a full
-    /// disk; 0: none. That nobody reads any more is no error.
+    /// The errno of the last failed write to standard output, as on a full disk; 0 if none. A
+    /// closed pipe does not count.
     package static let failure = Atomic<Int32>(0)
 
     package let descriptor: Int32
-    /// The cursor can be moved.
+    /// Whether cursor movement is supported.
     package let isInteractive: Bool
     private let hasColour: Bool
 
@@ -47,7 +47,7 @@ package struct Terminal: Sendable {
         self.hasColour = hasColour
     }
 
-    /// The same terminal, used line by line.
+    /// The same terminal, without cursor movement.
     package var plain: Terminal {
         Terminal(descriptor, isInteractive: false, hasColour: hasColour)
     }
@@ -76,10 +76,10 @@ package struct Terminal: Sendable {
         return Array(styled.utf8)
     }
 
-    /// The number of columns, 80 when there is none.
+    /// The terminal width, or 80 if it is unknown.
     package var width: Int { screenWidth ?? 80 }
 
-    /// The number of columns that somebody looks at, or asks for with `COLUMNS`; nil for none.
+    /// The width from `COLUMNS`, or else of the terminal; nil if there is neither.
     package var columns: Int? {
         let asked = environment("COLUMNS").flatMap { Int($0) }
         return asked.flatMap { $0 > 0 ? $0 : nil } ?? screenWidth
@@ -91,8 +91,8 @@ package struct Terminal: Sendable {
         return isKnown && size.ws_col > 0 ? Int(size.ws_col) : nil
     }
 
-    /// Writes all of the text at once. When nobody reads any more there is nobody to tell, so
-    /// what cannot be written is dropped; false then, for those who would go on.
+    /// Writes the whole text. Returns false on an error, such as a closed pipe, so that streaming
+    /// callers can stop.
     @discardableResult
     package func write(_ message: OutputText) -> Bool {
         write(bytes: rendered(message.text))
@@ -130,8 +130,8 @@ package struct Terminal: Sendable {
 }
 
 extension Terminal {
-    /// All that comes from a file or a pipe, up to a number of bytes; nil where it cannot be read,
-    /// which `errno` tells more of.
+    /// Reads a file or pipe to its end, up to `limit` bytes. Returns nil on an error, with `errno`
+    /// set.
     package static func contents(of descriptor: Int32, atMost limit: Int) -> [UInt8]? {
         var bytes: [UInt8] = []
         var chunk = [UInt8](repeating: 0, count: 1 << 16)
@@ -148,13 +148,13 @@ extension Terminal {
 }
 
 extension Terminal {
-    /// For a command that waits for the operator.
+    /// Reports on standard error that the command is waiting for the operator.
     package static func tellWaiting(_ what: String) {
         standardError.write("waiting: \(what)\n")
     }
 }
 
-/// Takes the place of Swift's own, which does not tell when the output refuses a text.
+/// Shadows Swift's `print`, which does not report write errors.
 package func print(_ text: String, terminator: String = "\n") {
     Terminal.standardOutput.write(text + terminator)
 }
