@@ -1,25 +1,21 @@
 private import CChecksum
 
-/// The Castagnoli checksum (RFC 3720, appendix B.4), which etcd rolls over its log and answers
-/// `HashKV` with: the state after some bytes is their checksum, and feeding more continues it.
+/// The Castagnoli checksum (RFC 3720, appendix B.4), which etcd uses for its WAL and for `HashKV`.
 ///
-/// Uses the processor's instruction where there is one, and otherwise looks up sixteen bytes at a
-/// time in tables ("slicing").
+/// Uses the CPU's CRC instruction if available, and slicing-by-16 tables otherwise.
 package struct CRC32C: Hashable, Sendable {
-    /// The checksum of everything fed so far; 0 of nothing.
+    /// The checksum of the bytes added so far; 0 for no bytes.
     package private(set) var value: UInt32
 
-    /// Goes on from the checksum of what was fed before.
+    /// Continues from the checksum of earlier bytes.
     package init(_ value: UInt32 = 0) {
         self.value = value
     }
 
-    /// Feeds bytes.
     package mutating func update(_ bytes: [UInt8]) {
         update(bytes.span)
     }
 
-    /// Feeds bytes where they lie.
     package mutating func update(_ bytes: Span<UInt8>) {
         guard Self.hasInstruction else { return updateByTable(bytes) }
         let start = value
@@ -76,7 +72,8 @@ package struct CRC32C: Hashable, Sendable {
         UInt64(littleEndian: unsafe bytes.loadUnaligned(fromByteOffset: at, as: UInt64.self))
     }
 
-    /// The part of eight bytes that have `behind` more bytes of the sixteen behind them.
+    /// The CRC contribution of eight bytes that are followed by `behind` more bytes in their
+    /// 16-byte block.
     @inline(__always)
     private static func eight(
         _ table: UnsafeBufferPointer<UInt32>,

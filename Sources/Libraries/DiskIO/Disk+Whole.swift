@@ -10,9 +10,9 @@ extension Disk {
         return bytes
     }
 
-    /// Puts a new content at `path` so that a reader, also after a power loss, finds the old or the
-    /// new whole. Durable when it returns. One writer at a time per path: the content goes through
-    /// `<path>.tmp`, and one left over from a crash is written over.
+    /// Atomically replaces the content at `path`: a reader sees the old or the new content, even
+    /// after a power loss. Durable on return. Allows one writer per path at a time, because it
+    /// writes through `<path>.tmp`, overwriting any left by a crash.
     ///
     /// - Parameter isDurable: False skips the syncs: a power loss may then leave any content.
     package func replace(
@@ -39,9 +39,8 @@ extension Disk {
         return one.device == other.device && one.inode == other.inode
     }
 
-    /// Removes what is at the path and, for a directory, everything below it; absent is fine. Of a
-    /// symbolic link only the link goes: what it leads to may be anybody's.
-    /// Not durable before the directory above is synced.
+    /// Removes the path recursively, if it exists. Symbolic links are not followed, because their
+    /// targets may not be ours. Not durable until the parent directory is synced.
     package func removeAll(_ path: String) throws(DiskError) {
         if try target(of: path) != nil { return try remove(path) }
         guard let status = try status(path) else { return }
@@ -55,8 +54,7 @@ extension Disk {
 }
 
 extension DiskFile {
-    /// Writes the whole content of another file from the beginning on, a piece at a time. Not
-    /// durable before a sync.
+    /// Copies all of `source` into this file in chunks. Not durable until `sync`.
     package func fill(from source: any DiskFile) throws(DiskError) {
         var offset: Int64 = 0
         while true {

@@ -2,8 +2,8 @@
 /// lose power. Paths are absolute. A change of a directory (a new name, a rename, a removal) is
 /// durable only after `syncDirectory`.
 package protocol Disk: Sendable {
-    /// Makes the directory and the missing ones above it (mode 0700), each durable.
-    /// Not an error when it is there.
+    /// Durably creates the directory and any missing parents (mode 0700). Succeeds if it already
+    /// exists.
     func createDirectory(_ path: String) throws(DiskError)
 
     /// The names in a directory, sorted by their bytes.
@@ -12,41 +12,40 @@ package protocol Disk: Sendable {
     /// The names in a directory, in any order, without holding all of them in memory.
     func forEachName(in directory: String, _ body: (String) -> Void) throws(DiskError)
 
-    /// What is at the path, following symbolic links; nil when nothing is there.
+    /// The status of the path, following symbolic links; nil if it does not exist.
     func status(_ path: String) throws(DiskError) -> FileStatus?
 
-    /// Opens a file; `permissions` matter only when it is made.
+    /// Opens a file. `permissions` apply only if the file is created.
     func open(
         _ path: String,
         _ mode: OpenMode,
         permissions: UInt16
     ) throws(DiskError) -> any DiskFile
 
-    /// Gives a file or directory another name, replacing a file that has it.
+    /// Renames a file or directory, replacing any file at the destination.
     func rename(_ from: String, to: String) throws(DiskError)
 
     /// Removes a file or an empty directory.
     func remove(_ path: String) throws(DiskError)
 
-    /// Makes a symbolic link: whoever asks for `path` gets what is at `target`, an absolute path.
-    /// `rename` and `remove` are about the link itself.
+    /// Creates a symbolic link at `path` to the absolute path `target`. `rename` and `remove` act
+    /// on the link itself.
     func link(_ path: String, to target: String) throws(DiskError)
 
-    /// Where a symbolic link leads; nil when the path is none.
+    /// The target of a symbolic link; nil if the path is not a link.
     func target(of path: String) throws(DiskError) -> String?
 
     /// Makes the names in the directory durable.
     func syncDirectory(_ path: String) throws(DiskError)
 
-    /// Takes the exclusive lock of the file at `path`, making the file when it is absent; throws
-    /// `.locked` at once when somebody holds it. Held until released or the process ends.
+    /// Locks the file at `path` exclusively, creating it if needed. Throws `.locked` without
+    /// waiting if the lock is taken. The lock is held until it is released or the process exits.
     func lock(_ path: String) throws(DiskError) -> any DiskLock
 
     /// Bytes that this user may still write on the file system that holds `path`.
     func freeSpace(_ path: String) throws(DiskError) -> Int64
 }
 
-/// An open file.
 package protocol DiskFile: AnyObject, Sendable {
     var path: String { get }
 
@@ -60,12 +59,11 @@ package protocol DiskFile: AnyObject, Sendable {
     /// anything written since the last success.
     func sync() throws(DiskError)
 
-    /// Lets the disk start on what was written so far, so that a later `sync` has less to wait for.
-    /// It makes nothing durable.
+    /// Starts writeback, so that a later `sync` is shorter. Makes nothing durable.
     func startWriteback()
 
-    /// Waits until the disk has taken the bytes before `end`, which is positive. It makes nothing
-    /// durable, and so does not hold up the syncs of other files as `sync` does.
+    /// Waits for writeback of the bytes before `end`, which must be positive. Unlike `sync`, it
+    /// makes nothing durable and does not delay the syncs of other files.
     func awaitWriteback(before end: Int64) throws(DiskError)
 
     /// Cuts or extends (with zeros) to `size` bytes.
@@ -77,7 +75,7 @@ package protocol DiskFile: AnyObject, Sendable {
     func close()
 }
 
-/// A lock held; released by `release` or with the last reference.
+/// A file lock, released by `release` or with the last reference.
 package protocol DiskLock: AnyObject, Sendable {
     func release()
 }
@@ -92,12 +90,10 @@ package enum OpenMode: Hashable, Sendable {
     case createOrOpen
 }
 
-/// What is at a path.
 package struct FileStatus: Hashable, Sendable {
     package let size: Int64
     package let isDirectory: Bool
-    /// Device and inode together tell a file from one that took its name (and a directory from an
-    /// unmounted one).
+    /// Device and inode together detect that a file was replaced or a directory was unmounted.
     package let device: UInt64
     package let inode: UInt64
     /// Last change of the content, in nanoseconds since 1970.
@@ -136,7 +132,7 @@ extension Disk {
         for name in try list(directory) { body(name) }
     }
 
-    /// Opens with mode 0600 for a file that is made.
+    /// Opens a file, with mode 0600 if it is created.
     package func open(_ path: String, _ mode: OpenMode) throws(DiskError) -> any DiskFile {
         try open(path, mode, permissions: 0o600)
     }

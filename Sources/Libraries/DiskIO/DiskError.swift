@@ -1,6 +1,6 @@
 import Libc
 
-/// Why a disk operation failed: what was tried, on which path, and the system's reason.
+/// A failed disk operation, with its path and the system's reason.
 package struct DiskError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The cases callers act on; everything else is `.other`.
     package enum Kind: Hashable, Sendable {
@@ -8,11 +8,11 @@ package struct DiskError: Error, Hashable, Sendable, CustomStringConvertible {
         case alreadyExists
         case permissionDenied
         case noSpace
-        /// The device failed (EIO), or a sync did: what was written may be gone.
+        /// The device (EIO) or a sync failed, so written data may be lost.
         case ioFailure
         /// Another process holds the lock.
         case locked
-        /// Larger than the caller was ready to read.
+        /// The file exceeds the caller's size limit.
         case tooLarge
         /// The simulated machine lost power (`MemoryDisk` only).
         case crashed
@@ -34,7 +34,6 @@ package struct DiskError: Error, Hashable, Sendable, CustomStringConvertible {
         self.reason = reason
     }
 
-    /// From a system call's error number.
     package init(errno: Int32, _ operation: String, _ path: String) {
         self.kind =
             switch errno {
@@ -57,7 +56,7 @@ package struct DiskError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The file system was mounted read-only, as the kernel does after an error.
     package var isReadOnly: Bool { errno == EROFS }
 
-    /// The fault lies with the disk, so that the same call may succeed on another.
+    /// Whether the disk is at fault, so that the same call may succeed on another disk.
     package var blamesDisk: Bool { kind == .ioFailure || isReadOnly }
 
     package var description: String {

@@ -61,7 +61,7 @@ package struct FileDisk: Disk {
         )
     }
 
-    /// The nearest that can be said of a time that nanoseconds cannot tell, from the year 2262 on.
+    /// Converts to nanoseconds, saturating on overflow (from the year 2262).
     private static func nanoseconds(_ time: timespec) -> Int64 {
         let (whole, overflow) = Int64(time.tv_sec).multipliedReportingOverflow(by: 1_000_000_000)
         guard !overflow else { return time.tv_sec < 0 ? .min : .max }
@@ -76,7 +76,7 @@ package struct FileDisk: Disk {
     ) throws(DiskError) -> any DiskFile {
         let flags =
             switch mode {
-            // Of a pipe without a writer nobody could tell when that ends.
+            // Without O_NONBLOCK, opening a FIFO that has no writer would block indefinitely.
             case .read: O_RDONLY | O_NONBLOCK
             case .write: O_RDWR
             case .create: O_RDWR | O_CREAT | O_EXCL

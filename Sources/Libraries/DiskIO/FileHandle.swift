@@ -2,10 +2,10 @@ import CWriteback
 import Libc
 import Synchronization
 
-/// A descriptor of the machine's file system; as a lock, it holds the file's `flock`.
+/// An open file descriptor. As a `DiskLock`, it holds the file's `flock`.
 final class FileHandle: DiskFile, DiskLock {
     let path: String
-    /// -1 once closed, so that a late call fails with EBADF and never hits another file's number.
+    /// -1 once closed, so that a late call fails with EBADF instead of using a reused descriptor.
     private let descriptor: Atomic<Int32>
 
     init(_ descriptor: Int32, path: String) {
@@ -18,7 +18,7 @@ final class FileHandle: DiskFile, DiskLock {
     }
 
     func read(at offset: Int64, count: Int) throws(DiskError) -> [UInt8] {
-        // A length that a damaged file tells must not become memory; for a page or two it may.
+        // `count` may come from a corrupt file, so cap large allocations at the file size.
         let isSmall = count <= 1 << 16
         let wanted = Int(max(0, isSmall ? Int64(count) : min(Int64(count), try size() - offset)))
         let number = descriptor.load(ordering: .relaxed)
@@ -111,7 +111,7 @@ final class FileHandle: DiskFile, DiskLock {
         }
     }
 
-    /// Waits for nobody: throws `.locked` when another open file description has the lock.
+    /// Throws `.locked` without waiting if another open file description holds the lock.
     func lockExclusively() throws(DiskError) {
         while flock(descriptor.load(ordering: .relaxed), LOCK_EX | LOCK_NB) != 0 {
             if errno == EWOULDBLOCK {

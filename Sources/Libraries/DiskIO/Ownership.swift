@@ -1,11 +1,10 @@
 import Libc
 
-/// The number of the user in whose name this program acts.
 package func effectiveUser() -> UInt32 {
     geteuid()
 }
 
-/// The user that a file belongs to; nil when that cannot be told.
+/// The UID of the file's owner; nil if `stat` fails.
 package func owner(of path: String) -> UInt32? {
     var info = stat()
     return unsafe stat(path, &info) == 0 ? info.st_uid : nil

@@ -1,4 +1,4 @@
-/// Arithmetic on absolute slash-separated paths.
+/// Operations on absolute slash-separated paths.
 package enum Path {
     /// The directory that holds the last component; "/" for a top-level name.
     package static func parent(of path: String) -> String {

@@ -1,8 +1,8 @@
 import Dispatch
 import Synchronization
 
-/// Gives up on calls to a file system that hangs, and fails later ones at once until the blocked
-/// call returns. A call that timed out may still take effect, but never after a later call.
+/// Times out calls to a hung file system, and fails later calls at once until the blocked one
+/// returns. A call that timed out may still take effect, but never after a later call.
 package struct TimeoutDisk: Disk {
     /// Names the file system of a path, or gives nil if calls for it need no timeout. The flag is
     /// false if the call is about a symbolic link at the path, and not about its target.

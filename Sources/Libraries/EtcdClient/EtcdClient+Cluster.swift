@@ -1,9 +1,9 @@
 package import EtcdProto
 package import NIOCore
 
-/// The members of the cluster.
 extension EtcdClient {
-    /// The members: as the quorum knows them, or as this member does, which needs no quorum.
+    /// Lists the members. With `linearizable` false, returns this member's local view, which needs
+    /// no quorum.
     package func memberList(
         linearizable: Bool = true,
         timeout: TimeAmount = EtcdClient.defaultTimeout
@@ -38,7 +38,6 @@ extension EtcdClient {
         return try await call("Cluster/MemberRemove", request, timeout: timeout)
     }
 
-    /// Makes a learner a voting member.
     package func memberPromote(
         _ id: MemberID,
         timeout: TimeAmount = EtcdClient.defaultTimeout

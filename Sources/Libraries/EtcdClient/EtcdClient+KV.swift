@@ -3,7 +3,6 @@ package import EtcdProto
 import GRPC
 package import NIOCore
 
-/// Keys and values.
 extension EtcdClient {
     package func range(
         _ request: RangeRequest,
@@ -40,11 +39,10 @@ extension EtcdClient {
         try await call("KV/Compact", request, timeout: timeout)
     }
 
-    /// Whether the member takes part in a quorum, asked as `etcdctl endpoint health` does: with a
-    /// linearizable read of the key `health`. An answer that permission is denied is as good as
-    /// any.
+    /// Checks that the member is part of a quorum as `etcdctl endpoint health` does, with a
+    /// linearizable read of the key `health`. "Permission denied" counts as healthy.
     ///
-    /// - Returns: Which member answered; nil when permission is denied.
+    /// - Returns: The ID of the member that responded; nil if permission is denied.
     @discardableResult
     package func health(
         timeout: TimeAmount = EtcdClient.defaultTimeout

@@ -2,9 +2,8 @@ package import EtcdProto
 import GRPC
 package import NIOCore
 
-/// Leases, but for keeping them alive, which is a stream.
 extension EtcdClient {
-    /// A lease of so many seconds; with id 0 the cluster draws one.
+    /// Grants a lease of `ttl` seconds. If `id` is 0, the cluster chooses the ID.
     package func leaseGrant(
         id: Int64 = 0,
         ttl: Int64,
@@ -25,7 +24,7 @@ extension EtcdClient {
         return try await call("Lease/LeaseRevoke", request, timeout: timeout)
     }
 
-    /// A TTL of -1 says that there is no such lease.
+    /// The TTL in the response is -1 if the lease does not exist.
     package func leaseTimeToLive(
         _ id: Int64,
         keys: Bool = false,

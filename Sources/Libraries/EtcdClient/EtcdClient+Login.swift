@@ -4,8 +4,8 @@ package import NIOCore
 import SwiftProtobuf
 
 extension EtcdClient {
-    /// Sends a request, and once more with a new token if the member wants to know who asks. It has
-    /// done nothing then.
+    /// Sends a request, and retries once with a new token if the member requires a login. The retry
+    /// is safe because the rejected request had no effect.
     func introduced(
         _ path: String,
         _ request: [UInt8],
@@ -20,7 +20,7 @@ extension EtcdClient {
         }
         let needsLogin = refusal.asksForName || (held == nil && refusal.deniesCertificateName)
         guard needsLogin, let user = try currentUser() else { throw refusal }
-        // Somebody else may have been refused, and let in again, meanwhile.
+        // A concurrent request may already have renewed the token.
         if token == held {
             do throws(GRPCStatus) {
                 try await awaitLogin(as: user, until: due)
@@ -32,7 +32,7 @@ extension EtcdClient {
             return try await send(path, request, as: token, by: due)
         } catch {
             guard error.asksForName else { throw error }
-            // So do some etcds after they were sent a snapshot (etcd-io/etcd#13134).
+            // Some etcd versions do this after receiving a snapshot (etcd-io/etcd#13134).
             let what = "the member rejects the auth token it just issued and needs a restart"
             throw GRPCStatus(
                 .unavailable,
@@ -87,7 +87,7 @@ extension EtcdClient {
         }
     }
 
-    /// The member has wanted to know who asks.
+    /// Whether this client holds an auth token.
     package var isIntroduced: Bool { token != nil }
 
     /// Whether the member issues a token for exactly this name and password.
@@ -95,14 +95,15 @@ extension EtcdClient {
         (try? await token(of: user, by: .now() + timeout)) != nil
     }
 
-    /// What a stream begins with. It would be refused only at its end, so a token is had before.
+    /// Logs in and returns the auth metadata for a new stream. This is done in advance because a
+    /// stream reports a rejected token only when it ends.
     func introduction() async throws(GRPCStatus) -> Metadata {
         guard let user = try currentUser() else { return [:] }
         token = try await token(of: user, by: .now() + EtcdClient.passwordTimeout)
         return EtcdClient.metadata(token)
     }
 
-    /// Nil where the cluster lets everybody in.
+    /// Requests an auth token. Returns nil if authentication is disabled.
     private func token(
         of user: EtcdUser,
         by due: NIODeadline
@@ -161,12 +162,12 @@ extension EtcdClient {
 }
 
 extension GRPCStatus {
-    /// No name came with the request, or one that the member has forgotten: it forgets all when it
-    /// starts, and each that was not used for five minutes. The texts are part of etcd's API.
+    /// Whether the request's token was missing or is no longer valid. A member drops all tokens on
+    /// restart, and any that is unused for five minutes. These messages are part of etcd's API.
     var asksForName: Bool {
         let texts = [
             "user name is empty", "invalid auth token", "revision of auth store is old",
-            // As etcd 3.4 has it.
+            // etcd 3.4's wording.
             "revision in header is old",
         ]
         return texts.contains(where: message.contains)

@@ -1,7 +1,6 @@
 package import EtcdProto
 package import NIOCore
 
-/// The state of this one member.
 extension EtcdClient {
     /// Version, size, leader, term, index and errors, as the member sees them.
     package func status(
@@ -10,7 +9,7 @@ extension EtcdClient {
         try await call("Maintenance/Status", StatusRequest(), timeout: timeout)
     }
 
-    /// Asks this member, which must be the leader, to hand its office to another.
+    /// Transfers leadership to `target`. This member must be the leader.
     package func moveLeader(
         to target: MemberID,
         timeout: TimeAmount = EtcdClient.defaultTimeout
@@ -20,7 +19,7 @@ extension EtcdClient {
         return try await call("Maintenance/MoveLeader", request, timeout: timeout)
     }
 
-    /// A hash over all that is stored up to a revision; zero means the newest.
+    /// A hash of the key-value store up to `revision`; zero means the latest.
     package func hashKV(
         revision: Int64 = 0,
         timeout: TimeAmount = EtcdClient.defaultTimeout
@@ -45,7 +44,7 @@ extension EtcdClient {
         try await call("Clients/Certificates", in: "etcdmember", request, timeout: timeout)
     }
 
-    /// Lists, raises or lowers alarms.
+    /// Lists, activates or disarms alarms.
     package func alarm(
         _ request: AlarmRequest,
         timeout: TimeAmount = EtcdClient.defaultTimeout
@@ -53,7 +52,7 @@ extension EtcdClient {
         try await call("Maintenance/Alarm", request, timeout: timeout)
     }
 
-    /// Gives unused space of the member's store back; the member answers nothing else meanwhile.
+    /// Defragments the member's backend. The member serves no other requests meanwhile.
     package func defragment(
         timeout: TimeAmount
     ) async throws(EtcdClientError) -> DefragmentResponse {

@@ -6,7 +6,7 @@ import SwiftProtobuf
 package import TLS
 
 extension EtcdClient {
-    /// A client that notices when the member stands still in the middle of a long answer.
+    /// A client whose keepalive pings detect a member that stalls during a long response.
     package static func forSnapshots(
         endpoint: String,
         group: any EventLoopGroup,
@@ -14,7 +14,7 @@ extension EtcdClient {
         tls: TLSSettings.Source? = nil
     ) -> EtcdClient {
         var configuration = GRPCClientConfiguration()
-        // etcd takes offence at more than one ping in five seconds.
+        // etcd closes connections that ping more often than every five seconds.
         configuration.keepaliveTime = .seconds(10)
         return EtcdClient(
             endpoint: endpoint,
@@ -25,11 +25,10 @@ extension EtcdClient {
         )
     }
 
-    /// Begins to copy the member's database, as it is at this moment.
+    /// Starts streaming a point-in-time snapshot of the member's database.
     ///
-    /// - Parameters:
-    ///   - timeout: For all of it.
-    ///   - usersOnly: `etcd-member` then leaves out all but users and roles.
+    /// - Parameter timeout: For the entire transfer.
+    /// - Parameter usersOnly: Asks `etcd-member` to send only users and roles.
     package func snapshot(
         timeout: TimeAmount,
         usersOnly: Bool = false
@@ -51,8 +50,7 @@ extension EtcdClient {
     }
 }
 
-/// A copy of a member's database on its way here: etcd's snapshot file, whose last 32 bytes are the
-/// SHA-256 of the others.
+/// An incoming etcd snapshot file. Its last 32 bytes are the SHA-256 of the rest.
 package struct SnapshotStream {
     static let operation = "Maintenance/Snapshot"
 
@@ -61,7 +59,7 @@ package struct SnapshotStream {
 
     package struct Piece {
         package let bytes: [UInt8]
-        /// How many follow it, as far as the member says.
+        /// The number of bytes remaining, as reported by the member.
         package let left: UInt64
     }
 

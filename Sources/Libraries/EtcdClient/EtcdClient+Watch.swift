@@ -5,10 +5,10 @@ import NIOCore
 import SwiftProtobuf
 
 extension EtcdClient {
-    /// Begins to watch every key.
+    /// Starts a watch on all keys.
     ///
-    /// - Parameter revision: The first whose changes are told. Where it is compacted already the
-    ///   first answer says so, and is the last.
+    /// - Parameter revision: The first revision to report. If it is already compacted, the first
+    ///   response says so and no others follow.
     package func watchEverything(
         from revision: Int64
     ) async -> Result<WatchStream, EtcdClientError> {
@@ -16,13 +16,13 @@ extension EtcdClient {
         request.createRequest.key = Data([0])
         request.createRequest.rangeEnd = Data([0])
         request.createRequest.startRevision = revision
-        // A transaction may be larger than what one message may hold.
+        // A transaction may exceed the maximum message size.
         request.createRequest.fragment = true
         do throws(GRPCStatus) {
             let bytes = try encode(request)
             var metadata = try await introduction()
             let due = NIODeadline.now() + EtcdClient.defaultTimeout
-            // A member that is cut off from the others would say nothing for ever.
+            // Otherwise the watch would hang silently on a partitioned member.
             metadata.add("hasleader", "true")
             let connection = try await connected(by: due)
             let path = "/etcdserverpb.\(WatchStream.operation)"
@@ -35,14 +35,15 @@ extension EtcdClient {
     }
 }
 
-/// What a member tells of changes, one answer after the other.
+/// The responses of a watch.
 package struct WatchStream: Sendable {
     static let operation = "Watch/Watch"
 
     let endpoint: String
     var messages: ClientStream.Messages
 
-    /// The next answer and all that have arrived behind it; nil if the member has ended the watch.
+    /// Waits for the next response and returns it with any others already received; nil if the
+    /// member closed the watch.
     package mutating func next() async -> Result<[WatchResponse]?, EtcdClientError> {
         do throws(GRPCStatus) {
             guard let batch = try await messages.nextBatch() else { return .success(nil) }
@@ -50,7 +51,7 @@ package struct WatchStream: Sendable {
             answers.reserveCapacity(batch.count)
             for message in batch {
                 let answer = try WatchStream.decode(message)
-                // The stream stays open all the same, and nothing would ever come.
+                // The stream stays open after a cancellation, so the caller would wait forever.
                 if answer.canceled, answer.compactRevision == 0 {
                     throw GRPCStatus(.cancelled, "the watch was canceled: \(answer.cancelReason)")
                 }

@@ -3,10 +3,10 @@ package import NIOCore
 package import SwiftProtobuf
 package import TLS
 
-/// What is said to one etcd, ours or any other, over its client API.
+/// A client of one member, either upstream etcd or `etcd-member`.
 ///
-/// It connects when first used and again when the connection has broken. It repeats nothing: a
-/// mutation whose answer was lost may have happened, and only the caller knows what to do then.
+/// Connects on first use and reconnects after a failure. It does not retry requests: a mutation
+/// whose response was lost may have been applied, and only the caller knows how to handle that.
 package actor EtcdClient {
     /// The endpoint as it was given.
     package nonisolated let endpoint: String
@@ -15,27 +15,25 @@ package actor EtcdClient {
     private let configuration: GRPCClientConfiguration
     private let tls: TLSSettings.Source?
     let user: EtcdUser.Source?
-    /// What the member knows the user by; nil while it has not asked who that is.
+    /// The auth token; nil until a login is needed.
     var token: String?
     /// The login in progress, which returns its failure.
     var login: Task<GRPCStatus?, Never>?
     private var connection: GRPCConnection?
     private var isClosed = false
-    /// The last try to connect, for all that need the connection meanwhile.
+    /// The latest connection attempt, shared by all callers.
     private var attempt: SharedAttempt?
 
-    /// How long an operation may take if the caller does not say.
     package static let defaultTimeout = TimeAmount.seconds(5)
     /// For a request that hashes a password, which takes seconds on a member that is short of CPU.
     package static let passwordTimeout = TimeAmount.seconds(20)
 
-    /// A client of an endpoint such as `http://127.0.0.1:2379`. A malformed one shows in the first
-    /// operation.
+    /// Creates a client for an endpoint such as `http://127.0.0.1:2379`. A malformed endpoint fails
+    /// the first operation.
     ///
-    /// - Parameters:
-    ///   - user: The user to log in as if the member requires one.
-    ///   - tls: Called for each new connection to an `https` endpoint. If it throws, or its files
-    ///     cannot be loaded, the operation fails with Unauthenticated.
+    /// - Parameter user: The user to log in as if the member requires one.
+    /// - Parameter tls: Called for each new connection to an `https` endpoint. If it throws, or its
+    ///   files cannot be loaded, the operation fails with Unauthenticated.
     package init(
         endpoint: String,
         group: any EventLoopGroup,
@@ -51,18 +49,18 @@ package actor EtcdClient {
         address = Result { () throws(EtcdEndpoint.Malformed) in try EtcdEndpoint(endpoint) }
     }
 
-    /// Ends the connection after the operations in flight; later operations fail.
+    /// Closes the connection once in-flight operations finish. Later operations fail.
     package func close() async {
         isClosed = true
         login?.cancel()
         let last = connection
         connection = nil
-        // What it makes is closed as soon as nobody holds it.
+        // If the attempt succeeds, its connection closes with the last reference.
         attempt = nil
         await last?.close()
     }
 
-    /// One unary method of etcd's API, for the operations that have no function of their own.
+    /// Calls a unary method of etcd's API by name.
     package func call<Answer: SwiftProtobuf.Message>(
         _ operation: String,
         in api: String = "etcdserverpb",
@@ -96,8 +94,8 @@ package actor EtcdClient {
         }
     }
 
-    /// The open connection, or a new one. Who finds another connecting shares that attempt, its
-    /// failure too, but waits no longer than he has time.
+    /// Returns the open connection, or connects. Concurrent callers share one attempt and its
+    /// result, but each waits only until its own deadline.
     func connected(by due: NIODeadline) async throws(GRPCStatus) -> GRPCConnection {
         if isClosed { throw Self.closed }
         if let connection, connection.isOpen { return connection }
@@ -113,7 +111,7 @@ package actor EtcdClient {
 
     private static let closed = GRPCStatus(.cancelled, "the client was closed")
 
-    /// The attempt under way, or one that succeeded when nobody waited any more, or a new one.
+    /// The attempt in progress, one that succeeded after its callers timed out, or a new one.
     private func currentAttempt() throws(GRPCStatus) -> SharedAttempt {
         if let attempt, !attempt.isUseless { return attempt }
         let address: EtcdEndpoint

@@ -1,7 +1,7 @@
 package import GRPC
 import TLS
 
-/// What an etcd answered, or why there was no answer.
+/// An error response from etcd, or the reason there was no response.
 package struct EtcdClientError: Error, Sendable, Hashable, CustomStringConvertible {
     /// The endpoint as it was given.
     package let endpoint: String
@@ -16,7 +16,7 @@ package struct EtcdClientError: Error, Sendable, Hashable, CustomStringConvertib
         self.status = status
     }
 
-    /// The member does not know such requests, and never will.
+    /// The member does not implement the method, so retrying is pointless.
     package var isOfUnknownCall: Bool { status.code == .unimplemented }
 
     /// The member responded that it needs a token, and issued none that it accepts. The request

@@ -1,11 +1,10 @@
-/// Where an etcd listens for clients, as users write it: `http://127.0.0.1:2379`, `[::1]:2379`.
+/// An etcd client endpoint, such as `http://127.0.0.1:2379` or `[::1]:2379`.
 package struct EtcdEndpoint: Sendable, Hashable {
     package let host: String
     package let port: Int
     /// The scheme is `https`.
     package let usesTLS: Bool
 
-    /// What is wrong with an endpoint's text.
     package struct Malformed: Error, Sendable, Hashable {
         package let reason: String
     }

@@ -1,4 +1,4 @@
-/// Who a client is to members that ask for a name, as with `etcdctl auth enable`.
+/// The credentials for a cluster that has authentication enabled.
 package struct EtcdUser: Hashable, Sendable, CustomStringConvertible, CustomReflectable {
     package let name: String
     package let password: String
@@ -10,7 +10,7 @@ package struct EtcdUser: Hashable, Sendable, CustomStringConvertible, CustomRefl
         self.password = password
     }
 
-    /// `NAME:PASSWORD`, as `etcdctl --user` takes it. Nil where one of the two is missing.
+    /// Parses `NAME:PASSWORD`, as `etcdctl --user` does. Nil if either part is empty.
     package init?(parsing text: some StringProtocol) {
         guard let colon = text.firstIndex(of: ":") else { return nil }
         name = String(text[..<colon])
@@ -18,11 +18,11 @@ package struct EtcdUser: Hashable, Sendable, CustomStringConvertible, CustomRefl
         if name.isEmpty || password.isEmpty { return nil }
     }
 
-    /// Without the password, wherever it is printed.
+    /// Omits the password.
     package var description: String { name }
     package var customMirror: Mirror { Mirror(self, children: ["name": name]) }
 
-    /// Finds out who the client is each time a member asks for it, since passwords change. Nil:
-    /// nobody in particular. What it throws is the reason why the member was not asked.
+    /// Returns the credentials, or nil for an anonymous client. Called for each login, because
+    /// passwords change. A thrown error fails the request.
     package typealias Source = @Sendable () throws -> EtcdUser?
 }

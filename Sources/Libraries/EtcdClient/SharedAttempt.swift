@@ -2,12 +2,12 @@ import GRPC
 import NIOCore
 import Synchronization
 
-/// One try to connect, for any number of callers. Each waits as long as it has time; the try goes
-/// on without them, within the time that connecting may take.
+/// A connection attempt shared by several callers. Each waits until its own deadline; the attempt
+/// continues without them until the connect timeout.
 final class SharedAttempt: Sendable {
     private let address: EtcdEndpoint
     private let future: EventLoopFuture<GRPCConnection>
-    /// How it ended; nil while it has not.
+    /// Nil while the attempt is in progress.
     private let outcome = Mutex<Outcome?>(nil)
 
     private enum Outcome: Sendable {
@@ -34,7 +34,7 @@ final class SharedAttempt: Sendable {
         }
     }
 
-    /// It failed, or what it made is closed: the next caller makes another.
+    /// The attempt failed or its connection has closed, so the next caller needs a new one.
     var isUseless: Bool {
         switch outcome.withLock({ $0 }) {
         case nil: false
@@ -43,7 +43,8 @@ final class SharedAttempt: Sendable {
         }
     }
 
-    /// The connection, once it is made. Fails with Unavailable, or with Cancelled if the task is.
+    /// Waits for the connection. Fails with Unavailable, or with Cancelled if the task is
+    /// cancelled.
     func wait(until due: NIODeadline) async throws(GRPCStatus) -> GRPCConnection {
         let promise = future.eventLoop.makePromise(of: GRPCConnection.self)
         future.cascade(to: promise)

@@ -1,4 +1,4 @@
-/// The number of a cluster: peers and members refuse messages that name another.
+/// A cluster's ID. Members reject peer messages that carry a different one.
 package struct ClusterID: RawRepresentable, Hashable, Comparable, Sendable, CustomStringConvertible
 {
     package let rawValue: UInt64

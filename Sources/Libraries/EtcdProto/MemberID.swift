@@ -1,4 +1,4 @@
-/// The number a member keeps for life: it names the member in Raft, in the API and in URLs.
+/// A member's permanent ID, used in Raft, the API and URLs.
 package struct MemberID: RawRepresentable, Hashable, Comparable, Sendable, CustomStringConvertible {
     package let rawValue: UInt64
 
@@ -24,7 +24,7 @@ package struct MemberID: RawRepresentable, Hashable, Comparable, Sendable, Custo
 }
 
 extension UInt64 {
-    /// `UInt64.init(_:radix:)` without the sign it would take.
+    /// Like `UInt64.init(_:radix:)`, but rejects a leading sign.
     init?(unsignedHex digits: some StringProtocol) {
         guard digits.utf8.first != UInt8(ascii: "+"), digits.utf8.first != UInt8(ascii: "-") else {
             return nil

@@ -1,17 +1,17 @@
 import NIOCore
 
-/// One timer for all calls of a connection, as most calls end long before their deadlines and a
-/// timer for each would cost more than the call. It fires at the earliest deadline it was told; the
-/// owner then looks at all calls that are left and adds their deadlines again.
+/// One timer for all call deadlines of a connection, because most calls finish early and a timer
+/// per call would cost more than the call. It fires at the earliest deadline; the owner then checks
+/// the remaining calls and adds their deadlines again.
 struct DeadlineTimer {
-    /// Deadlines this close together are handled at once, which bounds the number of looks.
+    /// Deadlines this close together are batched, which limits how often the timer fires.
     private static let grain = TimeAmount.milliseconds(2)
 
     private var next: NIODeadline?
-    /// The timer that runs, put here by the owner.
+    /// The scheduled timer, set by the owner.
     var task: Scheduled<Void>?
 
-    /// How long to wait from now, if the timer must be set anew.
+    /// Returns the new delay if the timer must be rescheduled, or nil.
     mutating func add(_ deadline: NIODeadline, now: NIODeadline) -> TimeAmount? {
         if let next, next <= deadline { return nil }
         task?.cancel()

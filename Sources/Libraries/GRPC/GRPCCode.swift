@@ -1,4 +1,4 @@
-/// The outcome of a call, as gRPC numbers it.
+/// A gRPC status code.
 package enum GRPCCode: Int, Sendable, Hashable, CaseIterable {
     case ok = 0
     case cancelled = 1
@@ -18,7 +18,7 @@ package enum GRPCCode: Int, Sendable, Hashable, CaseIterable {
     case dataLoss = 15
     case unauthenticated = 16
 
-    /// The name that gRPC's Go library prints, which users of etcd know.
+    /// The name that grpc-go prints, as seen in etcd's errors.
     package var name: String {
         switch self {
         case .ok: "OK"

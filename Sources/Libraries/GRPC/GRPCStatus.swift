@@ -1,4 +1,4 @@
-/// How a call ended: a code and a text for people.
+/// The outcome of a call.
 package struct GRPCStatus: Error, Sendable, Hashable, CustomStringConvertible {
     package let code: GRPCCode
     package let message: String
@@ -12,7 +12,6 @@ package struct GRPCStatus: Error, Sendable, Hashable, CustomStringConvertible {
         self.init(code: code, message: message)
     }
 
-    /// The call did what was asked.
     package static let ok = GRPCStatus(.ok, "")
 
     static let deadlineExceeded = GRPCStatus(.deadlineExceeded, "context deadline exceeded")

@@ -2,7 +2,7 @@ package import NIOCore
 
 /// The value of `grpc-timeout`: up to eight digits and a unit, `500m` being half a second.
 package enum GRPCTimeout {
-    /// The time it says, no more than a year; nil if it says none.
+    /// Parses a timeout, capped at one year. Nil if the text is malformed.
     package static func parse(_ text: RawSpan) -> TimeAmount? {
         let digits = text.byteCount - 1
         guard digits >= 1, digits <= 8 else { return nil }
@@ -22,7 +22,7 @@ package enum GRPCTimeout {
         return unsafe parse(octets.span.bytes)
     }
 
-    /// The finest writing of a time that fits in eight digits, rounded up so as to be no shorter.
+    /// Formats a timeout in the finest unit that fits in eight digits, rounding up.
     package static func format(_ time: TimeAmount) -> String {
         let units: [(Int64, String)] = [
             (1, "n"), (1000, "u"), (1_000_000, "m"), (1_000_000_000, "S"),

@@ -10,7 +10,7 @@ enum Gzip {
     /// zlib's code for the largest window with a gzip header.
     private static let windowBits: Int32 = 31
 
-    /// Nil if the message is better sent as it is, which gRPC allows for each message.
+    /// Nil if the message should be sent uncompressed, which gRPC allows per message.
     static func compress(_ message: ByteBuffer) -> ByteBuffer? {
         let count = message.readableBytes
         guard compressedSizes.contains(count) else { return nil }
@@ -20,7 +20,7 @@ enum Gzip {
         return size > 0 ? ByteBuffer(bytes: output[..<size]) : nil
     }
 
-    /// Stops as soon as the result exceeds `limit`. The errors begin as those of grpc-go.
+    /// Stops as soon as the result exceeds `limit`. Error messages use grpc-go's prefixes.
     static func decompress(_ message: ByteBuffer, limit: Int) throws(GRPCStatus) -> ByteBuffer {
         guard let stream = unsafe czlib_open(windowBits) else {
             throw GRPCStatus(.internalError, "grpc: cannot initialize zlib")

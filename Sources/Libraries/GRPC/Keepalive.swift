@@ -1,17 +1,17 @@
 package import NIOCore
 
-/// Decides when a silent peer is pinged and when it is given up.
+/// Decides when to ping an idle peer and when to declare it dead.
 package struct Keepalive {
-    /// What to do now, and how long to wait before looking again.
+    /// The next action, and the delay until the next check.
     package enum Verdict: Equatable {
         case again(TimeAmount)
         case ping(TimeAmount)
         case dead
     }
 
-    /// Silence after which the peer is pinged.
+    /// The idle time after which the peer is pinged.
     package let time: TimeAmount
-    /// How long it may take to answer anything.
+    /// How long the peer has to send any frame after a ping.
     package let timeout: TimeAmount
     private var pingedAt: NIODeadline?
 

@@ -1,7 +1,7 @@
 package import NIOCore
 
-/// The messages of a stream that wait to be sent, each with its five octets of prefix. The first is
-/// kept apart, so that a unary call needs no array.
+/// A stream's unsent messages, each with its five-byte prefix. The first is stored separately, so
+/// that a unary call needs no array.
 package struct MessageQueue {
     private typealias Prefix = (isCompressed: Bool, length: UInt32)
 
@@ -15,7 +15,7 @@ package struct MessageQueue {
     private var first: Entry?
     private var rest: CircularBuffer<Entry>?
     private var prefixSent = 0
-    /// Octets that wait, prefixes included.
+    /// The queued bytes, including prefixes.
     package private(set) var bytes = 0
 
     package init() {}
@@ -42,13 +42,13 @@ package struct MessageQueue {
         }
     }
 
-    /// Moves exactly `count` octets, which must be there, to the end of a buffer.
+    /// Moves exactly `count` bytes to `out`. At least that many must be queued.
     package mutating func write(_ count: Int, to out: inout ByteBuffer) {
         guard count <= bytes else { fatalError("write exceeds the queued bytes") }
         var left = count
         bytes -= count
         while left > 0, var message = first {
-            // Let go of the buffer while it is read from, else reading copies it.
+            // Drop this reference first, so that reading does not trigger a copy-on-write.
             first = nil
             if let prefix = message.prefix, prefixSent < 5 {
                 let count = min(left, 5 - prefixSent)

@@ -1,13 +1,13 @@
 package import NIOCore
 
-/// Cuts a stream's data into messages. Each is preceded by five octets:
+/// Splits a stream's data into messages. Each has a five-byte prefix:
 ///
 /// ```
 /// 00          0 plain, 1 compressed
 /// 00 00 01 2c length, big-endian
 /// ```
-/// A message that lies whole within one chunk is handed out without copying; memory for others
-/// grows with what has arrived, not with what the length promises.
+/// A message within a single chunk is usually not copied. For other messages, the buffer
+/// grows with the bytes received, not with the declared length.
 package struct MessageReader {
     private let limit: Int
     private var prefix: UInt64 = 0
@@ -18,16 +18,16 @@ package struct MessageReader {
 
     package init(limit: Int) { self.limit = limit }
 
-    /// Octets kept of a message that is not whole yet.
+    /// The bytes buffered for an incomplete message.
     package var heldBytes: Int { partial.readableBytes }
 
-    /// True between two messages: the place where a stream may end.
+    /// True between messages, where a stream may validly end.
     package var isAtBoundary: Bool { prefixCount == 0 }
 
-    /// Takes octets from the chunk up to the end of a message. Nil: all were taken and more are
-    /// needed. Throws ResourceExhausted for a message above the limit, also after decompression,
-    /// and Unimplemented or Internal for one that cannot be decompressed; the stream cannot be read
-    /// on after that.
+    /// Consumes bytes from `chunk` and returns the next message, or nil if more bytes are needed.
+    /// Throws ResourceExhausted if the message exceeds the limit, before or after decompression,
+    /// and Unimplemented or Internal if it cannot be decompressed. The reader is unusable after an
+    /// error.
     package mutating func next(_ chunk: inout ByteBuffer) throws(GRPCStatus) -> ByteBuffer? {
         while prefixCount < 5 {
             guard let octet = chunk.readInteger(as: UInt8.self) else { return nil }
@@ -48,7 +48,7 @@ package struct MessageReader {
         return try Gzip.decompress(message, limit: limit)
     }
 
-    /// The message whose last `missing` octets are at the start of the chunk.
+    /// Completes the message with the first `missing` bytes of `chunk`.
     private mutating func complete(from chunk: inout ByteBuffer, _ missing: Int) -> ByteBuffer? {
         guard partial.readableBytes > 0 else { return slice(&chunk, missing) }
         if var rest = chunk.readSlice(length: missing) { partial.writeBuffer(&rest) }
@@ -57,7 +57,7 @@ package struct MessageReader {
         return whole
     }
 
-    /// A part of the chunk; in memory of its own if it is small beside what it would keep alive.
+    /// Slices the chunk. A small slice is copied, so that it does not keep a large buffer alive.
     private func slice(_ chunk: inout ByteBuffer, _ length: Int) -> ByteBuffer? {
         guard let part = chunk.readSlice(length: length) else { return nil }
         return length * 16 < part.storageCapacity ? ByteBuffer(bytes: part.readableBytesView) : part

@@ -1,7 +1,7 @@
 /// Names and values that travel with a call: HTTP/2 header fields that are not gRPC's own.
 ///
 /// A name may occur more than once and is compared without regard to case. Values of names that end
-/// in `-bin` are octets and travel as Base64. Kept as one array, so that the many calls of a client
+/// in `-bin` are binary and sent as Base64. Kept as one array, so that the many calls of a client
 /// that sends the same metadata each time can share it:
 ///
 /// ```
@@ -16,7 +16,6 @@ package struct Metadata: Sendable, Hashable {
 
     package var isEmpty: Bool { ends.isEmpty }
 
-    /// The number of entries.
     package var count: Int { ends.count / 2 }
 
     /// The first value of a name, as text; for a `-bin` name, its Base64.
@@ -37,12 +36,12 @@ package struct Metadata: Sendable, Hashable {
         self[name].flatMap(Base64.decode)
     }
 
-    /// Adds an entry; other entries of the name stay.
+    /// Adds an entry, keeping existing entries with that name.
     package mutating func add(_ name: String, _ value: String) {
         append(name.lowercased().utf8, value.utf8)
     }
 
-    /// Adds octets under a name, which must end in `-bin`.
+    /// Adds a binary value. The name must end in `-bin`.
     package mutating func add(_ name: String, binary value: [UInt8]) {
         append(name.lowercased().utf8, Base64.encode(value).utf8)
     }
@@ -81,7 +80,7 @@ extension Metadata {
         ends.append(Int32(clamping: bytes.count))
     }
 
-    /// Forgets all entries but keeps the memory.
+    /// Removes all entries, keeping the capacity.
     mutating func removeAll() {
         bytes.removeAll(keepingCapacity: true)
         ends.removeAll(keepingCapacity: true)

@@ -1,4 +1,4 @@
-/// The encoding of `grpc-message`: UTF-8, with every octet outside printable ASCII, and the percent
+/// The encoding of `grpc-message`: UTF-8, with every byte outside printable ASCII, and the percent
 /// sign, written as `%` and two hexadecimal digits.
 package enum PercentEncoding {
     package static func encode(_ text: String) -> String {
@@ -17,7 +17,7 @@ package enum PercentEncoding {
         return String(decoding: encoded, as: UTF8.self)
     }
 
-    /// Decodes leniently: what is no valid escape stays as it is, as the gRPC specification asks.
+    /// Leaves invalid escapes unchanged, as the gRPC specification requires.
     package static func decode(_ text: String) -> String {
         guard text.utf8.contains(UInt8(ascii: "%")) else { return text }
         let source = Array(text.utf8)

@@ -1,14 +1,12 @@
 // The only file that touches libcurl.
 private import CLibCurl
 
-/// Sends requests one after the other, over connections that stay open in between.
-///
-/// It blocks the thread that calls it, and serves one at a time.
+/// A blocking HTTP client that sends one request at a time and keeps its connections open in
+/// between.
 @safe
 package final class HTTPConnection {
-    /// What holds for all requests.
     package struct Configuration: Hashable, Sendable {
-        /// A file with the certificates that are trusted; nil: the system's.
+        /// A file of trusted CA certificates; nil uses the system's.
         package var trustedCertificates: String?
         /// Trusted certificates as PEM text. They replace the file and the system's.
         package var trustedCertificatesPEM: String?
@@ -16,9 +14,9 @@ package final class HTTPConnection {
         /// An IP address to connect to. The URL's host is then only verified, not resolved.
         package var connectTo: String?
         package var connectTimeout = Duration.seconds(10)
-        /// How long not a single byte may move before a request is given up.
+        /// A request fails if no bytes are transferred for this long.
         package var stallTimeout = Duration.seconds(60)
-        /// The limit for a whole request; nil: none.
+        /// The timeout for an entire request; nil for none.
         package var requestTimeout: Duration?
         /// False: `http_proxy` and related environment variables are ignored.
         package var usesProxy = true
@@ -37,14 +35,14 @@ package final class HTTPConnection {
         }
     }
 
-    /// More than any answer that is wanted whole.
+    /// The largest response body that is buffered in memory.
     private static let bodyLimit = 16 << 20
 
     private let handle: UnsafeMutableRawPointer
     private let configuration: Configuration
 
     package init(_ configuration: Configuration = Configuration()) {
-        // Safe to call again; it fails only where there is no memory.
+        // Safe to call repeatedly. It fails only when out of memory.
         curl_global_init(Int(CURL_GLOBAL_DEFAULT))
         guard let handle = unsafe curl_easy_init() else { fatalError("cannot initialize libcurl") }
         unsafe self.handle = handle
@@ -53,17 +51,16 @@ package final class HTTPConnection {
 
     deinit { unsafe curl_easy_cleanup(handle) }
 
-    /// Takes a piece of an answer's body, with the answer's status; false ends the request with
-    /// `.stopped`.
+    /// Receives a chunk of the response body, and the HTTP status. Returning false aborts the
+    /// request with `.stopped`.
     package typealias Receiver = (_ piece: [UInt8], _ status: Int) -> Bool
 
-    /// Sends a request and waits for the whole answer.
+    /// Sends a request and waits for the complete response.
     package func send(_ request: HTTPRequest) throws(HTTPError) -> HTTPResponse {
         try unsafe send(request, Reception(handle, nil))
     }
 
-    /// The same, with the body of a successful answer handed over piece by piece instead of being
-    /// in memory.
+    /// Sends a request, and streams the body of a successful response to `receive`.
     package func send(
         _ request: HTTPRequest,
         _ receive: Receiver
@@ -95,7 +92,7 @@ package final class HTTPConnection {
                 description: "\(request.address): the value of \(header.name) has a line break"
             )
         }
-        // It forgets the options and keeps the connections.
+        // Resets the options but keeps the connections.
         unsafe curl_easy_reset(handle)
         var headers: UnsafeMutablePointer<curl_slist>?
         defer { unsafe curl_slist_free_all(headers) }
@@ -160,7 +157,7 @@ package final class HTTPConnection {
         guard request.followsRedirects else { return }
         unsafe ccurl_set_number(handle, CURLOPT_FOLLOWLOCATION, 1)
         unsafe ccurl_set_number(handle, CURLOPT_MAXREDIRS, 5)
-        // Never from an encrypted connection to one that is not.
+        // Never redirect from HTTPS to HTTP.
         let allowed = request.url.hasPrefix("https:") ? "https" : "http,https"
         unsafe ccurl_set_text(handle, CURLOPT_REDIR_PROTOCOLS_STR, allowed)
     }
@@ -188,7 +185,7 @@ package final class HTTPConnection {
     private func setCertificates(_ request: HTTPRequest) throws(HTTPError) {
         if let file = configuration.trustedCertificates {
             unsafe ccurl_set_text(handle, CURLOPT_CAINFO, file)
-            // Else the system's would do as well.
+            // Otherwise the system's CAs would be trusted too.
             unsafe ccurl_set_pointer(handle, CURLOPT_CAPATH, nil)
         }
         var codes: [CURLcode] = []
@@ -214,7 +211,7 @@ package final class HTTPConnection {
         case .delete where !request.hasBody:
             unsafe ccurl_set_text(handle, CURLOPT_CUSTOMREQUEST, method.rawValue)
         case .put, .post, .patch, .delete:
-            // What curl itself calls an upload would ask the server first, however small it is.
+            // Use POST mode: curl's upload mode waits for "100 Continue" even for small bodies.
             unsafe ccurl_set_number(handle, CURLOPT_POST, 1)
             unsafe ccurl_set_size(handle, CURLOPT_POSTFIELDSIZE_LARGE, curl_off_t(bodyCount))
             unsafe ccurl_set_text(handle, CURLOPT_CUSTOMREQUEST, method.rawValue)
@@ -263,7 +260,7 @@ package final class HTTPConnection {
         return HTTPError(kind: kind, description: "\(what): \(text)")
     }
 
-    /// What arrives of one answer's body.
+    /// Buffers or streams one response body.
     @safe
     private final class Reception {
         private let handle: UnsafeMutableRawPointer
@@ -278,7 +275,7 @@ package final class HTTPConnection {
         }
 
         func take(_ piece: [UInt8]) -> Bool {
-            // What a refusal says is for whoever asked, and not what was asked for.
+            // Buffer the body of an error response for the caller: it is not the requested data.
             let status = unsafe ccurl_status(handle)
             if let receive, (200..<300).contains(status) { return receive(piece, status) }
             isTooLarge = body.count + piece.count > HTTPConnection.bodyLimit
@@ -287,7 +284,7 @@ package final class HTTPConnection {
         }
     }
 
-    /// How far a request's body is sent.
+    /// Tracks how much of a request body has been sent.
     private final class Transmission {
         private let body: HTTPBody
         private var offset: Int64 = 0
@@ -295,7 +292,7 @@ package final class HTTPConnection {
 
         init(_ body: HTTPBody) { self.body = body }
 
-        /// Nil where there should be more and is not.
+        /// The next chunk, which is empty at the end. Nil if the body fails or ends early.
         func next(_ maxCount: Int) -> [UInt8]? {
             guard offset < body.count else { return [] }
             do {
@@ -325,7 +322,7 @@ package final class HTTPConnection {
         return piece.count
     }
 
-    /// curl goes back when a kept connection turns out to be closed. It counts from the start.
+    /// curl rewinds when a reused connection turns out to be closed. The offset is absolute.
     private let seek: ccurl_seeker = { context, offset, _ in
         guard let context = unsafe context else { return CURL_SEEKFUNC_FAIL }
         let transmission = unsafe Unmanaged<Transmission>.fromOpaque(context).takeUnretainedValue()

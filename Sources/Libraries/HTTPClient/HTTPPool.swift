@@ -6,7 +6,8 @@ import Synchronization
 /// Each request in progress has its own connection and thread, so a slow request delays no other.
 /// Canceling the calling task aborts the request within about a second.
 package final class HTTPPool: Sendable {
-    /// Takes a piece of a successful response's body; false aborts the request with `.stopped`.
+    /// Receives a chunk of a successful response's body. Returning false aborts the request with
+    /// `.stopped`.
     package typealias Receiver = @Sendable (_ piece: [UInt8]) -> Bool
 
     private let configuration: HTTPConnection.Configuration

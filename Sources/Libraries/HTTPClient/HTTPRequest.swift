@@ -1,6 +1,5 @@
 import PlainText
 
-/// One request.
 package struct HTTPRequest: Sendable {
     package enum Method: String, Sendable {
         case get = "GET"
@@ -29,7 +28,7 @@ package struct HTTPRequest: Sendable {
         }
     }
 
-    /// The URL for people: without what may be a secret in it.
+    /// The URL without any secrets, for messages.
     package var address: String { url.withoutURLSecrets }
 
     package init(
@@ -45,11 +44,11 @@ package struct HTTPRequest: Sendable {
     }
 }
 
-/// What goes with a request: read while it is sent, so that none of it need be in memory.
+/// A request body that is read as it is sent, so that it need not be held in memory.
 package struct HTTPBody: Sendable {
     package let count: Int64
-    /// Some of the bytes from an offset on, at most so many. It may be asked for the same again:
-    /// when a connection breaks.
+    /// Reads up to `maxCount` bytes at `offset`. A range may be read again if the connection
+    /// breaks.
     let read: @Sendable (_ offset: Int64, _ maxCount: Int) throws -> [UInt8]
 
     package init(
@@ -67,26 +66,26 @@ package struct HTTPBody: Sendable {
     }
 }
 
-/// What a server answered, whatever its status.
+/// A response with any status, including errors.
 package struct HTTPResponse: Sendable {
     package let status: Int
-    /// By their names in lower case.
+    /// Keyed by lower-case name.
     package let headers: [String: String]
-    /// Empty where somebody took it piece by piece.
+    /// Empty if the body was streamed to a receiver.
     package let body: [UInt8]
 
     package var isSuccess: Bool { (200..<300).contains(status) }
 }
 
-/// Why there is no answer.
+/// A failure to get a response.
 package struct HTTPError: Error, Hashable, Sendable, CustomStringConvertible {
     package enum Kind: Hashable, Sendable {
-        /// Nobody was reached, or the connection broke: another time it may work.
+        /// The connection failed or broke. A retry may succeed.
         case unreachable
         case timeout
-        /// The server's certificate is not one that is trusted.
+        /// The server's certificate is not trusted.
         case untrusted
-        /// Whoever received the answer wanted no more of it.
+        /// The receiver returned false.
         case stopped
         /// The caller's task was canceled. The server may still have received the request.
         case canceled

@@ -1,6 +1,6 @@
 private import CTLS
 
-/// A parsed X.509 certificate. It is judged by the same rules as in a TLS handshake.
+/// A parsed X.509 certificate. Verification uses the same rules as a TLS handshake.
 package struct Certificate: Hashable, Sendable {
     /// This certificate alone, in canonical form.
     package let pem: String
@@ -17,7 +17,7 @@ package struct Certificate: Hashable, Sendable {
     /// Server before client; both if the certificate does not restrict its usage.
     package let usages: [CertificateAuthority.Usage]
     package let isAuthority: Bool
-    /// It is a CA's, and its path length allows another CA below it.
+    /// Whether this is a CA certificate whose path length allows an intermediate CA below it.
     package let signsAuthorities: Bool
     /// The SHA-256 of its public key, in lower-case hex.
     package let keyID: String
@@ -81,7 +81,7 @@ package struct Certificate: Hashable, Sendable {
     }
 }
 
-/// Copies and frees a text that CTLS returned.
+/// Copies and frees a C string that CTLS returned.
 private func takeText(_ pointer: UnsafeMutablePointer<CChar>?) -> String {
     guard let text = unsafe pointer else { return "" }
     defer { unsafe ctls_text_free(text) }

@@ -10,7 +10,7 @@ package struct IssuedCertificate: Sendable {
         self.key = key
     }
 
-    /// A certificate for both usages that no CA vouches for, and that has no common name.
+    /// A self-signed server and client certificate without a common name.
     package static func selfSigned(
         hosts: [String],
         validity: Duration
@@ -115,7 +115,7 @@ package struct CertificateAuthority: Sendable {
     }
 }
 
-/// Without an issuer the certificate is self-signed, and without usages it is a CA's.
+/// The certificate is self-signed if it has no issuer, and is a CA certificate if it has no usages.
 private func generate(
     issuer: CertificateAuthority?,
     name: String,

@@ -1,7 +1,7 @@
 package import NIOCore
 
 extension SocketAddress {
-    /// The IPv4 address that a dual-stack socket reports as `::ffff:a.b.c.d`; any other as it is.
+    /// Converts an IPv4-mapped address (`::ffff:a.b.c.d`) to IPv4. Others are returned unchanged.
     package var unmapped: SocketAddress {
         let prefix = "::ffff:"
         guard case .v6 = self, let text = ipAddress, text.hasPrefix(prefix), let port,

@@ -1,7 +1,7 @@
 import CTLS
 
-/// Settings, with the contents that their files had at one moment, loaded into OpenSSL. It does not
-/// change after `init`, and OpenSSL then allows sharing it between threads.
+/// An OpenSSL configuration built from the settings and a one-time read of their files. It is
+/// immutable after `init`, so OpenSSL allows sharing it between threads.
 @safe
 final class TLSConfiguration: @unchecked Sendable {
     let pointer: OpaquePointer

@@ -1,6 +1,6 @@
 import Synchronization
 
-/// What all connections of one server or client share.
+/// The TLS state shared by all connections of one server or client.
 ///
 /// Changed files apply to the next handshake; open connections are not affected. If the changed
 /// files cannot be loaded, the last good set stays in use and `onReloadFailure` is called once.

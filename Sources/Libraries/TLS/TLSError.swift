@@ -1,7 +1,7 @@
 import CTLS
 
 package struct TLSError: Error, Sendable, CustomStringConvertible {
-    /// Starts the description of a handshake that either side refused or abandoned.
+    /// The prefix of errors from a handshake that either side refused or abandoned.
     package static let handshakePrefix = "TLS handshake failed: "
 
     package let description: String

@@ -111,7 +111,7 @@ final class TLSSession {
     /// Queues close_notify.
     func close() { unsafe ctls_session_close(pointer) }
 
-    /// Removes and returns what has to be written to the socket.
+    /// Removes and returns the ciphertext to write to the socket.
     func takeCiphertext() -> ByteBuffer {
         let pending = unsafe ctls_session_pending(pointer)
         var output = ciphertext
@@ -193,7 +193,7 @@ final class TLSSession {
     }
 }
 
-/// Copies and frees a text that CTLS returned.
+/// Copies and frees a C string that CTLS returned.
 func takeText(_ pointer: UnsafeMutablePointer<CChar>?) -> String {
     guard let text = unsafe pointer else { return "" }
     defer { unsafe ctls_text_free(text) }

@@ -1,22 +1,22 @@
-/// How much of a text is accepted.
+/// Limits on the size and complexity of YAML input.
 package struct YAMLLimits: Hashable, Sendable {
     /// Applies to the input, and to its keys and values with each use of an alias counted in full.
     package var maxBytes = 1 << 20
-    /// How many mappings and sequences may stand within each other.
+    /// The maximum nesting depth of mappings and sequences.
     package var maxDepth = 64
-    /// Scalars, mappings and sequences together, each use of an alias counted in full.
+    /// The total of scalars, mappings and sequences, with each use of an alias counted in full.
     package var maxNodes = 100_000
-    /// libyaml compares each `%TAG` directive with all before it, and no tag of ours needs one.
+    /// libyaml takes quadratic time in the number of `%TAG` directives, and we never need one.
     package var maxTagDirectives = 100
 
     package init() {}
 }
 
 extension Node {
-    /// Reads all documents of a text, empty ones (`isNull`) included.
+    /// Parses all documents, including empty ones (`isNull`), and expands merge keys (`<<`).
     ///
-    /// Refused besides what is not YAML: keys that stand twice, keys that are not scalars, tags
-    /// beyond the core schema, and whatever exceeds the limits. Merge keys (`<<`) are expanded.
+    /// Rejects invalid YAML, duplicate keys, non-scalar keys, tags outside the core schema, and
+    /// input that exceeds the limits.
     package static func parse(
         _ bytes: [UInt8],
         limits: YAMLLimits = YAMLLimits()
@@ -38,7 +38,8 @@ extension Node {
         try parse(Array(text.utf8), limits: limits)
     }
 
-    /// Wherever the word stands: what a text may contain it in is not known before it is parsed.
+    /// Counts every `%TAG`, even in strings and comments, which cannot be told apart before
+    /// parsing.
     private static func checkTagDirectives(_ bytes: [UInt8], _ limit: Int) throws(YAMLError) {
         let word = Array("%TAG".utf8)
         var count = 0
@@ -60,7 +61,7 @@ extension Node {
         }
     }
 
-    /// Block-style YAML of the documents, one after the other.
+    /// Writes the documents as block-style YAML.
     package static func yaml(_ documents: [Node]) -> String {
         EventWriter.text(of: documents)
     }
@@ -68,7 +69,7 @@ extension Node {
 
 /// Builds trees from the parser's events.
 private struct Composer {
-    /// A finished node that an alias may repeat, and what repeating it costs.
+    /// An anchored node, and what each alias to it counts toward the limits.
     private struct Anchor {
         let node: Node
         let count: Int
@@ -79,7 +80,7 @@ private struct Composer {
     private let events: EventReader
     private let limits: YAMLLimits
     private var anchors: [String: Anchor] = [:]
-    /// Anchors of the collections that are still open; an alias to one would never end.
+    /// Anchors of the collections that are still open. An alias to one would be cyclic.
     private var open: Set<String> = []
     private var nodeCount = 0
     private var byteCount = 0
@@ -257,7 +258,7 @@ private struct Composer {
 
     private func tag(_ text: String?, at mark: Mark) throws(YAMLError) -> Tag? {
         guard let text else { return nil }
-        // "!" alone means "a text, whatever it looks like".
+        // A bare "!" forces a string.
         if text == "!" { return .string }
         guard let tag = Tag(rawValue: text) else {
             throw YAMLError("the tag \(text.prefix(60)) is not supported", at: mark)
@@ -275,12 +276,12 @@ extension ParseEvent {
 }
 
 extension Tag {
-    /// `!!str`, as it is written.
+    /// The shorthand form, such as `!!str`.
     var short: String { "!!" + (rawValue.split(separator: ":").last.map(String.init) ?? "") }
 }
 
 extension Node {
-    /// How many mappings and sequences stand within each other here, itself included.
+    /// The nesting depth of this node; 0 for a scalar.
     fileprivate var height: Int {
         switch content {
         case .scalar: 0

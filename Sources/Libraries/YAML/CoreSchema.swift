@@ -1,25 +1,25 @@
-/// What a scalar means.
+/// The typed value of a scalar.
 package enum ScalarValue: Hashable, Sendable {
     case null
     case boolean(Bool)
     case integer(Int64)
-    /// A number that is not an integer of 64 bits, as it was written.
+    /// The source text of a number that is not a 64-bit integer.
     case float(String)
     case string(String)
 }
 
-/// How a plain scalar's look decides what it is.
+/// Resolves the type of a plain scalar from its text.
 ///
-/// YAML 1.2's core schema, with the additions that Kubernetes' tools make (they follow YAML 1.1),
-/// so that one file means the same here and there: `yes no on off` are booleans too. Where the two
-/// disagree about a number (`010` is ten in 1.2 and eight in 1.1; `1_000` is a text in 1.2) it is
-/// left a text, which whoever expects a number refuses with the place and the value.
+/// Follows YAML 1.2's core schema, plus YAML 1.1's booleans `yes no on off`, so that a file means
+/// the same as it does to kubectl. Numbers on which the versions disagree (`010` is ten in 1.2 and
+/// eight in 1.1; `1_000` is a string in 1.2) stay strings, which a numeric field then rejects with
+/// the position and value.
 ///
-///     null     ~ null Null NULL and nothing at all
-///     boolean  true false yes no on off, also Capitalised or UPPER CASE
-///     integer  12 -7 +3 0x1F 0o17
-///     float    1.5 -1e9 .5 .inf -.INF .nan
-///     string   everything else, and everything in quotes
+/// - null: `~ null Null NULL`, or empty
+/// - boolean: `true false yes no on off`, also capitalised or in upper case
+/// - integer: `12 -7 +3 0x1F 0o17`
+/// - float: `1.5 -1e9 .5 .inf -.INF .nan`
+/// - string: everything else, and anything quoted
 package struct CoreSchema {
     package static func resolve(_ scalar: Node.Scalar, tag: Tag? = nil) -> ScalarValue {
         switch tag {
@@ -29,7 +29,7 @@ package struct CoreSchema {
         }
     }
 
-    /// True when the value is of the kind its tag says. `!!float 5` is the number 5, which has no
+    /// Whether the value matches its tag. `!!float 5` is accepted as the number 5, which has no
     /// other form in JSON, and is written without a tag.
     static func agrees(_ scalar: Node.Scalar, with tag: Tag) -> Bool {
         switch (tag, resolve(scalar, tag: tag)) {
@@ -69,8 +69,8 @@ package struct CoreSchema {
             && (digits.count == 1 || digits.first != 0x30)
     }
 
-    /// `[-+]? ( .digits | digits [. digits?] ) ( [eE] [-+]? digits )?`, or infinity, or not a
-    /// number. Leading zeros are left to texts, as for integers.
+    /// `[-+]? ( .digits | digits [. digits?] ) ( [eE] [-+]? digits )?`, infinity or NaN. As for
+    /// integers, leading zeros make it a string.
     private static func isFloat(_ bytes: [UInt8]) -> Bool {
         let unsigned = withoutSign(bytes)
         switch String(decoding: unsigned, as: UTF8.self) {
@@ -105,10 +105,9 @@ package struct CoreSchema {
 }
 
 extension CoreSchema {
-    /// The style in which a text is written so that every parser, of YAML 1.1 or 1.2, reads it as
-    /// the same text.
+    /// The style in which both YAML 1.1 and 1.2 parsers read `text` back as the same string.
     package static func style(forText text: String) -> Node.Scalar.Style {
-        // Only double quotes can hold an escape, which these need on a terminal.
+        // These characters must be escaped for terminals, which requires double quotes.
         let needsEscape = text.unicodeScalars.contains {
             $0.properties.isBidiControl || ($0.value > 0x7F && Character($0).isNewline)
         }
@@ -118,15 +117,15 @@ extension CoreSchema {
         return .doubleQuoted
     }
 
-    /// Texts here that other parsers take for numbers, booleans, times or merge keys.
+    /// Whether other parsers would read this string as a number, boolean, timestamp or merge key.
     private static func looksSpecial(_ text: String) -> Bool {
         if ["y", "Y", "n", "N", "<<", "="].contains(text) { return true }
         let bytes = withoutSign(Array(text.utf8))
         guard let first = bytes.first, isDigit(first) || first == UInt8(ascii: ".") else {
             return false
         }
-        // Digits with separators: 010, 1_000, 12:30:00, 0b11, 2026-11-22T10:15:00Z. An address has
-        // more than one point and stays plain.
+        // Digits with separators: 010, 1_000, 12:30:00, 0b11, 2026-11-22T10:15:00Z. An IP address
+        // has more than one dot and stays plain.
         let separators = Array("_:-+.xobeEtTzZ ".utf8)
         guard bytes.allSatisfy({ isDigit($0) || separators.contains($0) || isHex($0) }) else {
             return false

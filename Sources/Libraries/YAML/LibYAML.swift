@@ -1,8 +1,7 @@
-// The only file that touches libyaml: its parser as a stream of Swift values, its emitter as a
-// function from Swift values to bytes.
+// The only file that calls libyaml. It wraps the parser and the emitter in Swift types.
 private import CLibYAML
 
-/// What the parser saw, and where it began.
+/// A parser event and its position.
 struct ParseEvent {
     enum Kind {
         case streamStart
@@ -19,13 +18,13 @@ struct ParseEvent {
 
     let kind: Kind
     let mark: Mark
-    /// Where it stands, in Unicode scalars from the beginning of the text. A block, and so an empty
-    /// value, ends where the next token begins.
+    /// The source range, in Unicode scalars. A block or an empty value ends where the next token
+    /// begins.
     let range: Range<Int>
 }
 
-/// One text being parsed. libyaml keeps a pointer into the text, so the text is copied to memory
-/// that stays in place. Safe to use: the class frees both, and hands out only copies.
+/// A libyaml parser over a private copy of the input, because libyaml keeps a pointer into it. Safe
+/// because the class frees both and returns only copies.
 @safe final class EventReader {
     private let parser: UnsafeMutablePointer<yaml_parser_t>
     private let text: UnsafeMutableBufferPointer<UInt8>
@@ -47,7 +46,7 @@ struct ParseEvent {
         unsafe text.deallocate()
     }
 
-    /// The next event. Nothing may be asked after an error or the end of the stream.
+    /// The next event. Must not be called after an error or the end of the stream.
     func next() throws(YAMLError) -> ParseEvent {
         var event = unsafe yaml_event_t()
         guard unsafe yaml_parser_parse(parser, &event) == 1 else { throw problem() }
@@ -113,7 +112,7 @@ struct ParseEvent {
         return YAMLError(message, at: place)
     }
 
-    /// The two commonest mistakes in words that say what to do.
+    /// Replaces libyaml's message for common mistakes with one that says how to fix them.
     private func plainWords(for problem: String, at mark: Mark) -> String? {
         switch problem {
         case "found character that cannot start any token" where isTab(at: mark):
@@ -153,12 +152,12 @@ struct ParseEvent {
     }
 }
 
-/// Writes documents as libyaml does: two spaces, no folding of long lines.
+/// Emits YAML with two-space indentation and no line folding.
 @safe final class EventWriter {
     private let emitter: UnsafeMutablePointer<yaml_emitter_t>
     private var output: [UInt8] = []
 
-    /// The documents one after the other, each but the first begun by `---`.
+    /// The documents, separated by `---`.
     static func text(of documents: [Node]) -> String {
         let writer = EventWriter()
         unsafe writer.emit { unsafe yaml_stream_start_event_initialize(&$0, YAML_UTF8_ENCODING) }
@@ -229,14 +228,14 @@ struct ParseEvent {
     }
 
     private func write(_ scalar: Node.Scalar, tag: Tag?) {
-        // What is tagged is written so that its look says the same.
+        // Tags are not emitted, so choose a style that resolves to the tagged type.
         let style =
             switch tag {
             case nil: scalar.style
             case .string: CoreSchema.style(forText: scalar.text)
             default: Node.Scalar.Style.plain
             }
-        // libyaml wants an address also for an empty text, so one more byte is handed over.
+        // libyaml needs a non-null pointer even for an empty string, so append a byte.
         let bytes = Array(scalar.text.utf8) + [0]
         unsafe emit { event in
             unsafe bytes.withUnsafeBufferPointer { bytes in

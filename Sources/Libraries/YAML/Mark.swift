@@ -1,4 +1,4 @@
-/// A place in a text: line and column counted from 1, columns in characters.
+/// A position in the source. Lines and columns start at 1, and columns count characters.
 package struct Mark: Hashable, Comparable, Sendable, CustomStringConvertible {
     package let line: Int
     package let column: Int
@@ -8,7 +8,6 @@ package struct Mark: Hashable, Comparable, Sendable, CustomStringConvertible {
         self.column = column
     }
 
-    /// `line:column`.
     package var description: String { "\(line):\(column)" }
 
     package static func < (left: Mark, right: Mark) -> Bool {

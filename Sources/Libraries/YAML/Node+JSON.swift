@@ -1,6 +1,5 @@
 extension Node {
-    /// The tree as JSON (RFC 8259) on several lines, in its own order, without a newline at the
-    /// end.
+    /// The tree as indented JSON (RFC 8259), with keys in order and no trailing newline.
     package var json: String {
         var writer = JSONWriter(isPretty: true)
         writer.write(self)
@@ -71,8 +70,7 @@ private struct JSONWriter {
         }
     }
 
-    /// JSON knows neither infinity nor a sign `+` nor a bare point; what it cannot say stays a
-    /// text.
+    /// Normalizes a leading `+` or a bare point for JSON, and writes non-finite values as strings.
     private mutating func write(float written: String) {
         if let number = Double(written), number.isFinite {
             text += "\(number)"

@@ -1,12 +1,12 @@
-/// A YAML document, or a part of one, as it stands in the text.
+/// A YAML document or subtree, with its scalars kept as source text.
 ///
-/// `{a: [1, "1"]}` is a mapping whose one value is a sequence of two scalars; that the first is a
-/// number and the second a text is what `resolved` tells.
+/// `{a: [1, "1"]}` is a mapping whose value is a sequence of two scalars. `resolved` reports that
+/// the first is a number and the second a string.
 package struct Node: Hashable, Sendable {
     package indirect enum Content: Hashable, Sendable {
         case scalar(Scalar)
         case sequence([Node])
-        /// In the order of the text; keys are unique.
+        /// In source order. Keys are unique.
         case mapping([Pair])
     }
 
@@ -37,9 +37,9 @@ package struct Node: Hashable, Sendable {
     }
 
     package let content: Content
-    /// What the author said the value is (`!!str`), nil when it is left to its look.
+    /// The explicit tag, such as `!!str`, if any.
     package let tag: Tag?
-    /// Where the value begins; nil for a tree that was not read from a text.
+    /// The value's position; nil if the tree was not parsed from text.
     package let mark: Mark?
 
     package init(_ content: Content, tag: Tag? = nil, mark: Mark? = nil) {
@@ -48,13 +48,12 @@ package struct Node: Hashable, Sendable {
         self.mark = mark
     }
 
-    /// The value of a key of a mapping.
     package subscript(key: String) -> Node? {
         guard case .mapping(let pairs) = content else { return nil }
         return pairs.first { $0.key == key }?.value
     }
 
-    /// True for a document without content: only comments, or nothing.
+    /// True for a null scalar, which includes a document that is empty or has only comments.
     package var isNull: Bool {
         if case .scalar(let scalar) = content {
             CoreSchema.resolve(scalar, tag: tag) == .null
@@ -63,7 +62,7 @@ package struct Node: Hashable, Sendable {
         }
     }
 
-    /// What a scalar means; nil for a sequence or mapping.
+    /// A scalar's typed value; nil for a sequence or mapping.
     package var resolved: ScalarValue? {
         if case .scalar(let scalar) = content { CoreSchema.resolve(scalar, tag: tag) } else { nil }
     }

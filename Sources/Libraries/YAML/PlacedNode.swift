@@ -1,5 +1,5 @@
-/// A node by where it stands in its text, with aliases as they are written: what an edit needs and
-/// a `Node` no longer knows. Offsets count Unicode scalars.
+/// A node with its source range and unexpanded aliases, which editing needs and `Node` discards.
+/// Offsets count Unicode scalars.
 struct PlacedNode {
     indirect enum Content {
         case scalar(Node.Scalar)
@@ -21,16 +21,16 @@ struct PlacedNode {
     /// `&anchor` or a tag before the value; nil when there is neither.
     let property: String?
     let mark: Mark
-    /// Its first character, that of the property if there is one.
+    /// The offset of the first character, including any anchor or tag.
     let start: Int
-    /// After its last character; comments and blank lines below it do not count.
+    /// The offset after the last character, excluding trailing comments and blank lines.
     let end: Int
 
     var isDoubleQuoted: Bool {
         if case .scalar(let scalar) = content { scalar.style == .doubleQuoted } else { false }
     }
 
-    /// The documents of a text that `Node.parse` accepts, as `SourceText.yaml` returns it.
+    /// `bytes` must be the output of `SourceText.yaml` for input that `Node.parse` accepts.
     static func documents(of bytes: [UInt8]) throws(YAMLError) -> [PlacedNode] {
         let events = EventReader(bytes)
         var documents: [PlacedNode] = []
@@ -69,7 +69,7 @@ struct PlacedNode {
         self.end = end
     }
 
-    /// The items, and where the list ends.
+    /// The items and the list's end offset.
     private static func items(
         _ events: EventReader,
         from start: Int
@@ -78,7 +78,7 @@ struct PlacedNode {
         while true {
             let event = try events.next()
             if case .sequenceEnd = event.kind {
-                // The bracket of a list in flow style; for a block, where the next token begins.
+                // The end event covers the bracket of a flow list, and is empty for a block list.
                 let isFlow = !event.range.isEmpty
                 return (items, isFlow ? event.range.upperBound : items.last?.end ?? start)
             }
@@ -86,7 +86,7 @@ struct PlacedNode {
         }
     }
 
-    /// The pairs, and where the brace after them ends.
+    /// The pairs and the offset after the closing brace.
     private static func pairs(_ events: EventReader) throws(YAMLError) -> ([Pair], Int) {
         var pairs: [Pair] = []
         while true {

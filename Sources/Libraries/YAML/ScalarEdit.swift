@@ -1,23 +1,18 @@
-/// A text of YAML in which one number or text is set and every other byte stays: comments, order,
-/// quotes and line ends.
+/// Sets one number or string in YAML text and preserves every other byte, including comments,
+/// order, quotes and line endings. For example, `replicas: 3 # one may fail` becomes `replicas: 5 #
+/// one may fail`.
 ///
-///     spec: # of the shop              spec: # of the shop
-///       replicas: 3 # one may fail  ->   replicas: 5 # one may fail
-///
-/// What is missing on the way to the value is inserted in the style that is found there. What
-/// cannot be changed without a doubt is refused with its place: values with anchors, tags, aliases.
-/// Nor is the look of the text trusted: the result is parsed, and if it says anything else than
-/// before, but for that value, it is refused too.
+/// Missing parent keys are inserted in the surrounding style. Values with anchors, tags or aliases
+/// cannot be changed safely, and are rejected with their position. The result is parsed again, and
+/// rejected if any other value has changed.
 package struct ScalarEdit {
     package let bytes: [UInt8]
-    /// Where the value stands now.
+    /// The value's position after the edit.
     package let mark: Mark
 
-    /// - Parameters:
-    ///   - path: The keys and list indices from the top of the document to the value.
-    ///   - value: A whole number, or a text, which is written between quotes. Nil takes the key
-    ///     away.
-    ///   - document: Which of the documents of the text, from 0.
+    /// - Parameter path: The keys and list indices from the document's root to the value.
+    /// - Parameter value: An integer, or a string, which is written in quotes. Nil removes the key.
+    /// - Parameter document: The index of the document, from 0.
     package init(
         of text: [UInt8],
         setting path: [String],
@@ -46,7 +41,7 @@ package struct ScalarEdit {
         mark = try ScalarEdit.check(edited, before, path, value, document, change.mark)
     }
 
-    /// Where the value stands in a text that says just what it should.
+    /// Verifies that only the intended value changed, and returns its new position.
     private static func check(
         _ edited: [UInt8],
         _ before: [Node],
@@ -71,16 +66,16 @@ package struct ScalarEdit {
     }
 }
 
-/// Finds the one place at which a text must change.
+/// Computes the single text replacement for an edit.
 private struct Editor {
-    /// Bytes of the text, what takes their place, and the place for messages.
+    /// A byte range, its replacement, and the position for error messages.
     struct Change {
         let range: Range<Int>
         let text: String
         let mark: Mark
     }
 
-    /// The key whose value is looked at, and whether it stands between braces.
+    /// The key of the current value, and whether its mapping is in flow style.
     struct Above {
         let key: PlacedNode
         let isFlow: Bool
@@ -92,7 +87,7 @@ private struct Editor {
     let text: [UInt8]
     let value: ScalarValue?
 
-    /// As it is written.
+    /// The value as YAML text.
     private var literal: String {
         switch value {
         case nil, .null: "null"
@@ -105,7 +100,7 @@ private struct Editor {
 
     private var isText: Bool { if case .string = value { true } else { false } }
 
-    /// - Parameter path: The keys that are left from this node on.
+    /// - Parameter path: The remaining keys, relative to `node`.
     func change(
         _ node: PlacedNode,
         _ path: ArraySlice<String>,
@@ -173,12 +168,12 @@ private struct Editor {
         }
     }
 
-    /// What is to be taken away is not there.
+    /// An empty change, for removing a key that is absent.
     private func nothing(_ node: PlacedNode) -> Change {
         change(node.start, node.start, "", node.mark)
     }
 
-    /// Between braces with the comma beside it, else with its lines.
+    /// Removes a pair with its comma in flow style, or with its lines in block style.
     private func removal(of index: Int, from pairs: [PlacedNode.Pair], _ isFlow: Bool) -> Change {
         let pair = pairs[index]
         if isFlow {
@@ -193,7 +188,7 @@ private struct Editor {
         return Change(range: lineStart(byte(pair.key.start))..<next, text: "", mark: pair.key.mark)
     }
 
-    /// Into braces, after what is there.
+    /// Appends a pair to a flow mapping.
     private func flowInsertion(
         into node: PlacedNode,
         _ pairs: [PlacedNode.Pair],
@@ -210,8 +205,7 @@ private struct Editor {
         return change(last.value.end, last.value.end, ", " + flow(path, isQuoted), node.mark)
     }
 
-    /// A line of its own: below the key that the block belongs to, or at the end of the document
-    /// or list item.
+    /// Inserts new lines below the block's key, or at the end of the document or list item.
     private func blockInsertion(
         into node: PlacedNode,
         _ pairs: [PlacedNode.Pair],
@@ -244,7 +238,7 @@ private struct Editor {
         return insertion(of: lines, after: key, node.mark)
     }
 
-    /// In place of nothing, or of a `null`.
+    /// Replaces an empty or `null` value with a mapping.
     private func filling(
         _ node: PlacedNode,
         _ path: ArraySlice<String>,
@@ -263,7 +257,7 @@ private struct Editor {
         return change(node.start, node.end, map, node.mark)
     }
 
-    /// `a: {b: 5}`.
+    /// The path and value in flow style, such as `a: {b: 5}`.
     private func flow(_ path: ArraySlice<String>, _ isQuoted: Bool) -> String {
         guard let key = path.first else { return literal }
         let rest = flow(path.dropFirst(), isQuoted)
@@ -282,7 +276,7 @@ private struct Editor {
         Change(range: byte(start)..<byte(end), text: text, mark: mark)
     }
 
-    /// Whole lines below the one in which `offset` is, or at `offset` if a line begins there.
+    /// Inserts lines after the line that contains `offset`, or at `offset` if it starts a line.
     private func insertion(of lines: [String], after offset: Int, _ mark: Mark) -> Change {
         let whole = { (breaks: String) in lines.map { $0 + breaks }.joined() }
         if offset > 0, lineStart(offset) == offset {
@@ -298,7 +292,7 @@ private struct Editor {
         return Change(range: next..<next, text: whole(breaks), mark: mark)
     }
 
-    /// The first line break from a byte on, as it is written; the usual one if there is none.
+    /// The first line break at or after `offset`, or a line feed if there is none.
     private func lineBreak(from offset: Int) -> String {
         guard let at = text[offset...].firstIndex(where: isBreak) else { return "\n" }
         let isPair = text[at...].starts(with: [0x0D, 0x0A])
@@ -311,7 +305,7 @@ private struct Editor {
 
     private func isBreak(_ byte: UInt8) -> Bool { byte == 0x0A || byte == 0x0D }
 
-    /// The byte at which a scalar of the text begins.
+    /// Converts an offset in Unicode scalars to one in bytes.
     private func byte(_ scalar: Int) -> Int {
         var seen = 0
         for (index, byte) in text.enumerated() where byte & 0xC0 != 0x80 {
@@ -330,7 +324,7 @@ extension Node {
         return items[index]
     }
 
-    /// The tree without where it stood.
+    /// The tree without source positions.
     fileprivate var unmarked: Node {
         let bare: Content =
             switch content {
@@ -342,7 +336,7 @@ extension Node {
         return Node(bare, tag: tag)
     }
 
-    /// The tree without the value at a path, nor any map that is empty, or nothing, without it.
+    /// The tree without the value at `path`, and without any parent that this leaves empty or null.
     fileprivate func without(_ path: ArraySlice<String>) -> Node {
         guard let name = path.first else { return self }
         if case .sequence(var items) = content, let index = Int(name), index < items.count {

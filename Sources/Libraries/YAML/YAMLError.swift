@@ -1,4 +1,4 @@
-/// Why a text is not acceptable YAML, and where.
+/// A YAML error and its position.
 package struct YAMLError: Error, Hashable, Sendable, CustomStringConvertible {
     package let message: String
     package let mark: Mark
@@ -8,7 +8,6 @@ package struct YAMLError: Error, Hashable, Sendable, CustomStringConvertible {
         self.mark = mark
     }
 
-    /// `line:column: message`.
     package var description: String { "\(mark): \(message)" }
 
     /// The message with the file before it and the line of the text below it:
@@ -21,11 +20,11 @@ package struct YAMLError: Error, Hashable, Sendable, CustomStringConvertible {
     }
 }
 
-/// The line of a text to which a message refers, with a caret below the column.
+/// The source line that a message refers to, with a caret below the column.
 package struct Excerpt: CustomStringConvertible {
     package let description: String
 
-    /// The longest piece of a line that is shown.
+    /// The most characters of a line that are shown.
     private static let maxWidth = 100
 
     /// Empty when the text has no such line.
@@ -52,7 +51,8 @@ package struct Excerpt: CustomStringConvertible {
         description = "  \(number) | \(line)\n  \(margin) | \(indent)^\n"
     }
 
-    /// A terminal must not act on what a file contains; a tab would also move the caret.
+    /// Blanks out control characters, which a terminal would interpret. A tab would also shift the
+    /// caret.
     private static func visible(_ scalar: Unicode.Scalar) -> Unicode.Scalar {
         switch scalar.properties.generalCategory {
         case .control, .format, .lineSeparator, .paragraphSeparator: " "

@@ -1,14 +1,14 @@
 import NIOCore
 
-/// A call as the client's event loop sees it.
+/// The state of a call on the client's event loop.
 final class ClientCall {
-    /// How the call tells its owner what happens, on the event loop.
+    /// Callbacks to the call's owner, invoked on the event loop.
     struct Events {
-        /// A message, and how many octets of the window its arrival took.
+        /// A message has arrived.
         var message: (ByteBuffer) -> Void
-        /// Octets have left the queue.
+        /// Bytes have left the send queue.
         var sent: () -> Void
-        /// The end; called exactly once.
+        /// The call has finished. Called exactly once.
         var finished: (GRPCStatus, Metadata) -> Void
     }
 
@@ -21,15 +21,14 @@ final class ClientCall {
     var slot = 0
     var reader: MessageReader
     var queue = MessageQueue()
-    /// The client will queue no more.
+    /// The client has finished sending.
     var hasEnded = false
     var deadline: Scheduled<Void>?
-    /// True while octets that arrive are to be given back to the server at once.
+    /// Whether received bytes are returned to the flow-control window immediately.
     var consumesAtOnce = true
-    /// Octets that were not.
+    /// Received bytes not yet returned to the window.
     var unconsumed = 0
 
-    // What the server has said.
     var httpStatus = 0
     var isGRPC = false
     var code: Int?
@@ -52,7 +51,6 @@ final class ClientCall {
         reader = MessageReader(limit: limit)
     }
 
-    /// True once its owner has been told how it ended.
     var isFinished: Bool { events == nil }
 
     func finish(_ status: GRPCStatus) {
@@ -63,7 +61,7 @@ final class ClientCall {
         events.finished(status, trailers)
     }
 
-    /// The status of a stream that the server has ended properly.
+    /// The status of a stream that the server closed normally.
     var endStatus: GRPCStatus {
         if let code {
             guard let known = GRPCCode(rawValue: code) else {

@@ -7,11 +7,11 @@ final class ClientConnection: HTTP2Connection {
     private var calls = SlotTable<ClientCall>()
     private var numbers: [UInt64: ClientCall] = [:]
     private var keepalive: Keepalive?
-    /// Why there can be no new calls, once there can be none.
+    /// Why new calls are refused; nil while they are accepted.
     private(set) var refusal: String?
-    /// Told once: nil when the server has greeted us, or why it did not.
+    /// Called once, with nil when the server's SETTINGS arrive or with the reason for failure.
     private var onReady: ((String?) -> Void)?
-    /// Told once when there can be no new calls.
+    /// Called once, when the connection stops accepting new calls.
     private var onRefusal: (() -> Void)?
 
     init(
@@ -43,7 +43,7 @@ final class ClientConnection: HTTP2Connection {
         )
     }
 
-    // MARK: Life
+    // MARK: Lifecycle
 
     override func started() {
         if let keepalive { scheduleCheck(after: keepalive.time) }
@@ -58,7 +58,7 @@ final class ClientConnection: HTTP2Connection {
         for call in calls.removeAll() { call.finish(unavailable(reason)) }
     }
 
-    /// No more calls; closes as soon as there are none.
+    /// Refuses new calls, and closes once the current ones finish.
     func shutdownGracefully() {
         refuse(because: "the connection was closed by this client")
         closeIfUnused()
@@ -102,7 +102,7 @@ final class ClientConnection: HTTP2Connection {
 
     // MARK: Calls
 
-    /// Opens the stream of a call. It hears of everything else through its events.
+    /// Opens the call's stream. The outcome is reported through the call's events.
     func start(_ call: ClientCall) {
         if let refusal { return call.finish(unavailable(refusal)) }
         call.slot = calls.insert(call)
@@ -121,7 +121,7 @@ final class ClientConnection: HTTP2Connection {
         sendSoon()
     }
 
-    /// The call of a number, unless it is over.
+    /// Looks up an unfinished call.
     func call(_ number: UInt64) -> ClientCall? { numbers[number] }
 
     func send(_ message: ByteBuffer, _ call: ClientCall) {
@@ -138,7 +138,7 @@ final class ClientConnection: HTTP2Connection {
         sendSoon()
     }
 
-    /// Gives up a call: it ends with the status, and the server is told to stop.
+    /// Finishes the call with `status` and resets its stream.
     func abandon(_ call: ClientCall, _ status: GRPCStatus) {
         guard !call.isFinished else { return }
         finish(call, status)
@@ -147,7 +147,7 @@ final class ClientConnection: HTTP2Connection {
         sendSoon()
     }
 
-    /// Gives back the window that a slow reader has held.
+    /// Releases the flow-control window withheld for a slow reader.
     func consumeHeld(_ call: ClientCall) {
         guard call.unconsumed > 0, !isEnding, !call.isFinished else { return }
         consume(call.id, call.unconsumed)
@@ -213,7 +213,7 @@ final class ClientConnection: HTTP2Connection {
         } else {
             call.unconsumed += chunk.readableBytes
         }
-        // What is no gRPC, an error page perhaps, is judged by its HTTP status at the end.
+        // Ignore a non-gRPC body, such as an error page. The HTTP status decides the result.
         guard !call.isFinished, call.isGRPC, call.httpStatus == 200 else { return }
         var chunk = chunk
         do throws(GRPCStatus) {
@@ -225,7 +225,7 @@ final class ClientConnection: HTTP2Connection {
 
     override func streamEnded(_ stream: Int32, slot: Int?) {
         guard let slot, let call = calls[slot], !call.isFinished else { return }
-        // What is queued will not be sent, since the end of the call empties the queue.
+        // Check this first: finishing the call discards queued messages.
         let hasSaidAll = call.hasEnded && call.queue.bytes == 0
         if call.code == GRPCCode.ok.rawValue, !call.reader.isAtBoundary {
             finish(call, GRPCStatus(.internalError, "the stream ended within a message"))

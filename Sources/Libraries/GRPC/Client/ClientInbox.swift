@@ -1,6 +1,6 @@
 import NIOCore
 
-/// What has arrived for a `ClientStream` and who waits for it; lives on the event loop.
+/// The received messages and waiting tasks of a `ClientStream`. Confined to the event loop.
 final class ClientInbox {
     typealias Reader = CheckedContinuation<Result<ByteBuffer?, GRPCStatus>, Never>
 
@@ -22,7 +22,7 @@ final class ClientInbox {
         )
     }
 
-    /// Answers with the next message, now or when it comes.
+    /// Resumes `waiter` with the next message, now or when it arrives.
     func take(_ waiter: Reader) {
         if let message = messages.popFirst() {
             bytes -= message.readableBytes
@@ -45,7 +45,8 @@ final class ClientInbox {
         return all
     }
 
-    /// Calls back when little is queued: with nil, or with the status of a call that is over.
+    /// Calls `waiter` with nil once the send queue has space, or with the status if the call
+    /// finishes.
     func whenWritable(_ waiter: @escaping (GRPCStatus?) -> Void) {
         if let end { return waiter(end) }
         if isWritable { waiter(nil) } else { writers.append(waiter) }

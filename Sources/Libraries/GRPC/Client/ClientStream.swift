@@ -1,8 +1,8 @@
 package import NIOCore
 
-/// A call with messages both ways, as a client's task sees it.
+/// The client side of a bidirectional streaming call.
 package final class ClientStream: Sendable {
-    /// Octets queued in either direction before the sender waits, or the server has to.
+    /// The bytes queued in either direction before backpressure applies.
     static let bufferLimit = 64 * 1024
 
     private let connection: GRPCConnection
@@ -16,7 +16,7 @@ package final class ClientStream: Sendable {
     }
 
     deinit {
-        // Nobody can read or write the call any more.
+        // Cancel the call, which can no longer be read or written.
         let (connection, number) = (connection, number)
         connection.eventLoop.execute {
             let calls = connection.loop.value
@@ -24,8 +24,8 @@ package final class ClientStream: Sendable {
         }
     }
 
-    /// Queues a message; waits while earlier ones have not left. Throws the status of a call that
-    /// is over. Cancelling the task that waits cancels the call.
+    /// Queues a message, and waits while the send queue is full. Throws the call's status if it has
+    /// finished. Cancelling the waiting task cancels the call.
     package func send(_ message: ByteBuffer) async throws(GRPCStatus) {
         let over = await withTaskCancellationHandler {
             await withCheckedContinuation { (waiter: CheckedContinuation<GRPCStatus?, Never>) in
@@ -43,7 +43,7 @@ package final class ClientStream: Sendable {
         if let over { throw over }
     }
 
-    /// Says that no more messages follow.
+    /// Half-closes the stream: no more messages will be sent.
     package func finish() {
         connection.eventLoop.execute {
             let connection = self.connection.loop.value
@@ -51,7 +51,7 @@ package final class ClientStream: Sendable {
         }
     }
 
-    /// Gives the call up; its messages end with Cancelled.
+    /// Cancels the call. `messages` then throws Cancelled.
     package func cancel() {
         connection.eventLoop.execute {
             let connection = self.connection.loop.value
@@ -61,8 +61,8 @@ package final class ClientStream: Sendable {
         }
     }
 
-    /// The server's messages, for one reader. They end when the call ended well, else throw its
-    /// status. While the reader does not keep up, flow control stops the server.
+    /// The server's messages, for a single reader. The sequence ends if the call succeeds, and
+    /// throws its status otherwise. Flow control pauses the server while the reader lags.
     package var messages: Messages { Messages(stream: self) }
 
     fileprivate func next() async throws(GRPCStatus) -> ByteBuffer? {
@@ -98,7 +98,6 @@ package final class ClientStream: Sendable {
         }
     }
 
-    /// The sequence of a stream's messages.
     package struct Messages: AsyncSequence, AsyncIteratorProtocol, Sendable {
         package typealias Element = ByteBuffer
         package typealias Failure = GRPCStatus
@@ -110,8 +109,8 @@ package final class ClientStream: Sendable {
             try await stream.next()
         }
 
-        /// The next message and all that have arrived behind it; nil at the end. This saves two
-        /// thread switches per message.
+        /// Waits for the next message and returns it with any others already received; nil at the
+        /// end. This saves two thread switches per message.
         package mutating func nextBatch() async throws(GRPCStatus) -> [ByteBuffer]? {
             guard let first = try await stream.next() else { return nil }
             let rest = await stream.takeArrived()
@@ -127,7 +126,7 @@ package final class ClientStream: Sendable {
 }
 
 extension GRPCConnection {
-    /// Opens a call with messages both ways. Failure to do so shows in its messages.
+    /// Opens a bidirectional streaming call. A failure to open it is thrown by `messages`.
     package func stream(
         _ path: String,
         metadata: Metadata = [:],

@@ -2,21 +2,21 @@ import NIOCore
 import NIOPosix
 import TLS
 
-/// One try to connect: name, socket, TLS, HTTP/2 greeting, all within one timeout.
+/// One connection attempt. DNS, TCP, TLS and the HTTP/2 handshake share a single timeout.
 struct ConnectAttempt: Sendable {
     let host: String
     let port: Int
     let configuration: GRPCClientConfiguration
     let loop: any EventLoop
 
-    /// The server's greeting did not come.
+    /// The connection closed before the server's first SETTINGS frame.
     private struct NoGreeting: Error { var reason: String }
 
     func connect(
         _ make: @escaping @Sendable (any Channel, ClientConnection) -> GRPCConnection
     ) -> EventLoopFuture<GRPCConnection> {
         let greeted = loop.makePromise(of: GRPCConnection.self)
-        // Which of the channels that were tried, one for each address of the host, has connected.
+        // Identifies the channel that connected. One is tried for each address of the host.
         let connected = loop.makePromise(of: ObjectIdentifier.self)
         let timeout = loop.scheduleTask(in: configuration.connectTimeout) {
             greeted.fail(ChannelError.connectTimeout(configuration.connectTimeout))
@@ -72,8 +72,8 @@ struct ConnectAttempt: Sendable {
             configuration: configuration,
             onReady: { failure in
                 if let failure {
-                    // Why a channel never came to be is better told by the attempt to connect it,
-                    // and another address may still do.
+                    // Ignore channels that never connected: the bootstrap reports a better error,
+                    // and another address may still work.
                     let id = ObjectIdentifier(channel)
                     connected.whenSuccess {
                         if $0 == id { greeted.fail(NoGreeting(reason: failure)) }
@@ -91,7 +91,7 @@ struct ConnectAttempt: Sendable {
         return GRPCClientHandler(connection)
     }
 
-    /// What ties a connection's callbacks to the object they make.
+    /// Lets the callbacks refer to objects that are created after them.
     private final class Link {
         weak var connection: ClientConnection?
         weak var made: GRPCConnection?
@@ -104,7 +104,6 @@ struct ConnectAttempt: Sendable {
         return reason.hasPrefix(prefix) ? reason : prefix + reason
     }
 
-    /// The cause in words.
     func reason(_ error: any Error) -> String {
         switch error {
         case let error as NoGreeting: handshakeFailure(error.reason)

@@ -1,19 +1,18 @@
 package import NIOCore
 package import TLS
 
-/// How a client connects and what it accepts.
 package struct GRPCClientConfiguration: Sendable {
-    /// For looking up the name, connecting, TLS and the server's first HTTP/2 frame together.
+    /// Covers DNS, TCP, TLS and the server's first HTTP/2 frame.
     package var connectTimeout = TimeAmount.seconds(5)
-    /// The largest answer or stream message in octets.
+    /// The largest response message, in bytes.
     package var maxReceiveMessageSize = 256 * 1024 * 1024
-    /// Flow control windows in octets.
+    /// Flow-control windows, in bytes.
     package var streamWindow = 1024 * 1024
     package var connectionWindow = 4 * 1024 * 1024
-    /// The largest header block of an answer.
+    /// The largest header block of a response.
     package var maxHeaderListSize = 64 * 1024
-    /// Silence after which the server is pinged; nil: never. A server cuts off clients that ping
-    /// more often than it likes.
+    /// The idle time after which the server is pinged; nil disables pings. Servers disconnect
+    /// clients that ping too often.
     package var keepaliveTime: TimeAmount?
     /// How long the server may take to answer a ping.
     package var keepaliveTimeout = TimeAmount.seconds(20)

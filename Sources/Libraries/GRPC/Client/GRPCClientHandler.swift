@@ -1,6 +1,6 @@
 import NIOCore
 
-/// Puts a `ClientConnection` on a channel.
+/// Attaches a `ClientConnection` to a NIO channel.
 final class GRPCClientHandler: ChannelDuplexHandler {
     typealias InboundIn = ByteBuffer
     typealias OutboundIn = ByteBuffer

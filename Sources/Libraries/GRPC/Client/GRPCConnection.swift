@@ -2,10 +2,10 @@ package import NIOCore
 import NIOPosix
 import Synchronization
 
-/// A client's connection to one server: calls of any number at once, from any task.
+/// A client connection to one server. Supports concurrent calls from any task.
 ///
-/// It does not reconnect. When it breaks, all its calls end with Unavailable and a message that
-/// names the server and the cause; calls after that do so at once.
+/// It does not reconnect. Once it breaks, current and future calls fail with Unavailable and a
+/// message that names the server and the cause.
 package final class GRPCConnection: Sendable {
     package let host: String
     package let port: Int
@@ -28,12 +28,12 @@ package final class GRPCConnection: Sendable {
     }
 
     deinit {
-        // Nobody can use the connection any more; each call in flight would hold it.
+        // No calls are in flight, because each would hold a reference to the connection.
         let loop = loop
         eventLoop.execute { loop.value.shutdownGracefully() }
     }
 
-    /// Connects to an HTTP/2 server, and waits for its greeting.
+    /// Connects to an HTTP/2 server and waits for its SETTINGS frame.
     package static func connect(
         host: String,
         port: Int,
@@ -55,7 +55,8 @@ package final class GRPCConnection: Sendable {
         }
     }
 
-    /// The same for several that wait, each as long as it likes. Fails with a `GRPCConnectError`.
+    /// Like `connect`, but returns a future that several callers can share. Fails with a
+    /// `GRPCConnectError`.
     package static func connecting(
         host: String,
         port: Int,
@@ -73,10 +74,10 @@ package final class GRPCConnection: Sendable {
         }
     }
 
-    /// False once the connection is broken, closed, or told by the server to be.
+    /// False once the connection has broken, been closed or received GOAWAY.
     package var isOpen: Bool { accepting.withLock { $0 } }
 
-    /// Lets the calls in flight end, then closes; returns when that is done.
+    /// Waits for in-flight calls to finish, then closes the connection.
     package func close() async {
         eventLoop.execute { self.loop.value.shutdownGracefully() }
         try? await channel.closeFuture.get()
@@ -91,7 +92,7 @@ package final class GRPCConnection: Sendable {
 // MARK: - Unary calls
 
 extension GRPCConnection {
-    /// Sends one request and waits for its answer. Cancelling the task cancels the call.
+    /// Sends one request and waits for the response. Cancelling the task cancels the call.
     package func unary(
         _ path: String,
         _ request: [UInt8],
@@ -107,7 +108,7 @@ extension GRPCConnection {
         return Array(answer.readableBytesView)
     }
 
-    /// Sends one request and waits for its answer. Cancelling the task cancels the call.
+    /// Sends one request and waits for the response. Cancelling the task cancels the call.
     package func unary(
         _ path: String,
         _ request: ByteBuffer,
@@ -186,7 +187,7 @@ extension GRPCConnection {
     }
 }
 
-/// Remembers that a call was cancelled, for the case that this happens before it starts.
+/// Records a cancellation, which may arrive before the call starts.
 final class Cancellation: Sendable {
     static let status = GRPCStatus(.cancelled, "context canceled")
     private let flag = Atomic<Bool>(false)

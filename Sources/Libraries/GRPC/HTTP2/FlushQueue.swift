@@ -1,8 +1,7 @@
 package import NIOCore
 
-/// The connections of one event loop that have something to send outside a read of their own.
-///
-/// They are flushed together at the end of the loop's turn. Owned by its event loop.
+/// Collects the connections that queued output outside a read callback, and flushes them together
+/// at the end of the event loop's tick. Confined to that event loop.
 package final class FlushQueue {
     private let eventLoop: any EventLoop
     private var waiting: [HTTP2Connection] = []
@@ -10,7 +9,6 @@ package final class FlushQueue {
 
     package init(eventLoop: any EventLoop) { self.eventLoop = eventLoop }
 
-    /// Sends what the waiting connections have.
     private func flush() {
         while !waiting.isEmpty {
             let connections = waiting

@@ -1,7 +1,7 @@
 import CNGHTTP2
 import NIOCore
 
-// The C functions through which nghttp2 calls an HTTP2Session, and what sets them up.
+// The C callbacks through which nghttp2 calls an HTTP2Session, and their setup.
 
 /// Makes a session that calls the `HTTP2Session` in its user data.
 func newSession(isServer: Bool, _ settings: HTTP2Session.Settings) -> OpaquePointer {
@@ -34,7 +34,7 @@ func newSession(isServer: Bool, _ settings: HTTP2Session.Settings) -> OpaquePoin
     return unsafe session
 }
 
-/// The source of a stream's data: the session that owns the slot, when it has room to send.
+/// A data provider that reads the stream's data from `slot` of the session.
 func dataProvider(_ slot: Int) -> nghttp2_data_provider {
     unsafe nghttp2_data_provider(
         source: nghttp2_data_source(fd: Int32(slot)),
@@ -65,8 +65,8 @@ private let cutConnection = Int32(NGHTTP2_ERR_CALLBACK_FAILURE.rawValue)
 private let endStreamFlag = UInt8(NGHTTP2_FLAG_END_STREAM.rawValue)
 private let ackFlag = UInt8(NGHTTP2_FLAG_ACK.rawValue)
 
-/// Calls the session behind the user data without touching its reference count: whoever called
-/// `receive` or `collect` holds it.
+/// Accesses the session in the user data without retaining it. The caller of `receive` or `collect`
+/// keeps it alive.
 @inline(__always)
 private func with<R>(_ user: UnsafeMutableRawPointer?, _ body: (HTTP2Session) -> R) -> R {
     guard let user = unsafe user else { fatalError("nghttp2 callback has no user data") }

@@ -1,18 +1,16 @@
 import NIOCore
 
-/// An HTTP/2 session on a channel: reads feed the session, what it wants to send is written in one
-/// flush per burst of reads, and both stop while the other side does not keep up.
-///
-/// Everything happens on the channel's event loop.
+/// An HTTP/2 session on a NIO channel, confined to the channel's event loop. Output is flushed once
+/// per burst of reads. Reading and writing both pause while the peer is not keeping up.
 class HTTP2Connection: HTTP2Session {
-    /// Octets collected for one write.
+    /// The bytes collected for one write.
     private static let writeSize = 64 * 1024
-    /// Answers and acknowledgements that may pile up for a peer that does not read, in frames,
-    /// before we stop reading from it.
+    /// The number of frames that may queue for a peer that does not read before we stop reading
+    /// from it.
     private static let maxQueuedFrames = 1000
-    /// How long a connection whose peer keeps up may send before others get the event loop.
+    /// How long a connection may send continuously before it yields the event loop.
     private static let sendTime = TimeAmount.milliseconds(2)
-    /// How long a peer has to take what is left and to notice that we have hung up.
+    /// How long the peer has to read the remaining output and notice the close.
     private static let lingerTime = TimeAmount.seconds(3)
 
     final let eventLoop: any EventLoop
@@ -25,7 +23,7 @@ class HTTP2Connection: HTTP2Session {
     private final var isResumeScheduled = false
     private final var isReadHeld = false
     private final var hasHungUp = false
-    /// Set once nothing more is read: the rest is sent, then the channel closed.
+    /// Set once reading has stopped. The remaining output is sent, then the channel is closed.
     private(set) final var isEnding = false
 
     init(eventLoop: any EventLoop, flushQueue: FlushQueue?, settings: HTTP2Session.Settings) {
@@ -37,23 +35,23 @@ class HTTP2Connection: HTTP2Session {
 
     // MARK: For subclasses
 
-    /// The channel is up; called once.
+    /// Called once, when the channel becomes active.
     func started() {}
 
-    /// The channel is gone, or given up; called once.
+    /// Called once, when the channel closes or starts to shut down.
     func stopped(because reason: String) {}
 
-    /// A burst has been handled or sent: the place for calls into the application.
+    /// Called after each burst of I/O, when it is safe to call into the application.
     func settled() {}
 
-    /// Frames have been submitted: they leave at the end of the read, or of the loop's turn.
+    /// Schedules submitted frames to be sent at the end of the current read or event loop tick.
     final func sendSoon() {
         guard !isReceiving, !isPumping, !isFlushQueued, context != nil else { return }
         isFlushQueued = true
         flushQueue.add(self)
     }
 
-    /// Sends what is queued, GOAWAY included, and closes; what still arrives is ignored.
+    /// Sends the queued frames, including GOAWAY, and closes. Further input is ignored.
     final func end(because reason: String) {
         guard !isEnding else { return }
         isEnding = true
@@ -65,7 +63,7 @@ class HTTP2Connection: HTTP2Session {
         }
     }
 
-    /// Says why with GOAWAY, then ends.
+    /// Sends GOAWAY with `code`, then closes.
     final func cut(_ code: HTTP2ErrorCode, debug: StaticString = "", because reason: String) {
         guard !isEnding else { return }
         goaway(code, debug: debug)
@@ -108,7 +106,7 @@ class HTTP2Connection: HTTP2Session {
         stopped(because: reason)
     }
 
-    /// Collects, writes and flushes all that the peer and the socket have room for.
+    /// Writes and flushes as much as flow control and the socket allow.
     final func pump() {
         isFlushQueued = false
         guard let context, !isReceiving, !isPumping else { return }
@@ -128,8 +126,8 @@ class HTTP2Connection: HTTP2Session {
                 }
                 guard hasWritten else { break }
                 context.flush()
-                // The socket may have taken all of it at once. That the channel is writable again
-                // was told during the flush then, where it could not be heard.
+                // Keep looping: if the flush emptied the buffer, its writability event fired while
+                // `isPumping` was set and was ignored.
                 guard hasMore else { break }
                 if let pause, pause < .now() {
                     resumeLater()
@@ -151,7 +149,7 @@ class HTTP2Connection: HTTP2Session {
         if !isAlive || (wasEnding && !hasMore) { hangUp(context) }
     }
 
-    /// Not with `execute`: the event loop runs all such tasks before it reads a socket.
+    /// Uses a timer because the event loop runs all `execute` tasks before it reads a socket.
     private func resumeLater() {
         guard !isResumeScheduled else { return }
         isResumeScheduled = true
@@ -161,8 +159,8 @@ class HTTP2Connection: HTTP2Session {
         }
     }
 
-    /// Closes our direction and leaves the other to the peer for a while: closing both at once
-    /// while its data are unread would destroy what we said last.
+    /// Closes only our direction for now. A full close with unread input would reset the connection
+    /// and discard our last frames.
     private func hangUp(_ context: ChannelHandlerContext) {
         end(because: "the connection was shut down")
         guard !hasHungUp else { return }

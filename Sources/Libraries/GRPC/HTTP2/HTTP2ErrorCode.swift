@@ -35,7 +35,7 @@ enum HTTP2ErrorCode: UInt32 {
         }
     }
 
-    /// The name of any code, also of one that no RFC knows.
+    /// Also handles unknown codes.
     static func name(of code: UInt32) -> String {
         HTTP2ErrorCode(rawValue: code)?.name ?? "code \(code)"
     }

@@ -1,35 +1,34 @@
 private import CNGHTTP2
 import NIOCore
 
-/// One side of one HTTP/2 connection: bytes in and out, frames as calls.
+/// One side of an HTTP/2 connection, which converts between bytes and frame events.
 ///
-/// This file and HTTP2Callbacks.swift are the only ones that know nghttp2. A subclass overrides the
-/// event methods below and calls the commands; it may call commands from within an event, but not
-/// `receive` or `collect`. Streams are known to the subclass by a slot, a small number of its own
-/// choice that the session hands back with each event of that stream, so that no event needs a
-/// dictionary. Not thread-safe: one event loop owns it.
+/// Only this file and HTTP2Callbacks.swift use nghttp2. A subclass overrides the event methods and
+/// calls the commands. An event may call commands, but not `receive` or `collect`. The subclass
+/// gives each stream a slot, a small integer that is passed back with the stream's events to avoid
+/// dictionary lookups. Not thread-safe: one event loop owns it.
 @safe class HTTP2Session {
-    /// What a peer may do and what the session announces, in octets and streams.
+    /// The limits that the session announces and enforces. Sizes are in bytes.
     struct Settings {
         var isServer: Bool
         var maxConcurrentStreams: UInt32
         var maxHeaderListSize: Int
         var streamWindow: Int
         var connectionWindow: Int
-        /// Streams the peer may reset in a burst and then each second before it is cut off.
+        /// The burst size and rate of stream resets allowed before the peer is disconnected.
         var resetBurst: UInt64
         var resetsPerSecond: UInt64
     }
 
-    /// What the send side of a stream has to offer at the moment.
+    /// The data that a stream has ready to send.
     struct Outgoing {
-        /// Octets that can be written now.
+        /// Bytes that can be written now.
         var available: Int
-        /// True if nothing follows these octets but the trailers, if any.
+        /// True if only the trailers, if any, follow these bytes.
         var ends: Bool
     }
 
-    /// A frame that belongs to the connection, or that carries nothing by itself.
+    /// A connection-level frame, or one without a payload.
     enum ControlFrame {
         case settings
         case ping
@@ -39,13 +38,13 @@ import NIOCore
         case windowUpdate
     }
 
-    /// The peer broke the protocol beyond repair; the text says how.
+    /// A fatal connection error, such as a protocol violation by the peer.
     struct Failure: Error {
         var code: HTTP2ErrorCode
         var reason: String
     }
 
-    /// Where `collect` and the subclass's `write` put what is to be sent.
+    /// The output buffer, filled by `collect` and the subclass's `write`.
     final var outbound = ByteBuffer()
     private let session: OpaquePointer
     private var inbound = ByteBuffer()
@@ -86,7 +85,7 @@ import NIOCore
 
     // MARK: Bytes
 
-    /// Decodes what the peer has sent, calling the events on the way.
+    /// Decodes bytes from the peer and calls the event methods.
     final func receive(_ bytes: ByteBuffer) throws(Failure) {
         inbound = bytes
         let result = unsafe bytes.withUnsafeReadableBytes { region -> Int in
@@ -103,7 +102,7 @@ import NIOCore
         if result < 0 { throw failure(Int32(result)) }
     }
 
-    /// Appends frames to `outbound` until it holds `limit` octets. True if there may be more.
+    /// Appends frames to `outbound` until it holds `limit` bytes. True if there may be more.
     final func collect(limit: Int) throws(Failure) -> Bool {
         while outbound.readableBytes < limit {
             var start: UnsafePointer<UInt8>?
@@ -148,17 +147,17 @@ import NIOCore
         return id > 0 ? id : nil
     }
 
-    /// Says that a stream whose data had run out has data again, or has ended.
+    /// Resumes a stream that had run out of data and now has more or has ended.
     final func resume(_ stream: Int32) {
-        // A stream that is closed, or is not waiting, needs nothing.
+        // Fails harmlessly if the stream is closed or not waiting.
         _ = unsafe nghttp2_session_resume_data(session, stream)
     }
 
-    /// Lets a response take turns with others, frame by frame. By default, each is sent whole
-    /// before any of a later stream. For servers only.
+    /// Interleaves a response's frames with those of others. By default, each response is sent in
+    /// full before any later one. For servers only.
     final func interleave(_ stream: Int32) {
         var priority = nghttp2_extpri(urgency: UInt32(NGHTTP2_EXTPRI_DEFAULT_URGENCY), inc: 1)
-        // A stream that is closed needs nothing.
+        // Fails harmlessly if the stream is closed.
         _ = unsafe nghttp2_session_change_extpri_stream_priority(session, stream, &priority, 1)
     }
 
@@ -173,12 +172,12 @@ import NIOCore
         _ = unsafe cnghttp2_set_slot(session, stream, Int32(slot))
     }
 
-    /// Gives the peer back room for octets of this stream that have been used.
+    /// Returns `count` bytes to the stream's flow-control window.
     final func consume(_ stream: Int32, _ count: Int) {
         must(unsafe nghttp2_session_consume_stream(session, stream, count))
     }
 
-    /// Gives the peer back room on the connection, apart from any stream.
+    /// Returns `count` bytes to the connection's flow-control window.
     final func consumeConnection(_ count: Int) {
         must(unsafe nghttp2_session_consume_connection(session, count))
     }
@@ -188,12 +187,11 @@ import NIOCore
         unsafe nghttp2_session_get_stream_remote_close(session, stream) == 0
     }
 
-    /// Sends a PING.
     final func ping() {
         must(unsafe nghttp2_submit_ping(session, UInt8(NGHTTP2_FLAG_NONE.rawValue), nil))
     }
 
-    /// Announces that the connection will close; streams already on their way are still accepted.
+    /// Announces that the connection will close. Streams already in flight are still accepted.
     final func announceShutdown() {
         must(unsafe nghttp2_submit_shutdown_notice(session))
     }
@@ -213,7 +211,7 @@ import NIOCore
         )
     }
 
-    /// False when, all having been sent, the connection has no reason to stay open.
+    /// False once everything is sent and the connection can close.
     final var isAlive: Bool {
         unsafe nghttp2_session_want_read(session) != 0
             || nghttp2_session_want_write(session) != 0
@@ -230,7 +228,7 @@ import NIOCore
     /// One field of the block.
     func header(name: RawSpan, value: RawSpan) {}
 
-    /// The block is whole. `isFirst` tells the request or response from trailers.
+    /// The header block is complete. `isFirst` is false for trailers.
     func headersEnded(_ stream: Int32, slot: Int?, isFirst: Bool, endsStream: Bool) {}
 
     /// Data of a stream, in a buffer that shares memory with what `receive` was given.
@@ -239,32 +237,30 @@ import NIOCore
     /// The peer has ended its side of the stream with the last of its data.
     func streamEnded(_ stream: Int32, slot: Int?) {}
 
-    /// The stream is over. Code 0 (no error) if both sides ended it.
+    /// The stream has closed. `code` is 0 (NO_ERROR) if both sides ended it normally.
     func streamClosed(_ stream: Int32, slot: Int?, code: UInt32) {}
 
-    /// A frame of the connection, or one without content.
     func controlFrame(_ frame: ControlFrame) {}
 
-    /// A request will not be sent, because the peer wants no more of them.
+    /// A request was not sent, because the peer accepts no new streams.
     func requestRefused(_ stream: Int32) {}
 
     /// A header block that ends a stream has been put into `outbound`.
     func endSent(_ stream: Int32) {}
 
-    /// What could be sent of a stream.
     func outgoing(slot: Int) -> Outgoing { Outgoing(available: 0, ends: false) }
 
-    /// The trailers of a stream, asked for once, when its data end. Nil: the last data end it.
+    /// Called once, when the stream's data ends. Return nil to end the stream without trailers.
     func trailers(slot: Int) -> HeaderList? { nil }
 
-    /// Appends exactly `count` octets of the stream's data to `outbound`.
+    /// Appends exactly `count` bytes of the stream's data to `outbound`.
     func write(slot: Int, count: Int) {}
 }
 
 // MARK: - Called by HTTP2Callbacks.swift
 
 extension HTTP2Session {
-    /// Delivers data without copying: `start` points into what is being received.
+    /// Delivers data without copying. `start` points into the buffer passed to `receive`.
     final func deliver(_ stream: Int32, _ start: UnsafePointer<UInt8>, _ count: Int) {
         let slot = slot(of: stream)
         guard let base = unsafe inboundBase else {
@@ -290,7 +286,7 @@ extension HTTP2Session {
     }
 }
 
-/// Out of memory and misuse are the only ways in which these calls fail.
+/// These calls fail only on misuse or when out of memory.
 private func must(_ result: Int32) {
     if result != 0 { fatalError("nghttp2: \(describe(result))") }
 }
@@ -299,7 +295,7 @@ private func describe(_ code: Int32) -> String {
     unsafe String(cString: nghttp2_strerror(code))
 }
 
-/// Lays the fields out as nghttp2 wants them; it copies them before the call returns.
+/// Converts the fields to nghttp2's layout. nghttp2 copies them before `body` returns.
 private func withFields(
     _ headers: HeaderList,
     _ body: (UnsafePointer<nghttp2_nv>, Int) -> Int32

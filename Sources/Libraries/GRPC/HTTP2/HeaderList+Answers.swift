@@ -1,4 +1,4 @@
-/// The header blocks with which calls are answered.
+/// Response headers and trailers.
 extension HeaderList {
     static let okHeaders: HeaderList = [
         ":status": "200", "content-type": "application/grpc",

@@ -10,7 +10,6 @@ struct HeaderList: Sendable {
 
     init() {}
 
-    /// The number of fields.
     var count: Int { ends.count / 2 }
 
     /// Adds a field. The name must be in lower case.
@@ -21,14 +20,12 @@ struct HeaderList: Sendable {
         ends.append(bytes.count)
     }
 
-    /// Adds all fields of another block.
     mutating func add(_ other: HeaderList) {
         let offset = bytes.count
         bytes.append(contentsOf: other.bytes)
         ends.append(contentsOf: other.ends.lazy.map { $0 + offset })
     }
 
-    /// Adds all entries of some metadata, as they stand on the wire.
     mutating func add(_ metadata: Metadata) {
         for (name, value) in metadata { add(name, value) }
     }

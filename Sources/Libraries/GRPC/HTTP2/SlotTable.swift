@@ -1,12 +1,11 @@
-/// Objects by small numbers that are used again after removal.
+/// Stores objects under small integer slots, which are reused after removal.
 struct SlotTable<Element: AnyObject> {
     private var elements: [Element?] = []
     private var free: [Int] = []
 
-    /// The number of objects.
     var count: Int { elements.count - free.count }
 
-    /// Puts the object in and says under which number.
+    /// Stores the object and returns its slot.
     mutating func insert(_ element: Element) -> Int {
         if let slot = free.popLast() {
             elements[slot] = element
@@ -28,10 +27,9 @@ struct SlotTable<Element: AnyObject> {
         return element
     }
 
-    /// All objects, in the order of their numbers.
+    /// All objects, in slot order.
     var all: [Element] { elements.compactMap { $0 } }
 
-    /// Takes all objects out.
     mutating func removeAll() -> [Element] {
         defer { self = SlotTable() }
         return all

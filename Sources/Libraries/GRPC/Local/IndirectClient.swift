@@ -5,13 +5,13 @@ protocol IndirectClient: AnyObject {
     var path: String { get }
     var origin: CallOrigin { get }
     var maxRequestSize: Int { get }
-    /// Bytes of responses that are still on their way to the client.
+    /// Response bytes not yet delivered to the client.
     var bufferedBytes: Int { get }
 
     func enqueue(_ response: OutgoingMessage)
     func end(_ status: GRPCStatus)
     func drainConnection()
-    /// A stream has read this many more bytes of its framed requests.
+    /// Reports that the stream has read `count` more bytes of framed requests.
     func consumed(_ count: Int)
 }
 

@@ -52,7 +52,7 @@ package struct LocalClient {
     }
 }
 
-/// What a method learns about the client of a local call.
+/// The client information that a local call passes to its method.
 package struct CallOrigin: Sendable {
     package var metadata: Metadata = [:]
     package var peerCertificate: PeerCertificate?

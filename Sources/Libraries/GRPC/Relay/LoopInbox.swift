@@ -3,10 +3,10 @@ package import NIOCore
 import NIOPosix
 import Synchronization
 
-/// Runs work from other threads on an event loop, in order, and in turn with the loop's sockets.
+/// Runs work from other threads on an event loop, in order, without starving the loop's sockets.
 ///
-/// A loop reads no socket while it has tasks, so a steady supply through `execute` would keep a
-/// member from hearing its peers. This work is announced through a pipe instead.
+/// A loop reads no socket while it has tasks, so a steady supply through `execute` would block peer
+/// traffic. This work is signalled through a pipe instead.
 package final class LoopInbox: Sendable {
     package typealias Work = @Sendable () -> Void
 

@@ -1,36 +1,37 @@
 import NIOCore
 
-/// What the loop of a connection tells the loop that serves its calls. A slot names one call, from
-/// `unary` or `open` until the other loop has sent `RelayResponse.end`.
+/// A message from a connection's event loop to the loop that serves its calls. A slot identifies
+/// one call, from `unary` or `open` until the serving loop sends `RelayResponse.end`.
 enum RelayRequest: Sendable {
     case unary(slot: Int, method: Int, CallOrigin, ByteBuffer)
     case open(slot: Int, method: Int, CallOrigin)
     case message(slot: Int, ByteBuffer)
     case endOfRequests(slot: Int)
-    /// Of the first `received` bytes of responses, `buffered` have not left for the socket.
+    /// `received` response bytes have arrived, of which `buffered` are not yet written to the
+    /// socket.
     case written(slot: Int, received: Int, buffered: Int)
-    /// With the status that the client got; nil if the client itself gave up.
+    /// Carries the status sent to the client, or nil if the client cancelled.
     case cancel(slot: Int, GRPCStatus?)
 }
 
-/// What goes the other way.
+/// A message from the serving event loop to the connection's loop.
 enum RelayResponse: Sendable {
     case message(slot: Int, OutgoingMessage)
     /// The method has read this many more bytes of framed requests.
     case consumed(slot: Int, Int)
     case drain(slot: Int)
-    /// The last of every call, canceled or not.
+    /// The final message of every call, even a cancelled one.
     case end(slot: Int, GRPCStatus)
 }
 
 enum RelayWindow {
-    /// Bytes of a stream's requests that may be on their way before reading pauses.
+    /// The request bytes that may be in flight per stream before reading pauses.
     static let size = 256 << 10
-    /// How many of them the method reads before it says so.
+    /// The request bytes that the method reads between `consumed` messages.
     static let step = 64 << 10
 }
 
-/// Collects the items of one pass of an event loop, so that the other thread is woken once.
+/// Batches the items of one event loop tick, so that the other thread is woken once.
 final class RelayOutbox<Item: Sendable> {
     private let eventLoop: any EventLoop
     private let deliver: ([Item]) -> Void

@@ -17,7 +17,7 @@ package final class RelayRouter: GRPCRouter {
     private let outbox: RelayOutbox<RelayRequest>
     private var calls = SlotTable<Forwarded>()
 
-    /// To be called once for an address, on its connection loop.
+    /// Call once per address, on its connection loop.
     package init(to address: RelayServer.Address) {
         methods = address.methods
         let (inbox, server) = (address.inbox, address.server)

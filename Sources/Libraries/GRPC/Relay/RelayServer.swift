@@ -5,7 +5,7 @@ package import NIOCore
 ///
 /// As with local calls, custom trailers and `sendHeaders` do not reach the client.
 package final class RelayServer {
-    /// What the other loop needs to make its `RelayRouter`.
+    /// The information that the other loop needs to create its `RelayRouter`.
     package struct Address: Sendable {
         let methods: [String: (index: Int, isUnary: Bool)]
         let inbox: LoopInbox
@@ -18,12 +18,11 @@ package final class RelayServer {
     private let methods: [(path: String, method: GRPCMethod)]
     private let inbox: LoopInbox
     private let router: NIOLoopBoundBox<RelayRouter?>
-    /// By slot.
+    /// Indexed by slot.
     private var calls: [RelayedCall?] = []
 
-    /// - Parameters:
-    ///   - configuration: Gives the methods and the limit on requests.
-    ///   - paths: The methods to offer, as far as they exist.
+    /// - Parameter configuration: Supplies the methods and the request size limit.
+    /// - Parameter paths: The methods to offer. Unknown paths are skipped.
     package init(
         _ configuration: GRPCServerConfiguration,
         paths: [String],

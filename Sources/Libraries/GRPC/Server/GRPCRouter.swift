@@ -1,10 +1,10 @@
-/// Knows the methods of a server. Asked on the event loop of the connection; the answer for a path
-/// that exists must stay the same, as connections remember it.
+/// Maps paths to a server's methods. Called on the connection's event loop. The result for an
+/// existing path must not change, because connections cache it.
 package protocol GRPCRouter {
     /// The method at a path such as `/etcdserverpb.KV/Range`, or nil.
     func method(_ path: String) -> GRPCMethod?
 
-    /// Whether there is such a service as `etcdserverpb.KV`: for the error text only.
+    /// Whether a service such as `etcdserverpb.KV` exists. Used only for error messages.
     func hasService(_ name: String) -> Bool
 }
 
@@ -12,11 +12,10 @@ extension GRPCRouter {
     package func hasService(_ name: String) -> Bool { false }
 }
 
-/// How a method is called: on the event loop of the connection, to answer now or later on that
-/// loop.
+/// A method's handler. It is called on the connection's event loop and must respond on that loop,
+/// immediately or later.
 package enum GRPCMethod {
-    /// One request, one answer.
     case unary((UnaryCall) -> Void)
-    /// Messages both ways, as many as either side likes.
+    /// Bidirectional streaming.
     case streaming((ServerStream) -> Void)
 }

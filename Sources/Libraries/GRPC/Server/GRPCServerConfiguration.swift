@@ -1,26 +1,24 @@
 package import NIOCore
 
-/// What a server allows its clients. The defaults are those of etcd where it has an opinion.
+/// A server's limits and timeouts. Defaults match etcd's where it has them.
 package struct GRPCServerConfiguration {
-    /// Who answers which method.
     package var router: any GRPCRouter
-    /// The largest request in octets; a larger one is answered ResourceExhausted.
+    /// The largest request, in bytes. Larger ones fail with ResourceExhausted.
     package var maxReceiveMessageSize = 2 * 1024 * 1024
-    /// Calls open at once on a connection; `UInt32.max` does not announce any limit.
+    /// The limit on concurrent calls per connection. `UInt32.max` announces no limit.
     package var maxConcurrentStreams = UInt32.max
-    /// The sum of names and values of a request's header fields, 32 octets added for each.
+    /// The limit on a request's header names and values, counting 32 extra bytes per field.
     package var maxHeaderListSize = 64 * 1024
-    /// Flow control windows in octets: what a client may send ahead on a call, on a connection.
+    /// Flow-control windows in bytes, per stream and per connection.
     package var streamWindow = 1024 * 1024
     package var connectionWindow = 4 * 1024 * 1024
-    /// Octets of unfinished requests and unread stream messages kept for one connection. More is
-    /// refused with ResourceExhausted.
+    /// The per-connection limit on bytes of incomplete requests and unread stream messages. Calls
+    /// that exceed it fail with ResourceExhausted.
     package var maxHeldBytes = 64 * 1024 * 1024
-    /// Octets of answers that wait for a client to make room; above it, further unary requests of
-    /// the connection wait too.
+    /// Once a connection has more unsent response bytes than this, its further unary requests wait.
     package var maxUnsentBytes = 16 * 1024 * 1024
-    /// How long a client may take nothing of a response while other calls wait for its
-    /// `ResponseBudget`. The connection is closed after once or twice this time.
+    /// How long a client may leave a response unread while other calls wait for its
+    /// `ResponseBudget`. The connection is closed after one to two times this interval.
     package var unreadTimeout = TimeAmount.seconds(2)
     package var keepalive = GRPCKeepalive()
     package var limits = GRPCFloodLimits()
@@ -28,33 +26,33 @@ package struct GRPCServerConfiguration {
     package init(router: any GRPCRouter) { self.router = router }
 }
 
-/// When a server looks whether a silent client is there, and how often a client may do the same.
+/// When the server pings idle clients, and how often clients may ping the server.
 package struct GRPCKeepalive: Sendable {
-    /// Silence after which the client is pinged.
+    /// The idle time after which the client is pinged.
     package var time = TimeAmount.hours(2)
-    /// How long the client may take to answer anything.
+    /// How long the client has to send any frame after a ping.
     package var timeout = TimeAmount.seconds(20)
-    /// The least time between a client's pings; a client that keeps pinging faster is cut off with
-    /// GOAWAY ENHANCE_YOUR_CALM, `too_many_pings`.
+    /// The minimum interval between a client's pings. A client that keeps pinging faster is
+    /// disconnected with GOAWAY ENHANCE_YOUR_CALM, `too_many_pings`.
     package var minTime = TimeAmount.seconds(5)
     /// Whether clients may ping when they have no call open.
     package var permitWithoutStream = false
-    /// At a shutdown, how long a client may take to answer the first GOAWAY before it is sent the
-    /// second, after which its calls are not accepted any more.
+    /// During shutdown, the longest wait between the first GOAWAY and the second, after which new
+    /// calls are refused.
     package var shutdownGrace = TimeAmount.seconds(5)
-    /// How long a new connection may take to say its first SETTINGS.
+    /// How long a new connection has to send its first SETTINGS frame.
     package var handshakeTimeout = TimeAmount.seconds(120)
 
     package init() {}
 }
 
-/// How much useless work one connection may cause: a burst, then a rate.
+/// Per-connection rate limits on wasteful frames, each as a burst size and a rate.
 package struct GRPCFloodLimits: Sendable {
-    /// Calls that the client itself resets. An honest one does so when deadlines pass: with all
-    /// the calls of an overloaded application on one connection, with thousands at once.
+    /// Calls reset by the client. An overloaded but legitimate client may reset thousands at once
+    /// when their deadlines expire.
     package var resetBurst: UInt64 = 5000
     package var resetsPerSecond: UInt64 = 1000
-    /// Frames that carry nothing: SETTINGS and empty DATA.
+    /// SETTINGS and empty DATA frames.
     package var emptyFrameBurst = 1000
     package var emptyFramesPerSecond = 100
 

@@ -2,9 +2,8 @@ package import NIOCore
 
 /// A gRPC server on one connection, as the last handler of its channel.
 ///
-/// It may be added before or after the channel becomes active; octets that were read before are
-/// passed to it with `fireChannelRead` and `fireChannelReadComplete`, beginning with the client's
-/// preface.
+/// It may be added before or after the channel becomes active. Pass it any bytes already read,
+/// starting with the client preface, through `fireChannelRead` and `fireChannelReadComplete`.
 package final class GRPCServerHandler: ChannelDuplexHandler {
     package typealias InboundIn = ByteBuffer
     package typealias OutboundIn = ByteBuffer
@@ -14,19 +13,17 @@ package final class GRPCServerHandler: ChannelDuplexHandler {
     private let flushQueue: FlushQueue?
     private var connection: ServerConnection?
 
-    /// With a `flushQueue` of the channel's event loop, the connections that share it are flushed
-    /// together, at the end of the turn.
+    /// Connections that share a `flushQueue` are flushed together at the end of the event loop's
+    /// tick. The queue must belong to the channel's event loop.
     package init(configuration: GRPCServerConfiguration, flushQueue: FlushQueue? = nil) {
         self.configuration = configuration
         self.flushQueue = flushQueue
     }
 
-    /// Octets of whole requests that are not served yet, because the client does not take the
-    /// answers to earlier ones.
+    /// Bytes of complete requests that are held back until the client reads earlier responses.
     package var waitingBytes: Int { connection?.waitingBytes ?? 0 }
 
-    /// Tells the client with GOAWAY to open no more calls, and closes when the open ones have
-    /// ended.
+    /// Sends GOAWAY, and closes once the open calls have finished.
     package func shutdownGracefully() { connection?.shutdownGracefully() }
 
     package func handlerAdded(context: ChannelHandlerContext) {

@@ -17,12 +17,11 @@ package final class MethodMetrics {
     private let onStart: ((ServerCall) -> Void)?
     private let onEnd: ((ServerCall, Outcome) -> Void)?
     private var lastSentSize = 0
-    /// Told of each request of a stream.
+    /// Called with each request of a stream.
     package var onReceived: ((ServerStream, ByteBuffer) -> Void)?
-    /// Told of the size of each response of a stream.
+    /// Called with the size of each response of a stream.
     package var onSent: ((ServerStream, Int) -> Void)?
 
-    /// How a call ended.
     package struct Outcome {
         package let code: GRPCCode
         package let seconds: Double
@@ -46,7 +45,7 @@ package final class MethodMetrics {
     /// The number of calls that ended with this code.
     package func handled(_ code: GRPCCode) -> Int { ended[code.rawValue] }
 
-    /// The same method, with its calls counted here.
+    /// Wraps `method` so that its calls are counted.
     package func measuring(_ method: GRPCMethod) -> GRPCMethod {
         switch method {
         case .unary(let handler):

@@ -1,8 +1,8 @@
 package import NIOCore
 
-/// Which pings of a client are too many, as gRPC's Go server judges: a ping sooner than `minTime`
-/// after the one before is a strike, unless something was sent to the client in between; without
-/// any call open the least time is two hours. The third strike is one too many.
+/// Limits a client's pings as grpc-go does. A ping within `minTime` of the previous one is a
+/// strike, unless the server sent something in between. With no open calls, the minimum interval is
+/// two hours. The third strike closes the connection.
 package struct PingPolicy {
     private static let maxStrikes = 2
     private static let idleTime = TimeAmount.hours(2)
@@ -18,10 +18,10 @@ package struct PingPolicy {
         permitWithoutStream = keepalive.permitWithoutStream
     }
 
-    /// Headers or data were sent: the client may ping at once.
+    /// Records that headers or data were sent, which allows the next ping immediately.
     package mutating func noteProgress() { hasProgressed = true }
 
-    /// False if this ping is one too many.
+    /// False if this ping exceeds the limit.
     package mutating func accept(at now: NIODeadline, hasCalls: Bool) -> Bool {
         defer { last = now }
         if hasProgressed {

@@ -1,7 +1,7 @@
 import NIOCore
 
-/// The header block of a request while it arrives; blocks never interleave, so a connection needs
-/// one of these only, and remembers in it what the last requests looked like.
+/// Parses a request's header block. Blocks never interleave, so a connection reuses one instance,
+/// which also caches routes and metadata from earlier requests.
 struct RequestHead {
     private let router: any GRPCRouter
     private let sizeLimit: Int
@@ -16,7 +16,7 @@ struct RequestHead {
     private(set) var method: GRPCMethod?
     private(set) var deadline: NIODeadline?
     private(set) var encoding: String?
-    /// Names and values, and 32 octets for each field.
+    /// The size of the names and values, plus 32 bytes per field.
     private(set) var size = 0
     /// Set if the request is to be refused, with this HTTP status.
     private var refusal: (http: String, status: GRPCStatus)?
@@ -26,7 +26,7 @@ struct RequestHead {
         sizeLimit = configuration.maxHeaderListSize
     }
 
-    /// Starts anew for the request of a stream.
+    /// Resets the state for a new stream's request.
     mutating func begin(_ stream: Int32) {
         id = stream
         path = ""
@@ -40,13 +40,14 @@ struct RequestHead {
         fields.removeAll()
     }
 
-    /// Above this nothing is kept; the request will be reset.
+    /// Fields beyond the limit are discarded, and the stream will be reset.
     var isTooLarge: Bool { size > sizeLimit }
 
-    /// Decoding goes on then, as the table of the compression is shared; but not for ever.
+    /// An oversized block is still decoded to keep the shared HPACK table in sync, but only up to
+    /// this size.
     var isFarTooLarge: Bool { size > 16 * sizeLimit }
 
-    /// The fields that are not gRPC's own.
+    /// The header fields that gRPC does not reserve.
     var metadata: Metadata { lastFields }
 
     mutating func add(name: RawSpan, value: RawSpan) {
@@ -77,9 +78,9 @@ struct RequestHead {
         }
     }
 
-    /// Looks at the whole block: the answer to a request that cannot be served, or nil.
+    /// Validates the complete block. Returns the error response if the request cannot be served.
     mutating func finish() -> HeaderList? {
-        // The same client tends to send the same fields each time: then the copy is shared.
+        // Clients usually repeat their fields, so let their calls share one copy.
         if fields != lastFields { lastFields = fields }
         if !isGRPC {
             let text = "invalid gRPC request content-type \"\(contentType ?? "")\""

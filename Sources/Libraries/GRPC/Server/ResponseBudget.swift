@@ -1,7 +1,7 @@
 import Synchronization
 
-/// Counts the bytes of responses that clients have not taken yet, across connections and threads.
-/// The application asks for room before it makes a large response.
+/// Counts unsent response bytes across connections and threads. The application checks `hasRoom`
+/// before it builds a large response.
 package final class ResponseBudget: Sendable {
     /// Counts against the budget until its message is sent or dropped.
     final class Charge: Sendable {
@@ -25,13 +25,14 @@ package final class ResponseBudget: Sendable {
 
     package var hasRoom: Bool { used.load(ordering: .relaxed) < limit }
 
-    /// Set while calls wait for room. Connections that do not take their responses are then closed.
+    /// Set while calls wait for the budget. Connections that leave responses unread are then
+    /// closed.
     package var isWanted: Bool {
         get { wanted.load(ordering: .relaxed) }
         set { wanted.store(newValue, ordering: .relaxed) }
     }
 
-    /// The message, counted here. Of one call's messages, either all are counted or none.
+    /// Returns the message charged to this budget. Charge either all of a call's messages or none.
     package func charging(_ message: OutgoingMessage) -> OutgoingMessage {
         var message = message
         message.charge = Charge(message.size, to: self)

@@ -1,4 +1,4 @@
-/// The paths a connection has asked for, found again by their octets: most use one or two.
+/// Caches a connection's routes by their raw path bytes. Most connections use one or two.
 struct RouteCache {
     private struct Route {
         var octets: [UInt8]
@@ -20,7 +20,7 @@ struct RouteCache {
         return (text, method)
     }
 
-    /// What is wrong with a path that has no method, in the words of gRPC's Go library.
+    /// The error for a path that has no method, worded as in grpc-go.
     func unknown(_ path: String, _ router: any GRPCRouter) -> GRPCStatus {
         let name = path.hasPrefix("/") ? path.dropFirst() : path[...]
         guard path.hasPrefix("/"), let slash = name.lastIndex(of: "/") else {

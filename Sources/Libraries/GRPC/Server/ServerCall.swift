@@ -1,21 +1,20 @@
 package import NIOCore
 
-/// What a unary call and a stream have in common on the server.
+/// The server-side base class of unary calls and streams.
 package class ServerCall {
     /// For example `/etcdserverpb.KV/Range`.
     package final let path: String
-    /// What the client sent along.
     package final let metadata: Metadata
     /// When the client stops waiting.
     package final let deadline: NIODeadline?
-    /// The client has gone, has cancelled, or its deadline has passed: answers are not sent any
-    /// more.
+    /// Whether the client disconnected or cancelled, or the deadline passed. Responses are then
+    /// dropped.
     package fileprivate(set) final var isCancelled = false
-    /// Called once if the call is cancelled before it was answered.
+    /// Called once if the call is cancelled before it finishes.
     package final var onCancel: (() -> Void)?
-    /// Set by the application once it knows who calls.
+    /// Set by the application once it has authenticated the caller.
     package final var user: String?
-    /// Whatever the application wants to keep for as long as the call lasts.
+    /// Application state that lives as long as the call.
     package final var context: AnyObject?
 
     /// The status with which `abort` ended the call.
@@ -27,26 +26,26 @@ package class ServerCall {
     final var slot = 0
     final var reader: MessageReader
     final var queue = MessageQueue()
-    /// The end of the answer; set once it is decided, nothing is queued after that.
+    /// Set when the call finishes. No messages are queued after that.
     final var trailers: HeaderList?
     final var hasSentHeaders = false
     /// Counts the call's messages, in place of the connection's `unsentBytes`.
     final var budget: ResponseBudget?
-    /// Whether the client has taken anything since the last check for unread responses.
+    /// Whether the client has read anything since the last check for unread responses.
     final var hasProgressed = true
-    /// Its frames take turns with those of other calls.
+    /// Whether its frames are interleaved with those of other calls.
     final var isInterleaved = false
     /// Responses use the encoding of the request, as in grpc-go.
     final let usesGzip: Bool
-    /// Octets of requests counted in the connection's `heldBytes`.
+    /// Request bytes counted in the connection's `heldBytes`.
     final var heldBytes = 0
-    /// What else the call counts there, as long as it lasts.
+    /// The call's fixed overhead, also counted in the connection's `heldBytes`.
     final let ownSize: Int
     /// Set if the method's calls are counted; `startTime` only if they are timed too.
     final var metrics: MethodMetrics?
     final var startTime: NIODeadline?
 
-    /// About what the objects of a call take, here and in the HTTP/2 session.
+    /// The approximate memory of a call's objects, here and in the HTTP/2 session.
     private static let ownSize = 1024
 
     init(_ head: RequestHead, _ connection: ServerConnection, limit: Int) {
@@ -74,15 +73,14 @@ package class ServerCall {
         self.local = local
     }
 
-    /// The client's address.
     package final var remoteAddress: SocketAddress? {
         connection?.remoteAddress ?? local?.origin.remoteAddress
     }
 
-    /// It was answered to its end, or is cancelled.
+    /// Whether the call has finished or been cancelled.
     package final var isOver: Bool { isCancelled || trailers != nil }
 
-    /// Sends the status and ends the call, with no more messages than are queued already.
+    /// Finishes the call. The status is sent after any queued messages.
     final func end(_ status: GRPCStatus, _ metadata: Metadata) {
         guard !isOver else { return }
         metrics?.finished(self, status.code)
@@ -102,7 +100,7 @@ package class ServerCall {
         call?()
     }
 
-    /// Ends the call against the application's will: it is told so, the client gets the status.
+    /// Ends the call early: the client gets `status`, and the application's `onCancel` runs.
     package final func abort(_ status: GRPCStatus) {
         guard !isOver else { return }
         let notify = onCancel
@@ -113,21 +111,20 @@ package class ServerCall {
         notify?()
     }
 
-    /// Asks the client to open a new connection for its next calls. Those in progress go on.
+    /// Asks the client to use a new connection for further calls. Calls in progress continue.
     package final func drainConnection() {
         connection?.shutdownGracefully()
         local?.drainConnection()
     }
 
-    /// Nobody will use the request any more.
+    /// Frees the request of a cancelled call.
     func letGo() {}
 
-    /// Data have arrived.
     func received(_ chunk: ByteBuffer) {}
 
-    /// The client has said all.
+    /// The client has finished sending.
     func receivedEnd() {}
 
-    /// Octets have left the queue.
+    /// Bytes have left the send queue.
     func sent() {}
 }

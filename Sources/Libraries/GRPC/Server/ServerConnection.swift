@@ -1,18 +1,18 @@
 import NIOCore
 import TLS
 
-/// The server's side of gRPC on one HTTP/2 connection: makes calls of streams.
+/// The server side of gRPC on one HTTP/2 connection. Turns streams into calls.
 final class ServerConnection: HTTP2Connection {
     let configuration: GRPCServerConfiguration
     private(set) var remoteAddress: SocketAddress?
-    /// First read by a call, so after the handshake.
+    /// Lazy, so that it is read after the TLS handshake.
     private(set) lazy var peerCertificate = context?.channel.tlsPeerCertificate
     private var request: RequestHead
     private var calls = SlotTable<ServerCall>()
     private var heldBytes = 0
     private var unsentBytes = 0
-    /// Unary calls that wait until the client has taken earlier answers. Some may have ended
-    /// meanwhile: they have let go of their requests, and half of them are the most.
+    /// Unary calls held back until the client reads earlier responses. Up to half of them may have
+    /// been cancelled; those have already freed their requests.
     private var waiting = CircularBuffer<UnaryCall>(initialCapacity: 0)
     private var endedWaiting = 0
     private var writable: [ServerStream] = []
@@ -53,7 +53,7 @@ final class ServerConnection: HTTP2Connection {
         )
     }
 
-    // MARK: Life
+    // MARK: Lifecycle
 
     override func started() {
         remoteAddress = context?.channel.remoteAddress?.unmapped
@@ -75,7 +75,7 @@ final class ServerConnection: HTTP2Connection {
         unsentBytes = 0
     }
 
-    /// Tells the client to open no more calls here, lets the open ones end, then closes.
+    /// Sends GOAWAY, and closes once the open calls have finished.
     func shutdownGracefully() {
         guard !isEnding, liveness.beginShutdown(at: .now()) else { return }
         checkTask?.cancel()
@@ -99,7 +99,7 @@ final class ServerConnection: HTTP2Connection {
             scheduleCheck(after: time)
         case .finishShutdown:
             finishShutdown()
-            // Calls may go on for long: their client is still watched.
+            // Open calls may last long, so continue the keepalive checks.
             check()
         case .dead(let reason): end(because: reason)
         }
@@ -125,7 +125,7 @@ final class ServerConnection: HTTP2Connection {
         }
     }
 
-    /// A call that waits has ended.
+    /// Records that a waiting call was cancelled, and purges such calls once they are the majority.
     func stopsWaiting() {
         endedWaiting += 1
         guard 2 * endedWaiting > waiting.count else { return }
@@ -133,7 +133,7 @@ final class ServerConnection: HTTP2Connection {
         endedWaiting = 0
     }
 
-    /// Octets of requests that wait for the client to take earlier answers.
+    /// Bytes of the requests in `waiting`.
     var waitingBytes: Int { waiting.reduce(0) { $0 + $1.request.readableBytes } }
 
     // MARK: Requests
@@ -162,7 +162,7 @@ final class ServerConnection: HTTP2Connection {
         if endsStream { call.receivedEnd() }
     }
 
-    /// Makes a call of a request that can be served; nil if there are too many.
+    /// Creates the call for a valid request. Nil if it would exceed `maxHeldBytes`.
     private func open(_ head: RequestHead) -> ServerCall? {
         guard let method = head.method else { return nil }
         let call: ServerCall
@@ -203,7 +203,8 @@ final class ServerConnection: HTTP2Connection {
         release(call.heldBytes + call.ownSize)
     }
 
-    /// Runs a unary call whose request is whole, unless the client leaves earlier answers unread.
+    /// Runs a unary call whose request is complete, or queues it while too many response bytes are
+    /// unsent.
     func dispatch(_ call: UnaryCall) {
         if unsentBytes > configuration.maxUnsentBytes || !waiting.isEmpty {
             call.isWaiting = true
@@ -213,7 +214,7 @@ final class ServerConnection: HTTP2Connection {
         }
     }
 
-    // MARK: Answers, as the session asks for them
+    // MARK: Response data for the session
 
     override func outgoing(slot: Int) -> Outgoing {
         guard let call = calls[slot] else { return Outgoing(available: 0, ends: false) }
@@ -232,7 +233,7 @@ final class ServerConnection: HTTP2Connection {
     }
 
     override func endSent(_ stream: Int32) {
-        // A client that has not ended its side need not go on.
+        // The response is complete, so tell the client to stop sending.
         if isRemoteOpen(stream) { reset(stream, .noError) }
     }
 
@@ -264,7 +265,7 @@ final class ServerConnection: HTTP2Connection {
     }
 }
 
-// MARK: - Answers
+// MARK: - Responses
 
 extension ServerConnection {
     /// HTTP/2's default limit for a frame.
@@ -275,7 +276,7 @@ extension ServerConnection {
         "grpc: too much unread data on this connection"
     )
 
-    /// Counts octets kept for calls of this connection; false if that would be too many.
+    /// Adds `count` to `heldBytes`. Returns false instead if that would exceed the limit.
     func hold(_ count: Int) -> Bool {
         guard heldBytes + count <= configuration.maxHeldBytes else { return false }
         heldBytes += count
@@ -336,7 +337,8 @@ extension ServerConnection {
         sendSoon()
     }
 
-    /// Ends the call: its queued messages, then the trailers; or these alone, if there is nothing.
+    /// Sends the call's queued messages and then its trailers, or a trailers-only response if it
+    /// has sent nothing.
     func end(_ call: ServerCall, _ trailers: HeaderList) {
         call.trailers = trailers
         guard !isEnding else { return }

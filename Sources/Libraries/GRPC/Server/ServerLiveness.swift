@@ -1,8 +1,8 @@
 import NIOCore
 
-/// Decides when a connection is greeted too late, has been silent too long, or may be shut down.
+/// Tracks a connection's handshake timeout, keepalive and graceful shutdown.
 struct ServerLiveness {
-    /// What to do now, and how long to wait before looking again.
+    /// The next action, and the delay until the next check.
     enum Verdict: Equatable {
         case again(TimeAmount)
         case ping(TimeAmount)
@@ -18,13 +18,13 @@ struct ServerLiveness {
 
     private var keepalive: Keepalive
     private var shutdown = Shutdown.none
-    /// The client's SETTINGS have come.
+    /// Whether the client's SETTINGS frame has arrived.
     var isGreeted = false
 
-    /// How long to wait before the first look.
+    /// The delay until the first check.
     let firstCheck: TimeAmount
 
-    /// When the client must have greeted us.
+    /// The deadline for the client's SETTINGS frame.
     private let greetingDue: NIODeadline
     /// How long after the first GOAWAY the second is sent, if the client does not answer sooner.
     private let shutdownGrace: TimeAmount
@@ -39,17 +39,17 @@ struct ServerLiveness {
     /// The first GOAWAY has been sent, the second not.
     var isShuttingDown: Bool { if case .announced = shutdown { true } else { false } }
 
-    /// Both have been sent.
+    /// Both GOAWAY frames have been sent.
     var isShutDown: Bool { if case .final = shutdown { true } else { false } }
 
-    /// True the first time.
+    /// Returns false if shutdown has already begun.
     mutating func beginShutdown(at now: NIODeadline) -> Bool {
         guard case .none = shutdown else { return false }
         shutdown = .announced(now)
         return true
     }
 
-    /// True the first time after `beginShutdown`.
+    /// Returns true only for the first call after `beginShutdown`.
     mutating func finishShutdown() -> Bool {
         guard isShuttingDown else { return false }
         shutdown = .final

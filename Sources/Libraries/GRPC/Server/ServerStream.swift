@@ -1,21 +1,19 @@
 package import NIOCore
 
-/// A call with messages both ways. Callbacks come on the event loop of the connection, and what is
-/// sent must be sent there.
+/// The server side of a bidirectional streaming call. Confined to the connection's event loop.
 package final class ServerStream: ServerCall {
-    /// A message of the client. Messages that arrive before this is set wait for it.
+    /// Called with each client message. Messages are buffered until this is set.
     package var onMessage: ((ByteBuffer) -> Void)? {
         didSet { deliver() }
     }
-    /// The client will send no more messages.
+    /// Called when the client has finished sending.
     package var onEnd: (() -> Void)? {
         didSet { deliver() }
     }
-    /// The queue has become shorter: the application may send more if `bufferedBytes` is low
-    /// enough.
+    /// Called when the send queue shrinks. Check `bufferedBytes` before sending more.
     package var onWritable: (() -> Void)?
 
-    /// Octets that wait for the application, copied out of the socket's buffer.
+    /// Received bytes not yet delivered to the application, copied out of the socket's buffer.
     private var unread = ByteBuffer()
     private var hasEnded = false
     private var isPaused = false
@@ -27,13 +25,13 @@ package final class ServerStream: ServerCall {
 
     override init(_ local: some IndirectClient) { super.init(local) }
 
-    /// Octets sent by the application that have not left for the socket yet.
+    /// Response bytes not yet written to the socket.
     package var bufferedBytes: Int { local?.bufferedBytes ?? queue.bytes }
 
-    /// Stops the flow of messages: the client may send no more than the stream's window ahead.
+    /// Pauses delivery. The client can then send at most one flow-control window more.
     package func pauseReading() { isPaused = true }
 
-    /// Lets messages flow again, beginning with those that have waited.
+    /// Resumes delivery, starting with the buffered messages.
     package func resumeReading() {
         guard isPaused else { return }
         isPaused = false
@@ -47,7 +45,7 @@ package final class ServerStream: ServerCall {
         connection?.sendHeaders(self)
     }
 
-    /// Queues a message. Nothing limits the queue but the application, which watches
+    /// Queues a message. The queue is unbounded: the application must limit it using
     /// `bufferedBytes` and `onWritable`.
     package func send(_ message: ByteBuffer) { send(OutgoingMessage(message)) }
 
@@ -85,7 +83,7 @@ package final class ServerStream: ServerCall {
         connection?.notifyWritable(self)
     }
 
-    /// Hands out what has waited.
+    /// Delivers the buffered messages, then the end of the stream.
     private func deliver() {
         guard !isDelivering, !isOver else { return }
         if unread.readableBytes > 0 {
@@ -104,7 +102,7 @@ package final class ServerStream: ServerCall {
         onEnd()
     }
 
-    /// Hands out the messages of a chunk until the application pauses.
+    /// Delivers the messages in `chunk` until the application pauses.
     private func deliver(from chunk: inout ByteBuffer) {
         guard !isDelivering else { return }
         isDelivering = true
@@ -133,7 +131,8 @@ package final class ServerStream: ServerCall {
         local?.consumed(count)
     }
 
-    /// Counts what is kept here against what the connection may keep.
+    /// Updates this stream's share of the connection's `heldBytes`, and aborts if it is over the
+    /// limit.
     private func settleHeldBytes() {
         guard let connection else { return }
         let held = unread.readableBytes + reader.heldBytes

@@ -1,6 +1,6 @@
 package import NIOCore
 
-/// Allows a burst of events, then so many a second.
+/// Limits events to a burst size and a sustained rate.
 package struct TokenBucket {
     private let burst: Double
     private let perSecond: Double

@@ -1,12 +1,12 @@
 package import NIOCore
 
-/// A call with one request and one answer. It may be answered later, on the same event loop; a
-/// second answer is ignored, as is one that comes after cancellation or after the deadline.
+/// A call with one request and one response. Respond on the same event loop, immediately or later.
+/// A second response is ignored, as is one after cancellation or the deadline.
 package final class UnaryCall: ServerCall {
     /// The request's message, without gRPC's prefix.
     package private(set) var request = ByteBuffer()
     private var hasRequest = false
-    /// The request is whole, but the client must take earlier answers first.
+    /// The request is complete, but is held back until the client reads earlier responses.
     var isWaiting = false
     private let handler: (UnaryCall) -> Void
 
@@ -33,7 +33,6 @@ package final class UnaryCall: ServerCall {
         super.init(local)
     }
 
-    /// Answers with a message and status OK.
     package func respond(_ message: ByteBuffer, trailers: Metadata = [:]) {
         respond(OutgoingMessage(message), trailers: trailers)
     }
@@ -54,7 +53,6 @@ package final class UnaryCall: ServerCall {
         connection.end(self, end)
     }
 
-    /// Answers with an error.
     package func fail(_ status: GRPCStatus) {
         end(status, [:])
     }
@@ -99,7 +97,6 @@ package final class UnaryCall: ServerCall {
         }
     }
 
-    /// Hands the call to the application.
     func run() {
         isWaiting = false
         guard !isOver else { return }
