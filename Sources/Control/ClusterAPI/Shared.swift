@@ -5,7 +5,7 @@
 /// saves minutes of build time. Copies also compare equal without reading their fields.
 @propertyWrapper
 package struct Shared<Value: Hashable & Sendable>: Hashable, Sendable {
-    private final class Box: @unchecked Sendable {  // because only its sole owner changes it
+    private final class Box: @unchecked Sendable {  // mutated only when unshared
         var value: Value
 
         init(_ value: Value) { self.value = value }

@@ -2,8 +2,8 @@ import ClusterAPI
 import PKI
 import Planning
 
-/// A cluster's CAs and the stage of their rotation. Its changes are pure decisions, apart from the
-/// randomness of new keys.
+/// A cluster's CAs and the stage of their rotation. Its methods are pure, apart from generating
+/// keys. The stages are:
 ///
 /// 1. `next` is set: members and clients learn to trust it.
 /// 2. `retired` is not empty: certificates come from the new issuer, and old ones still work.
@@ -12,7 +12,7 @@ import Planning
 /// A stage ends a grace period after all members have finished it. Stage 2 also waits for clients,
 /// as `ClientImpact` decides.
 struct AuthorityState: Hashable, Sendable, Codable {
-    /// What the spec asks for.
+    /// The source of certificates that the spec selects.
     enum Goal {
         case own
         case provided(ProvidedCertificates)
@@ -52,7 +52,7 @@ struct AuthorityState: Hashable, Sendable, Codable {
 
     var isDamaged: Bool { current.isDamaged || next?.isDamaged == true }
 
-    /// Starts, changes or cancels a rotation, so that it leads to the goal.
+    /// Starts, changes or cancels a rotation to reach `goal`.
     mutating func aim(at goal: Goal, _ needs: CertificateNeeds, now: Int64) throws(PKIError) {
         let before = trust
         let isRequested = needs.rotationRequest != nil && needs.rotationRequest != request
@@ -80,9 +80,9 @@ struct AuthorityState: Hashable, Sendable, Codable {
         if trust != before { finishedAt = nil }
     }
 
-    /// Moves a rotation on by at most one stage.
+    /// Advances a rotation by at most one stage.
     ///
-    /// - Parameter isFinished: Every member runs with this state's CAs and certificates.
+    /// - Parameter isFinished: Whether every member runs with this state's CAs and certificates.
     mutating func advance(
         _ needs: CertificateNeeds,
         issued: IssuedCertificates?,
@@ -121,7 +121,7 @@ struct AuthorityState: Hashable, Sendable, Codable {
         renewals = (renewals ?? [:]).merging(renewed) { $0.worksUntil == $1.worksUntil ? $0 : $1 }
     }
 
-    /// What clients have to follow.
+    /// The certificate changes that clients must pick up.
     func changes(
         gracePeriod: Int64,
         issued: IssuedCertificates?,

@@ -3,10 +3,11 @@ package import Controller
 import PKI
 package import Planning
 
-/// Connects the decisions about one cluster's certificates to a store and a delivery.
+/// Reconciles one cluster's certificates, using a `CertificateStore` and a `CertificateDelivery`.
 ///
-/// It writes the authority, the issued certificates, clients, then members. Each derives from the
-/// one before, so the reconcile after a crash completes the rest. Calls must not overlap.
+/// It writes the authority, then the issued certificates, then the clients' and members' files.
+/// Each derives from the one before, so the reconcile after a crash completes the rest. Calls must
+/// not overlap.
 package actor CertificateManager: Certificates {
     /// Everything that a decision depends on, apart from the time.
     private struct Inputs: Equatable {
@@ -19,15 +20,16 @@ package actor CertificateManager: Certificates {
 
     private let store: any CertificateStore
     private let delivery: any CertificateDelivery
-    /// As last stored. They stay in use while the store fails.
+    /// The last stored values, which stay in use while the store is failing.
     private var state: AuthorityState?
     private var issued: IssuedCertificates?
     private var expiry: Int64?
-    /// The last decision. Verifying every certificate is too slow for each reconcile.
+    /// Caches the last decision, because verifying every certificate is too slow for each
+    /// reconcile.
     private var decided: (inputs: Inputs, at: Int64, defect: String?)?
     /// The state whose certificates all members and clients had after the last reconcile.
     private var delivered: AuthorityState?
-    /// What `state` means for clients.
+    /// The effect of `state` on clients.
     private var changes = CertificateChanges()
     private var survey: ClientSurvey?
     /// Renewals that the next reconcile stores.
@@ -47,8 +49,8 @@ package actor CertificateManager: Certificates {
         at now: Timestamp
     ) async -> CertificateObservation? {
         guard record.usesTLS, let spec = record.tlsSpec else {
-            // The CAs stay, for clients' sake if TLS is turned on again. A failure is retried in
-            // the next reconcile, and leaves only files that no member reads.
+            // Keep the CAs, so that clients still work if TLS is turned on again. A failed removal
+            // leaves only unused files, and is retried in the next reconcile.
             if issued != nil, (try? await delivery.removeFiles(besides: [])) != nil { issued = nil }
             return nil
         }
@@ -110,7 +112,7 @@ package actor CertificateManager: Certificates {
         var leaf: Leaf?
         do throws(PKIError) {
             let lead = spec.rotateBefore.components.seconds
-            // As for members, the next issuer steps in if the current one cannot serve.
+            // As for members, fall back to the next issuer if the current one cannot issue.
             for case let issuer? in [state.current, state.next] where leaf == nil {
                 leaf = try issuer.leaf(for: request, held: old, lead: lead, at: now.seconds)
             }
@@ -189,7 +191,8 @@ package actor CertificateManager: Certificates {
         return defect
     }
 
-    /// The goal is nil while provided certificates are unusable: the last good ones then stay.
+    /// The goal is nil while the provided certificates are unusable, so the last good ones stay in
+    /// use.
     private static func goal(
         _ inputs: Inputs,
         at now: Int64
@@ -261,7 +264,7 @@ package actor CertificateManager: Certificates {
         )
     }
 
-    /// Returns the document as it is stored now.
+    /// Issues and stores the certificates, and returns the stored document.
     private func issue(
         by state: AuthorityState,
         _ inputs: Inputs,

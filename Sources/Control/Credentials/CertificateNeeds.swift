@@ -1,7 +1,7 @@
 import ClusterAPI
 import Planning
 
-/// What a cluster's record asks of its certificates.
+/// The certificate requirements derived from a cluster's record.
 struct CertificateNeeds: Hashable, Sendable {
     struct Member: Hashable, Sendable {
         let name: String

@@ -7,14 +7,15 @@ package enum CertificateDocument: String, Hashable, Sendable, CaseIterable {
     /// The CA keys or the last good provided certificates, and the stage of a rotation. Only the
     /// operator may read it.
     case authority
-    /// The certificates in use. It has no CA key, and keeps a cluster running that lost the other.
+    /// The certificates in use, without CA keys. They keep a cluster running if `authority` is
+    /// lost.
     case issued
 }
 
 /// Durable storage for one cluster's certificates: files on a machine, Secrets on Kubernetes.
 package protocol CertificateStore: Sendable {
-    /// Called in every reconcile. Nil means that the document certainly does not exist, and leads
-    /// to a new CA, so any doubt must be thrown.
+    /// Called in every reconcile. Return nil only if the document definitely does not exist,
+    /// because that creates a new CA. Throw if in doubt.
     func load(_ document: CertificateDocument) async throws(OperatorError) -> [UInt8]?
 
     /// Replaces the document atomically. It is durable when this returns.
@@ -24,8 +25,8 @@ package protocol CertificateStore: Sendable {
     func read(_ source: ClusterSpec.TLS.Source) async throws(OperatorError) -> CertificateBundle
 }
 
-/// Brings certificates to members and clients. Every method is called in every reconcile, and must
-/// be cheap when nothing has changed.
+/// Delivers certificates to members and clients. Every method is called in every reconcile, and
+/// must be cheap when nothing has changed.
 package protocol CertificateDelivery: Sendable {
     /// Names and addresses that lead to the members and are not in the spec, such as a load
     /// balancer's.
@@ -36,8 +37,8 @@ package protocol CertificateDelivery: Sendable {
 
     /// Replaces the member's files that differ, each atomically and in the order given.
     ///
-    /// - Returns: Why the member cannot be reached for now; nil once it has the files. The other
-    ///   members are served regardless, and a CA rotation waits.
+    /// - Returns: Why the member is currently unreachable, or nil once it has the files. Delivery
+    ///   to the other members continues, but a CA rotation waits.
     func deliver(
         _ files: [CertificateFile],
         to member: ClusterRecord.Member
@@ -82,10 +83,10 @@ package struct ClientCertificates: Hashable, Sendable {
     package let `operator`: KeyPair
     /// The default certificate for applications; nil if the certificates are provided.
     package let application: KeyPair?
-    /// The same for clients of the JSON gateway.
+    /// The certificate for clients of the JSON gateway; nil if the certificates are provided.
     package let gateway: KeyPair?
 
-    /// By name; nil for one that this cluster does not have.
+    /// The contents keyed by file name; nil for a file that this cluster does not have.
     package var applicationFiles: [String: String?] {
         let texts = [
             authorities, application?.certificate, application?.key, gateway?.certificate,
@@ -100,11 +101,11 @@ package struct KeyPair: Hashable, Sendable, Codable, Redacted {
     package let certificate: String
     package let key: String
 
-    /// Both in one text, so that one rename replaces both.
+    /// The certificate and key in one file, so that a single rename replaces both.
     package var combined: String { certificate + "\n" + key }
 }
 
-/// A value with a private key, which is left out wherever the value is printed.
+/// A value that contains a private key, and so prints as redacted.
 package protocol Redacted: CustomStringConvertible, CustomReflectable {}
 
 extension Redacted {

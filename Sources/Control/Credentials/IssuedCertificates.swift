@@ -20,7 +20,7 @@ struct IssuedCertificates: Hashable, Sendable, Codable {
     let `operator`: Leaf?
     let application: Leaf?
     let gateway: Leaf?
-    /// By name. A member is absent while no valid certificate can be had for it.
+    /// Keyed by member name. A member is absent while it has no valid certificate.
     let members: [String: Member]
     /// `AuthorityState.crossSigned`.
     let crossSigned: [String]?
@@ -35,7 +35,7 @@ struct IssuedCertificates: Hashable, Sendable, Codable {
     ) throws(PKIError) {
         let trust = state.trust
         func leaf(_ request: LeafRequest, _ held: Leaf?) throws(PKIError) -> Leaf? {
-            // The next issuer steps in for a new member that the current one cannot serve.
+            // Fall back to the next issuer for a new member that the current one cannot cover.
             for issuer in [state.current, state.next].compactMap({ $0 }) {
                 let found = try issuer.leaf(for: request, held: held, lead: needs.lead, at: now)
                 if let found { return found }

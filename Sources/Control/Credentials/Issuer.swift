@@ -12,7 +12,7 @@ enum Issuer: Hashable, Sendable, Codable {
     /// One year, in seconds.
     static let leafValidity: Int64 = 365 * 86400
 
-    /// New CAs. The time in their names tells them from their predecessors.
+    /// Creates new CAs. Their names include the time, to distinguish them from their predecessors.
     static func create(at now: Int64) throws(PKIError) -> Issuer {
         let client = try CertificateAuthority.create(
             name: "etcd client CA \(now)",
@@ -60,7 +60,8 @@ enum Issuer: Hashable, Sendable, Codable {
         return try authority.crossSign(new.certificate)
     }
 
-    /// Of the provided certificates that the operator and its agents connect with.
+    /// The serial numbers of the provided certificates that the operator and its agents connect
+    /// with.
     var providedSerialNumbers: [String] {
         guard case .provided(let certificates) = self else { return [] }
         return [certificates.operator, certificates.server].compactMap {
@@ -89,8 +90,8 @@ enum Issuer: Hashable, Sendable, Codable {
         }
     }
 
-    /// A certificate from this issuer: the held one for as long as it will do. Nil if the issuer
-    /// cannot supply one.
+    /// Returns `held` while it is still usable, or else a new certificate from this issuer. Nil if
+    /// the issuer cannot supply one.
     ///
     /// - Parameter lead: How long before its expiry a certificate is renewed, in seconds.
     func leaf(

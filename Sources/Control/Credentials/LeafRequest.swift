@@ -35,7 +35,7 @@ struct LeafRequest: Hashable, Sendable {
     ) -> LeafRequest {
         var names = spellings(of: slot.address, slot, suffix)
         if let domain = slot.domain {
-            // The domain is that of the headless Service; the client Service is beside it.
+            // `domain` names the headless Service. The client Service shares its suffix.
             let zone = domain.drop { $0 != "." }
             let service = cluster.name
             names += [service, "\(service).\(cluster.namespace)"]

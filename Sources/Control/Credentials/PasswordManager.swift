@@ -18,7 +18,7 @@ package struct PasswordManager: Passwords {
         do throws(OperatorError) {
             named = try await namedAccounts(auth)
         } catch {
-            // A generated password must not take the place of one that cannot be read.
+            // Never replace an unreadable password with a generated one.
             guard let saved else { throw error }
             return Accounts(known: saved.accounts, areSaved: true, problem: error.description)
         }
@@ -29,7 +29,7 @@ package struct PasswordManager: Passwords {
 
     package func save(for auth: ClusterSpec.Auth) async throws(OperatorError) -> [Account] {
         let wanted = try await accounts(for: auth)
-        // Of two accounts with one name, the first counts.
+        // If two accounts have the same name, the first wins.
         let generated = [Account.rootName, Account.operatorName].map { name in
             Account(name: name, password: Account.newPassword())
         }

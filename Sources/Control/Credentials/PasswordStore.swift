@@ -3,8 +3,8 @@ package import Controller
 
 /// Durable storage for one cluster's passwords: a file on a machine, a Secret on Kubernetes.
 package protocol PasswordStore: Sendable {
-    /// The last saved `RootUsers.file`. Nil means that it certainly does not exist, so any doubt
-    /// must be thrown.
+    /// The last saved `RootUsers.file`. Return nil only if it definitely does not exist, and throw
+    /// if in doubt.
     func loadUsers() async throws(OperatorError) -> [UInt8]?
 
     /// Replaces the saved users atomically. They are durable when this returns.

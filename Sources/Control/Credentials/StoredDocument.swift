@@ -41,7 +41,7 @@ extension CertificateDocument {
 }
 
 extension CertificateStore {
-    /// What clients need, as it was last issued; nil if nothing was.
+    /// The last issued client certificates; nil if none were issued.
     package func clientCertificates() async throws(OperatorError) -> ClientCertificates? {
         let bytes = try await load(.issued)
         let issued: IssuedCertificates? = try CertificateDocument.issued.decode(bytes)

@@ -13,7 +13,6 @@ enum Purpose: String, Hashable, Sendable {
     /// colon, so no user gets this name by accident.
     var commonName: String { self == .gateway ? "" : "etcd-operator:\(rawValue)" }
 
-    /// What a certificate must allow.
     var requiredUsages: [CertificateAuthority.Usage] {
         switch self {
         case .server: [.server]
@@ -36,7 +35,7 @@ struct Trust: Hashable, Sendable, Codable {
 
     var isEmpty: Bool { client.isEmpty && peer.isEmpty }
 
-    /// The client CAs with a key that none in `other` has.
+    /// The client CAs whose keys are not in `other`.
     func clientAuthorities(besides other: Trust) -> [Certificate] {
         let keys = other.client.compactMap { try? Certificate(pem: $0).keyID }
         return client.compactMap { try? Certificate(pem: $0) }.filter { !keys.contains($0.keyID) }
@@ -117,8 +116,8 @@ struct Trust: Hashable, Sendable, Codable {
 }
 
 extension Certificate {
-    /// When to replace it. A tenth of its validity passes first, so that a lead longer than the
-    /// validity does not replace it in every reconcile.
+    /// When to renew the certificate. At least a tenth of its validity must pass, so that a lead
+    /// longer than the validity does not renew it in every reconcile.
     func renewalTime(lead: Int64) -> Int64 {
         max(notAfter - lead, notBefore + (notAfter - notBefore) / 10)
     }

@@ -4,10 +4,10 @@ import GRPC
 package import NIOCore
 package import TLS
 
-/// The operator's identity toward the members of one cluster. Every client of the operator, its
-/// jobs and its commands is made from this value.
+/// The operator's credentials for one cluster. The operator, its jobs and its commands create all
+/// their clients from this value.
 ///
-/// Both sources are consulted again when needed, so clients follow new passwords and certificates.
+/// Both sources are read on demand, so clients pick up new passwords and certificates.
 package struct ClusterAccess: Sendable {
     /// The user for members that require a login.
     package var user: EtcdUser.Source?

@@ -9,15 +9,15 @@ extension EtcdMembers {
     package func requiresAuthentication(at urls: [String]) async -> Bool? {
         var request = RangeRequest()
         request.key = Data("health".utf8)
-        // A member can then respond without a leader.
+        // A serializable read works without a leader.
         request.serializable = true
         for url in urls {
             do throws(EtcdClientError) {
-                // On the probes' connection: a TLS handshake costs far more than the read.
+                // Reuse the probes' connection: a TLS handshake costs far more than the read.
                 _ = try await client(url).anonymousRange(request, timeout: .seconds(2))
                 return false
             } catch {
-                // After any other error the next member decides.
+                // On any other error, try the next member.
                 let texts = ["user name is empty", "permission denied", "user name not found"]
                 if texts.contains(where: "\(error.status)".contains) { return true }
             }

@@ -8,7 +8,7 @@ import NIOCore
 package import Planning
 
 extension EtcdMembers: UserRequests {
-    /// Bytes that a page of keys should have, and the most keys in one.
+    /// The target size of a page in bytes, and its maximum number of keys.
     private static let pageBytes = 1 << 20
     private static let pageKeys: Int64 = 1000
 
@@ -116,7 +116,7 @@ extension EtcdMembers: UserRequests {
                 let bytes = page.kvs.reduce(1) { $0 + $1.key.count + $1.value.count }
                 let fitting = request.limit * Int64(Self.pageBytes) / Int64(bytes)
                 request.limit = max(1, min(fitting, 4 * request.limit, Self.pageKeys))
-                // The member is left alone for four fifths of the time.
+                // Throttle, so that the member is busy with this at most a fifth of the time.
                 guard (try? await Task.sleep(for: (.now - start) * 4)) != nil else {
                     throw MemberError(.notYet, "the operator is stopping")
                 }

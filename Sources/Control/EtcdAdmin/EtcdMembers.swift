@@ -5,25 +5,25 @@ package import NIOCore
 package import Planning
 import Synchronization
 
-/// Members that are reached over the network.
+/// Implements `Members` over etcd's gRPC API.
 package final class EtcdMembers: Members {
     let group: any EventLoopGroup
     let access: ClusterAccess
     private let clients = Mutex<[String: EtcdClient]>([:])
-    /// Of members that somebody else runs. At such a URL there may be anybody, who is not to learn
-    /// the operator's password.
+    /// Clients for unmanaged members. Anything could be listening at their URLs, so these clients
+    /// never send the operator's password.
     private let anonymousClients = Mutex<[String: EtcdClient]>([:])
     private let ports: PortChecks
     private let retriesNextLook: Atomic<Bool>
     private let checksWrites: Bool
     /// When a write through each member last committed, by URL.
     private let lastWrites = Mutex<[String: NIODeadline]>([:])
-    /// A defragmentation or compaction takes as long as the store is large.
+    /// Defragmentation and compaction take time proportional to the database size.
     private static let longTimeout = TimeAmount.minutes(10)
 
-    /// - Parameters:
-    ///   - retriesFirstLook: Repeats the first probes for a while if they time out.
-    ///   - checksWrites: A member counts as serving only if a recent write through it committed.
+    /// - Parameter retriesFirstLook: Repeats the first probes for a while if they time out.
+    /// - Parameter checksWrites: A member counts as serving only if a recent write through it
+    ///   committed.
     package init(
         group: any EventLoopGroup,
         access: ClusterAccess = ClusterAccess(),
@@ -37,11 +37,11 @@ package final class EtcdMembers: Members {
         ports = PortChecks(group: group, knownAddress: access.knownAddress)
     }
 
-    /// The URLs of which a connection is held.
+    /// The URLs that have a cached client.
     package var held: [String] { clients.withLock { $0.keys.sorted() } }
 
-    /// Every pass looks at all members that run: a client of any other URL is of one that has
-    /// gone, and is closed.
+    /// Probes the members. Each reconcile passes all running members, so clients for any other URL
+    /// are closed.
     package func look(at urls: [String]) async -> [MemberLook] {
         let isPatient = retriesNextLook.exchange(false, ordering: .relaxed)
         return isPatient ? await lookPatiently(at: urls) : await lookOnce(at: urls)
@@ -73,14 +73,16 @@ package final class EtcdMembers: Members {
         checksWrites && lastWrites.withLock { $0[url].map { $0 + .seconds(4) < .now() } ?? true }
     }
 
-    /// The first probes also connect and log in, which on busy machines takes longer than they may.
+    /// Retries probes that time out. The first probes also connect and log in, which can exceed
+    /// their timeout on a busy machine.
     package func lookPatiently(at urls: [String]) async -> [MemberLook] {
         let due = NIODeadline.now() + EtcdClient.passwordTimeout
         var retries = 2
         while true {
             let looks = await lookOnce(at: urls)
             let messages = looks.map(\.probe.message)
-            // A member that asks for a login is alive. Another that times out may be dead.
+            // Keep retrying a slow login, which shows that the member is alive. Other timeouts may
+            // mean a dead member, and get only two retries.
             if !messages.contains(where: { $0.hasSuffix(EtcdClientError.slowLogin) }) {
                 let timedOut = messages.contains {
                     $0.contains("deadline exceeded") || $0.contains("timed out after")
@@ -129,12 +131,12 @@ package final class EtcdMembers: Members {
         let reader: MemberID?
         let answer: MemberListResponse
         do throws(EtcdClientError) {
-            // Before 3.5 the list is what the member itself knows: after a linearizable read on the
-            // same connection it knows what the quorum did (safety rule 20).
+            // Before 3.5, MemberList returns the member's local view. A linearizable read on the
+            // same connection first brings that view up to date.
             do throws(EtcdClientError) {
                 reader = try await client(url).health()
             } catch  where "\(error.status)".contains("corrupt") {
-                // The alarm CORRUPT forbids reads, and a quorum has raised it.
+                // The CORRUPT alarm rejects reads, but only after a quorum has confirmed them.
                 reader = nil
             }
             answer = try await client(url).memberList(linearizable: true)
@@ -191,7 +193,7 @@ package final class EtcdMembers: Members {
     }
 
     package func currentRevision(of url: String) async throws(MemberError) -> Int64 {
-        // A linearizable read would do, but the alarm CORRUPT forbids it.
+        // A linearizable read would also work, but the CORRUPT alarm rejects it.
         try await settle(through: url)
         return try await sending { try await client(url).status().header.revision }
     }
@@ -231,7 +233,8 @@ package final class EtcdMembers: Members {
         }
     }
 
-    /// The question for the alarms goes through the log, unlike other questions.
+    /// Commits an entry, as a barrier. Unlike other queries, listing alarms goes through the Raft
+    /// log.
     package func settle(through url: String) async throws(MemberError) {
         var request = AlarmRequest()
         request.action = .get
@@ -243,7 +246,7 @@ package final class EtcdMembers: Members {
         _ = await greet([])
     }
 
-    /// A client of its own, for what takes long.
+    /// A separate client for long-running streams.
     package func streamer(of url: String) -> EtcdClient {
         access.streamingClient(of: url, group: group)
     }
@@ -275,7 +278,8 @@ package final class EtcdMembers: Members {
         }
     }
 
-    /// Ids come from members' own answers or from our computation.
+    /// IDs are always valid, because they come from etcd's responses or are computed by the
+    /// operator.
     private static func number(_ id: EtcdMemberID) -> MemberID {
         guard let number = id.number else { fatalError("\(id) is not a member ID") }
         return MemberID(rawValue: number)
@@ -289,12 +293,11 @@ extension HashComparison.Answer {
 }
 
 extension MemberError {
-    /// etcd's texts are part of its API.
+    /// Classifies by message, since etcd's error messages are part of its API.
     init(_ error: EtcdClientError) {
         self.init(MemberError.kind(of: "\(error.status)"), error.description)
     }
 
-    /// What an answer of etcd's means.
     package static func kind(of text: String) -> Kind {
         let kinds: [(Kind, [String])] = [
             (.notFound, ["member not found"]),

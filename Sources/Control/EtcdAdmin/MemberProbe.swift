@@ -5,19 +5,19 @@ import GRPC
 import NIOCore
 import Planning
 
-/// Asks one member how it is, through nothing but etcd's API.
+/// Probes one member's health using only etcd's API.
 struct MemberProbe {
     let client: EtcdClient
     var timeout = TimeAmount.seconds(2)
     /// Also requires that a write commits. Reads succeed even if no disk works.
     var checksWrites = false
-    /// Whether the way to the member's port is open, asked when it answers nothing.
+    /// Checks whether the member's port is reachable. Called when the member does not respond.
     let isWithinReach: @Sendable () async -> Bool
 
-    /// All that one look at a member gives.
+    /// Probes the member, and fetches its member list and alarms.
     func look() async -> MemberLook {
         var probe = await probe()
-        // Without a leader ID, Status was rejected, and so would the member list be.
+        // A nil leader ID means that Status was rejected, so MemberList would be too.
         if probe.verdict == .noLeader, probe.leaderID != nil {
             let list = await memberList(of: probe, isConfirmed: false)
             return MemberLook(probe: probe, leaderlessList: list)
@@ -29,7 +29,7 @@ struct MemberProbe {
                 alarms = try await self.alarms()
             }
         } catch {
-            // A refusal, such as for lack of permission, says nothing about the disks.
+            // A rejection, such as permission denied, says nothing about the disks.
             if checksWrites,
                 error.status.code == .deadlineExceeded || "\(error.status)".contains("timed out")
             {
@@ -104,7 +104,7 @@ struct MemberProbe {
         return probe
     }
 
-    /// What can be found out about a member whose Status request failed.
+    /// Builds a probe for a member whose Status request failed.
     private func status(after failure: EtcdClientError) async -> Probe {
         if failure.isFromLearner { return .learnerWithoutToken(because: "no voter is healthy") }
         let verdict = MemberProbe.verdict(failure, answered: failure.isLoginFailure)
@@ -127,8 +127,8 @@ struct MemberProbe {
         return probe
     }
 
-    /// Status first; then a linearizable read, which is what clients need. A learner answers none,
-    /// and need not.
+    /// Requests Status, then tries a linearizable read, as a client would. Learners skip the read,
+    /// because they cannot serve one.
     private func probe() async -> Probe {
         var probe = await status()
         guard probe.isServing, !probe.isLearner else { return probe }
@@ -144,7 +144,7 @@ struct MemberProbe {
                 probe.message = "permission denied, and the operator has no password"
             }
         } catch {
-            // The alarm CORRUPT forbids reads; whoever says so takes part in the quorum that did.
+            // The CORRUPT alarm rejects a read only after a quorum has confirmed it.
             if probe.verdict == .servingWithAlarm, "\(error.status)".contains("corrupt") {
                 return probe
             }
@@ -155,11 +155,10 @@ struct MemberProbe {
         return probe
     }
 
-    /// The members as a quorum knows them; nil when this member could not ask one. Before 3.5 it
-    /// is what the member itself knows, which after the linearizable read of `probe` is as good, if
-    /// it is the same member that answers (safety rule 20).
+    /// The member list; nil if the request fails or a different member responds. Before 3.5 this is
+    /// the member's local view, which the linearizable read in `probe` has brought up to date.
     ///
-    /// - Parameter isConfirmed: False: what the member itself knows will do.
+    /// - Parameter isConfirmed: False accepts the local view, which needs no quorum.
     private func memberList(of probe: Probe, isConfirmed: Bool) async -> MemberList? {
         do throws(EtcdClientError) {
             let answer = try await client.memberList(linearizable: isConfirmed, timeout: timeout)
@@ -186,7 +185,7 @@ struct MemberProbe {
 
     }
 
-    /// etcd's texts are part of its API, and name the cause more exactly than the code.
+    /// Classifies by message: etcd's messages are part of its API, and more specific than the code.
     private static func verdict(_ error: EtcdClientError, answered: Bool) -> Probe.Verdict {
         // The member is alive, and may be serving clients that have other certificates.
         if error.isHandshakeFailure { return .denied }

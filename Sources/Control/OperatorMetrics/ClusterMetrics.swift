@@ -1,9 +1,9 @@
 package import ClusterAPI
 import Prometheus
 
-/// What the operator knows of its clusters, as Prometheus reads it.
+/// Renders the clusters' statuses as Prometheus metrics.
 package enum ClusterMetrics {
-    /// A fact of which each cluster has a number, or several with labels of their own.
+    /// A metric family with zero or more samples per cluster.
     private struct Metric: Sendable {
         let name: String
         let help: String
@@ -14,7 +14,7 @@ package enum ClusterMetrics {
         }
     }
 
-    /// A cluster, with what was last seen of it.
+    /// A cluster with its last observed status.
     private struct Seen {
         let cluster: EtcdCluster
         let status: ClusterStatus
@@ -26,11 +26,9 @@ package enum ClusterMetrics {
         let value: Int64
     }
 
-    /// - Parameters:
-    ///   - clusters: With what was last seen of them.
-    ///   - rejectedFiles: Paths of rejected spec files; duplicates are ignored.
-    ///   - now: By which ages are told.
-    ///   - isManaged: An operator is at work.
+    /// - Parameter rejectedFiles: Paths of rejected spec files; duplicates are ignored.
+    /// - Parameter now: The time against which ages are computed.
+    /// - Parameter isManaged: Whether an operator is running.
     package static func text(
         of clusters: [EtcdCluster],
         users: [UserResource] = [],
@@ -206,7 +204,7 @@ package enum ClusterMetrics {
         },
     ]
 
-    /// Nil: nobody knows.
+    /// One sample, or none if the value is unknown.
     private static func one(_ value: Int64?) -> [Sample] {
         value.map { [Sample(value: $0)] } ?? []
     }

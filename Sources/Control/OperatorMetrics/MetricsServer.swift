@@ -7,13 +7,13 @@ import Planning
 import Prometheus
 import Synchronization
 
-/// Where an operator tells of its clusters over HTTP.
+/// The address on which the operator serves metrics.
 package struct MetricsAddress: Hashable, Sendable, CustomStringConvertible {
     package let host: String
     package let port: Int
 
-    /// - Parameter text: `HOST:PORT`, an address of IPv6 in brackets; without a host every
-    ///   address of IPv4. Nil for anything else.
+    /// Parses `HOST:PORT`, with an IPv6 address in brackets. An empty host means all IPv4
+    /// addresses. Nil for any other text.
     package init?(_ text: String) {
         guard let colon = text.lastIndex(of: ":"),
             let port = UInt16(text[text.index(after: colon)...]), port > 0
@@ -53,9 +53,9 @@ package struct MetricsServer: Sendable {
     private let looks = Looks()
 
     private static let mostConnections = 8
-    /// How many there are now.
+    /// The number of open connections.
     private static let connected = Mutex(0)
-    /// One connection is good for a question or a few.
+    /// Connections are closed after this time, which is enough for a few requests.
     private static let lifetime = TimeAmount.seconds(10)
 
     private typealias Connection = NIOAsyncChannel<HTTPServerRequestPart, HTTPServerResponsePart>
@@ -79,8 +79,8 @@ package struct MetricsServer: Sendable {
         self.read = read
     }
 
-    /// Serves until the task is cancelled. A port that somebody else has keeps no members from
-    /// being looked after: it is tried again.
+    /// Serves until the task is cancelled. If the port is in use, it keeps retrying instead of
+    /// stopping the operator.
     package func run() async {
         var told = ""
         while !Task.isCancelled {
@@ -117,7 +117,7 @@ package struct MetricsServer: Sendable {
                         tasks.addTask { await answer(connection) }
                     }
                 } catch {
-                    // The socket has failed, or the operator ends; the caller tries it again.
+                    // The socket failed or the operator is stopping. `run` retries if needed.
                 }
             }
         }
@@ -129,7 +129,7 @@ package struct MetricsServer: Sendable {
             return count
         }
         defer { MetricsServer.connected.withLock { $0 -= 1 } }
-        // Whoever has gone is told nothing.
+        // Errors mean that the client has disconnected.
         try? await connection.executeThenClose { inbound, outbound in
             guard count <= MetricsServer.mostConnections else { return }
             var request: HTTPRequestHead?
@@ -149,7 +149,7 @@ package struct MetricsServer: Sendable {
                 if request.method != .HEAD {
                     try await outbound.write(.body(.byteBuffer(ByteBuffer(string: text))))
                 }
-                // Returns when all of it is on its way: closing drops the rest.
+                // Wait for the flush, because closing would drop unsent data.
                 try await connection.channel.writeAndFlush(HTTPServerResponsePart.end(nil))
                 guard request.isKeepAlive, !headers.contains(name: "connection") else { return }
             }
@@ -181,8 +181,7 @@ package struct MetricsServer: Sendable {
     }
 }
 
-/// Looks at the files of all clusters, each time on a thread of its own. Where a disk hangs it
-/// waits, and nobody else does.
+/// Reads the metrics on a dedicated thread, so that a hung disk blocks nothing else.
 private final class Looks: Sendable {
     typealias Answer = Result<String, OperatorError>
 
@@ -191,10 +190,10 @@ private final class Looks: Sendable {
         let end = Latch()
     }
 
-    /// The one that has not ended yet.
+    /// The read in progress.
     private let underWay = Mutex<Look?>(nil)
 
-    /// What a look gives; whoever asks meanwhile gets the same. Nil when that takes too long.
+    /// Returns the result of `read`, which concurrent callers share. Nil after `limit`.
     func answer(
         within limit: Duration,
         _ read: @escaping @Sendable () throws(OperatorError) -> String

@@ -1,8 +1,7 @@
 import Essentials
 
-/// JSON to and from values of this package.
 package enum JSON {
-    /// Encoding our own values cannot fail; if it does the program is wrong.
+    /// Traps on failure: encoding our own types can fail only because of a bug.
     package static func encode(_ value: some Encodable, pretty: Bool) -> [UInt8] {
         let encoder = JSONEncoder()
         encoder.outputFormatting =

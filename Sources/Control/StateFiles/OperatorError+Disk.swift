@@ -2,7 +2,7 @@ package import Controller
 package import DiskIO
 
 extension OperatorError {
-    /// A state file or directory that the disk refused.
+    /// Converts a disk error on a state file or directory, and adds a remedy.
     package init(state error: DiskError) {
         let remedy =
             switch error.kind {
@@ -26,7 +26,7 @@ extension OperatorError {
     }
 }
 
-/// Does something with the operator's own files; the disk's errors are the operator's.
+/// Runs an operation on the operator's state files, converting `DiskError` to `OperatorError`.
 package func onDisk<Result>(
     _ body: () throws(DiskError) -> Result
 ) throws(OperatorError) -> Result {

@@ -3,19 +3,18 @@ package import Controller
 package import DiskIO
 import Planning
 
-/// The envelope of every state file: still one JSON object, with a format number and a checksum.
+/// The envelope of every state file, a JSON object with a format number and a checksum:
+/// `{"format":3,"crc32c":"0a1b2c3d","body":{ ... }}`.
 ///
-///     {"format":3,"crc32c":"0a1b2c3d","body":{ ... }}
-///
-/// The prefix has fixed places, so the checksum is over exact bytes and needs no canonical JSON.
-/// Another format is refused, never guessed at (safety rule 35).
+/// The prefix has a fixed layout, so the checksum covers exact bytes and needs no canonical JSON.
+/// An unknown format is rejected, never guessed at.
 package enum StateFile {
     package static let format = 3
     /// For a record that uses TLS or managed authentication. An operator that knows only `format`
     /// would drop those settings, and then replace members that it cannot reach.
     package static let securedFormat = 4
-    /// A record has the spec up to four times, and its file may have 1 MiB, of which JSON makes
-    /// twice as much at worst.
+    /// A record holds up to four copies of the spec. A spec file may be 1 MiB, which JSON can
+    /// double.
     private static let maxSize = 32 << 20
 
     /// Why a file that exists cannot be used.
@@ -68,7 +67,7 @@ package enum StateFile {
         }
     }
 
-    /// Nil when there is no such file.
+    /// Nil if the file does not exist.
     package static func load<Value: Decodable>(
         _ type: Value.Type,
         at path: String,
@@ -79,7 +78,7 @@ package enum StateFile {
         }
     }
 
-    /// All of a file; nil when there is none.
+    /// The file's content; nil if it does not exist.
     package static func read(_ path: String, on disk: any Disk) throws(OperatorError) -> [UInt8]? {
         do throws(DiskError) {
             return try disk.read(path, maxSize: maxSize)
@@ -89,7 +88,7 @@ package enum StateFile {
         }
     }
 
-    /// - Parameter path: Where the bytes are from.
+    /// - Parameter path: The file's path, for error messages.
     package static func decode<Value: Decodable>(
         _ type: Value.Type,
         from bytes: [UInt8],
@@ -108,8 +107,8 @@ package enum StateFile {
         }
     }
 
-    /// Replaces the file in one step, durably; the content before stays as `<path>.previous`,
-    /// unless it cannot be read.
+    /// Replaces the file atomically and durably. The old content, if readable, is kept as
+    /// `<path>.previous`.
     package static func save(
         _ value: some Encodable,
         at path: String,
@@ -118,7 +117,7 @@ package enum StateFile {
         try save(bytes: encode(value), at: path, on: disk)
     }
 
-    /// The same of a value that is encoded already.
+    /// Like `save(_:at:on:)`, for bytes that are already encoded.
     package static func save(
         bytes: [UInt8],
         at path: String,

@@ -17,7 +17,7 @@ enum Severity: String, CaseIterable {
     }
 }
 
-/// A cluster with what is wrong with it, derived from its conditions.
+/// A cluster with its problems, derived from its conditions.
 struct Assessment {
     struct Problem {
         let severity: Severity

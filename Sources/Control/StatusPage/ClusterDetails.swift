@@ -61,7 +61,7 @@ struct ClusterDetails {
             """
     }
 
-    /// It stays in the status for good, so it does not count toward the severity.
+    /// The last data loss stays in the status permanently, so it does not affect the severity.
     private var dataLoss: HTML {
         guard let loss = status.lastDataLoss else { return "" }
         return """

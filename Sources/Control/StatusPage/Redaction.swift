@@ -19,7 +19,8 @@ package enum Redaction {
         "spec rejected", "still declares",
     ]
 
-    /// After these failures comes an error of the operator. After others, a tool's output may.
+    /// These failures are followed by the operator's own error. Others may be followed by a tool's
+    /// output.
     private static let ownFailures: [String] = ["the last attempt", "job backup "]
 
     package static func apply(to text: String) -> String {

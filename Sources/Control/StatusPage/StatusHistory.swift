@@ -1,7 +1,7 @@
 package import ClusterAPI
 
-/// All that the page shows: the latest overview, and each cluster's recent samples and events.
-/// Its size is bounded by the number of clusters.
+/// The data behind the page: the latest overview, and each cluster's recent samples and events. Its
+/// size is bounded by the number of clusters.
 package struct StatusHistory: Sendable {
     struct Sample: Sendable {
         let time: Timestamp

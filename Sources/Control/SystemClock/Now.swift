@@ -5,12 +5,12 @@ import Libc
 /// The wall clock in nanoseconds since 1970.
 package func wallNanoseconds() -> Int64 {
     var now = timespec()
-    // It cannot fail for this clock.
+    // Cannot fail for this clock.
     _ = unsafe clock_gettime(CLOCK_REALTIME, &now)
     return Int64(now.tv_sec) * 1_000_000_000 + Int64(now.tv_nsec)
 }
 
-/// The wall clock, to the millisecond: finer is noise in a status.
+/// The wall clock, truncated to milliseconds to keep statuses readable.
 package func wallNow() -> Timestamp {
     let nanoseconds = wallNanoseconds()
     return Timestamp(
@@ -19,13 +19,13 @@ package func wallNow() -> Timestamp {
     )
 }
 
-/// A moment on the clock that never goes back and goes on during sleep.
+/// The time on a monotonic clock that keeps running during system sleep.
 package func monotonicNow() -> Duration {
     ContinuousClock.now - Monotonic.start
 }
 
 private enum Monotonic {
-    // A fixed point well in the past, so that differences with it stay positive.
+    // A fixed point in the past, so that the time since it is always positive.
     static let start = ContinuousClock.now - .seconds(1)
 }
 

@@ -16,8 +16,8 @@ enum ZoneNames {
         "US/Pacific-New": "America/Los_Angeles",
     ]
 
-    /// The zone that `name` is another name for. Newer distributions have no files for old names
-    /// such as US/Pacific, but still list them in their index.
+    /// The zone that `name` is an alias for. Newer distributions have no files for old names such
+    /// as US/Pacific, but still list them in their index.
     static func target(of name: String, in directory: String) -> String? {
         aliases[name] ?? index(in: directory)[name]
     }

@@ -1,4 +1,4 @@
-/// `spec.backup` of etcd-druid, whose fields depend on each other.
+/// Converts etcd-druid's `spec.backup`, whose fields depend on each other.
 extension Converter {
     private static let storeSettings: Set<String> = [
         "fullSnapshotSchedule", "deltaSnapshotPeriod", "deltaSnapshotMemoryLimit",
@@ -11,7 +11,7 @@ extension Converter {
             take(store: store, at: path.appending("store"))
         }
         let hasStore = cluster.spec.backup.store.isThere
-        // What the spec leaves out has druid's defaults, which take backups where ours do not.
+        // Omitted fields get druid's defaults, which enable backups where ours do not.
         let period = Converter.text(of: tree["deltaSnapshotPeriod"]) ?? "20s"
         // A period below one second disables delta snapshots.
         let hasDeltas = (Converter.duration(period) ?? Duration.seconds(1)) >= Duration.seconds(1)
@@ -134,8 +134,8 @@ extension Converter {
         }
     }
 
-    /// druid reads the account's name from the store's Secret. Any valid name may belong to someone
-    /// else, so the placeholder comes with an endpoint that cannot be resolved.
+    /// druid reads the account name from the store's Secret. Any valid name could be a third
+    /// party's account, so the placeholder comes with an endpoint that cannot be resolved.
     private mutating func setAzureAccount(
         endpoint: String?,
         from field: FieldTree.Field,

@@ -109,7 +109,7 @@ struct Converter {
         }
     }
 
-    /// Sets what depends on several fields, and validates the manifest that will be printed.
+    /// Sets the values that depend on several fields, and validates the resulting manifest.
     mutating func finish(_ mark: SourceMark?) {
         setCompaction(mark)
         cluster.spec.settings.extraArgs = arguments.sorted { $0.key < $1.key }

@@ -1,7 +1,7 @@
 /// Another operator's cluster resource, and how each of its fields is converted.
 struct ConversionOrigin: Sendable {
     enum Rule: Sendable {
-        /// Copied to this field of ours.
+        /// Copied to this `EtcdCluster` field.
         case field(String)
         /// The value of this etcd flag.
         case flag(String)
@@ -29,7 +29,7 @@ struct ConversionOrigin: Sendable {
     let groups: [String]
     /// The operator's auto-compaction retention in periodic mode, if the spec sets none.
     var defaultRetention = "0"
-    /// By field path. Any other field is dropped with a warning.
+    /// Keyed by field path. Any other field is dropped with a warning.
     let rules: [String: Rule]
 
     static let all = [etcdIO, druid, cozystack]

@@ -1,16 +1,15 @@
-/// A rule as an API server checks it: an expression in the Common Expression Language, in which
-/// `self` is the value at `place`.
+/// A CRD validation rule in the Common Expression Language (CEL).
 ///
-/// It says the same as the Swift closure beside it, as far as the language can; an API server
-/// counts what a rule may cost at worst and refuses costly ones, so every text, list and map that a
-/// rule looks at is bounded in the schema.
+/// It mirrors the Swift check next to it as closely as CEL allows. The API server rejects rules
+/// with a high worst-case cost, so every string, list and map that a rule reads is bounded in the
+/// schema.
 package struct CELRule: Hashable, Sendable {
-    /// The group or field that the expression calls `self`. All of its fields with a default are
-    /// there when the rule is asked.
+    /// The group or field that the expression calls `self`. Its defaults are applied before the
+    /// rule runs.
     package let place: FieldPath
-    /// True for what is accepted.
+    /// Evaluates to true for valid values.
     package let expression: String
-    /// What must hold, as a sentence without a full stop.
+    /// The validation message, without a full stop.
     package let message: String
 
     init(at place: FieldPath, _ expression: String, says message: String) {
@@ -25,9 +24,8 @@ package struct CELRule: Hashable, Sendable {
 }
 
 extension CELRule {
-    /// A duration field's value as one of the language, whose own texts know no days.
-    ///
-    /// `1d12h` is the time from the start of 1970 to the end of its first day, and 12 hours.
+    /// A CEL expression that parses a duration field. CEL's `duration()` has no unit for days, so
+    /// the days of `1d12h` are computed as a difference of timestamps.
     static func duration(_ value: String) -> String {
         let days = "double(\(value).substring(0, \(value).indexOf('d')))"
         let rest = "\(value).substring(\(value).indexOf('d') + 1)"
@@ -38,7 +36,7 @@ extension CELRule {
             """
     }
 
-    /// A list of texts.
+    /// A CEL list of string literals.
     static func list(_ texts: [String]) -> String {
         "[\(texts.map { "'\($0)'" }.joined(separator: ", "))]"
     }

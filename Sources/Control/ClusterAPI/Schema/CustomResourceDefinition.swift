@@ -1,7 +1,5 @@
-/// What makes an API server know a kind of resource: a CustomResourceDefinition with the schema of
-/// spec and status, the rules between fields, the columns of `kubectl get` and the subresources.
-///
-/// It is a function of the schema. `Manifests/crds` holds the result.
+/// Generates a resource's CRD from its schema, with validation rules, printer columns and
+/// subresources. `Manifests/crds` holds the output.
 package struct CustomResourceDefinition<Kind: Resource> {
     private let schema = Kind.schema
 
@@ -40,7 +38,7 @@ package struct CustomResourceDefinition<Kind: Resource> {
         ])
     }
 
-    /// For those that have replicas.
+    /// The scale subresource, for kinds that have `spec.replicas`.
     private var scale: FieldTree {
         guard schema.field(FieldPath(["spec", "replicas"])) != nil else { return .map([:]) }
         return .map([
@@ -64,14 +62,14 @@ package struct CustomResourceDefinition<Kind: Resource> {
                 "kind": .map(["type": "string"]),
                 "metadata": metadata,
                 "spec": group(spec),
-                // Helm and Flux take an object without a status for ready.
+                // Helm and Flux treat an object without a status as ready.
                 "status": status(FieldPath(["status"]))
                     .adding(["default": .map(["observedGeneration": FieldTree(.integer(-1))])]),
             ])
         ])
     }
 
-    /// An API server has a schema of its own for metadata, and takes only rules about the name.
+    /// The API server has its own schema for metadata, and allows constraints only on the name.
     private var metadata: FieldTree {
         let names = schema.fields.filter { $0.path.names == ["metadata", "name"] }
         return .map([
@@ -96,15 +94,15 @@ package struct CustomResourceDefinition<Kind: Resource> {
         if schema.group(path)?.isAtomic == true {
             tree = tree.adding(["x-kubernetes-map-type": "atomic"])
         }
-        // A default has to be right in itself.
+        // A default must itself be valid, which an empty group with required fields is not.
         if schema.group(path)?.isAlternative == false, required.isEmpty {
             tree = tree.adding(["default": defaults(of: path)])
         }
         return tree.adding(rules(at: path))
     }
 
-    /// Nothing, which an API server fills with the defaults of the fields. Only what rules look at
-    /// is written out, because it is judged as it stands here.
+    /// A group's default: an empty object, which the API server fills with the field defaults.
+    /// Fields that rules read are included, because the default is validated before it is filled.
     private func defaults(of path: FieldPath) -> FieldTree {
         let rules = schema.celRules.filter { $0.place == path }
         let fields = schema.fields.filter { field in
@@ -137,7 +135,6 @@ package struct CustomResourceDefinition<Kind: Resource> {
     }
 }
 
-/// The status.
 extension CustomResourceDefinition {
     private func status(_ path: FieldPath) -> FieldTree {
         guard let field = schema.statusField(path) else { return .map([:]) }

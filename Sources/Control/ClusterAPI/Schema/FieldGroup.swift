@@ -2,11 +2,11 @@
 package struct FieldGroup: Sendable {
     package let path: FieldPath
     package let summary: String
-    /// One of several of which at most one may be there. All other groups are there by default,
-    /// with the defaults of their fields.
+    /// Whether this is one of several mutually exclusive groups. All other groups are present by
+    /// default, with their fields' defaults.
     package let isAlternative: Bool
 
-    /// Server-side apply replaces it whole, so that two authors' fields never mix.
+    /// Server-side apply replaces the group as a unit, so that two managers' fields never mix.
     let isAtomic: Bool
 
     init(_ path: String, isAlternative: Bool = false, isAtomic: Bool = false, _ summary: String) {

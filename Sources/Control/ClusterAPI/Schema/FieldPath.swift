@@ -1,4 +1,4 @@
-/// The way from the top of a resource to one of its fields.
+/// The path from the root of a resource to one of its fields.
 package struct FieldPath: Hashable, Sendable, CustomStringConvertible {
     package let names: [String]
 
@@ -6,7 +6,7 @@ package struct FieldPath: Hashable, Sendable, CustomStringConvertible {
         self.names = names
     }
 
-    /// Reads `spec.storage.quota`; the names of the schema contain no points.
+    /// Parses a path such as `spec.storage.quota`. Schema field names contain no dots.
     package init(parsing text: String) {
         names = text.split(separator: ".").map(String.init)
     }
@@ -19,7 +19,8 @@ package struct FieldPath: Hashable, Sendable, CustomStringConvertible {
         names.count > ancestor.names.count && names.starts(with: ancestor.names)
     }
 
-    /// `spec.storage.quota`, and `metadata.labels["example.com/team"]` where points would mislead.
+    /// `spec.storage.quota`, or `metadata.labels["example.com/team"]` if a name has special
+    /// characters.
     package var description: String {
         names.enumerated().reduce(into: "") { text, item in
             let (index, name) = item

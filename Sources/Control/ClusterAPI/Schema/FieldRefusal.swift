@@ -1,4 +1,4 @@
-/// A field that is known, and not accepted.
+/// A known field that is rejected or ignored.
 package struct FieldRefusal: Sendable {
     package let path: FieldPath
     let severity: SpecProblem.Severity
@@ -10,14 +10,15 @@ package struct FieldRefusal: Sendable {
         self.message = message
     }
 
-    /// Part of the resource's design, without effect in this version.
+    /// Fields that are planned but not implemented in this version.
     static func later(_ paths: String...) -> [FieldRefusal] {
         paths.map {
             FieldRefusal($0, "not supported yet by this version of etcd-operator; remove it")
         }
     }
 
-    /// Written by the operator or an API server, so that a printed resource can be read back.
+    /// Fields set by the operator or the API server. They only warn, so that a printed resource can
+    /// be applied again.
     private static let written =
         [
             "status", "metadata.generation", "metadata.uid", "metadata.resourceVersion",
@@ -38,6 +39,6 @@ package struct FieldRefusal: Sendable {
             "metadata.deletionGracePeriodSeconds",
         ].map { FieldRefusal($0, severity: .warning, "has no effect outside Kubernetes") }
 
-    /// What no kind takes from a file.
+    /// The refusals that all kinds share.
     static let common = written + exported
 }

@@ -1,4 +1,4 @@
-/// As plain data of whatever format the encoder writes: a map as an object, a list as an array.
+/// Encodes as plain data: a map as an object, a list as an array.
 extension FieldTree: Codable {
     private struct Key: CodingKey {
         let stringValue: String
@@ -13,13 +13,13 @@ extension FieldTree: Codable {
         }
     }
 
-    /// The order is by how often it is right: each wrong guess costs the decoder an error.
+    /// Tries the most common types first, because each wrong guess throws an error.
     package init(from decoder: any Decoder) throws {
         let single = try decoder.singleValueContainer()
         if single.decodeNil() {
             self.init(.null)
         } else if let map = try? decoder.container(keyedBy: Key.self) {
-            // The order of keys is the decoder's; sorted, equal texts give equal trees.
+            // The decoder's key order is arbitrary. Sort, so that equal input gives equal trees.
             let keys = map.allKeys.sorted { $0.stringValue < $1.stringValue }
             self.init(.map(try keys.map { try FieldTree.field($0, of: map) }))
         } else if let number = try? single.decode(Int64.self) {
@@ -38,7 +38,7 @@ extension FieldTree: Codable {
         }
     }
 
-    /// Most are texts, and need no decoder of their own.
+    /// Fast path: most values are strings, which need no nested decoder.
     private static func field(_ key: Key, of map: KeyedDecodingContainer<Key>) throws -> Field {
         if let text = try? map.decode(String.self, forKey: key) {
             return Field(key.stringValue, FieldTree(.string(text)))
@@ -52,7 +52,7 @@ extension FieldTree: Codable {
             var container = encoder.container(keyedBy: Key.self)
             for field in fields {
                 let key = Key(stringValue: field.key)
-                // Without an encoder of their own, as most are these.
+                // Fast path: common scalars need no nested encoder.
                 switch field.value.value {
                 case .string(let text): try container.encode(text, forKey: key)
                 case .integer(let number): try container.encode(number, forKey: key)

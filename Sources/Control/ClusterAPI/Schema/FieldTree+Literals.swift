@@ -1,4 +1,4 @@
-/// Trees of the program's own, written down as they will be printed.
+/// Literals for building trees in code.
 extension FieldTree: ExpressibleByStringLiteral, ExpressibleByIntegerLiteral,
     ExpressibleByBooleanLiteral, ExpressibleByArrayLiteral
 {
@@ -18,7 +18,7 @@ extension FieldTree: ExpressibleByStringLiteral, ExpressibleByIntegerLiteral,
         self.init(.list(items))
     }
 
-    /// In the order in which it is written.
+    /// Preserves the order of the fields.
     package static func map(_ fields: KeyValuePairs<String, FieldTree>) -> FieldTree {
         FieldTree(.map(fields.map { Field($0.key, $0.value) }))
     }
@@ -29,7 +29,7 @@ extension FieldTree: ExpressibleByStringLiteral, ExpressibleByIntegerLiteral,
         FieldTree(.list(texts.map(FieldTree.text)))
     }
 
-    /// The map of this one's fields and then those of another.
+    /// This map with the fields of `other` appended.
     func adding(_ other: FieldTree) -> FieldTree {
         FieldTree(.map(fields + other.fields))
     }

@@ -1,7 +1,7 @@
-/// Booleans and counts as kubectl reads them, which follows YAML 1.1.
+/// Reads booleans and integers as kubectl does, following YAML 1.1.
 ///
-/// The YAML parser leaves `y` and `1_000` strings, because they are also valid names and labels.
-/// Only a field that expects a boolean or a number gives them another meaning.
+/// The YAML parser leaves `y` and `1_000` as strings, because they are also valid names and labels.
+/// They are reinterpreted only for a field that expects a boolean or a number.
 extension FieldTree.Value {
     private static let quotesHint = "; remove the quotes"
 
@@ -25,7 +25,7 @@ extension FieldTree.Value {
         switch self {
         case .integer(let number): return number
         case .number(let text):
-            // Beyond 2^53, a Double may be a neighbour of the number that was written.
+            // Beyond 2^53, a Double may have rounded the number.
             guard let number = Double(text), abs(number) < 0x1p53 else { return nil }
             return Int64(exactly: number)
         case .string(let text):

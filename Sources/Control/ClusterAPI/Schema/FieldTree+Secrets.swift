@@ -1,7 +1,7 @@
 /// Keeps a secret that was typed into a spec out of messages, which reach logs, events and the
 /// status, and stay there after the spec is corrected.
 extension FieldTree {
-    /// A field with one of these in its path refers to a secret, or can hold one.
+    /// A field whose path contains one of these words may hold or refer to a secret.
     private static let secretWords = [
         "password", "credentials", "secretkeyref", "keysecretref", "keyfile",
     ]

@@ -1,4 +1,4 @@
-/// A place in a text: line and column, both counted from 1, columns in characters.
+/// A position in the source. Lines and columns start at 1, and columns count characters.
 package struct SourceMark: Hashable, Comparable, Sendable, CustomStringConvertible {
     package let line: Int
     package let column: Int
@@ -8,7 +8,6 @@ package struct SourceMark: Hashable, Comparable, Sendable, CustomStringConvertib
         self.column = column
     }
 
-    /// `line:column`.
     package var description: String { "\(line):\(column)" }
 
     package static func < (left: SourceMark, right: SourceMark) -> Bool {
@@ -16,21 +15,20 @@ package struct SourceMark: Hashable, Comparable, Sendable, CustomStringConvertib
     }
 }
 
-/// A resource as it was written, before anything is known about its fields.
+/// An untyped resource tree, the intermediate form between text formats and resource types.
 ///
-/// It stands between the text formats and the resource types: YAML, JSON and state files turn into
-/// it, `EtcdCluster.decode(_:)` reads it, `EtcdCluster.tree` writes it. The marks say where in the
-/// text a value stood, if there was a text.
+/// YAML, JSON and state files are parsed into it, `EtcdCluster.decode(_:)` reads it, and
+/// `EtcdCluster.tree` produces it. Marks give each value's position in the source, if any.
 package struct FieldTree: Hashable, Sendable {
     package indirect enum Value: Hashable, Sendable {
         case null
         case bool(Bool)
         case integer(Int64)
-        /// A number that is not an integer of 64 bits, as it was written.
+        /// The source text of a number that is not a 64-bit integer.
         case number(String)
         case string(String)
         case list([FieldTree])
-        /// In the order of the text; keys are unique.
+        /// In source order. Keys are unique.
         case map([Field])
     }
 
@@ -54,7 +52,7 @@ package struct FieldTree: Hashable, Sendable {
         self.mark = mark
     }
 
-    /// The fields of a map; none when it is something else.
+    /// The fields of a map; empty for any other value.
     package var fields: [Field] {
         if case .map(let fields) = value { fields } else { [] }
     }
@@ -63,7 +61,7 @@ package struct FieldTree: Hashable, Sendable {
         fields.first { $0.key == key }?.value
     }
 
-    /// What kind of value it is, for messages: `a list`, `the text "three"`.
+    /// Describes the value for messages, such as `a list` or `"three"`.
     package var kindDescription: String {
         switch value {
         case .null: "null"

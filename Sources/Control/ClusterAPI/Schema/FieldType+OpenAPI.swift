@@ -1,11 +1,9 @@
-/// A field's type in the two languages of an API server: OpenAPI for the form of a value, and the
-/// Common Expression Language for what a form cannot say.
+/// A field's type as an OpenAPI schema, plus CEL rules for what OpenAPI cannot express.
 ///
-/// What an API server accepts the operator accepts too, but for a few rare texts of which neither
-/// language can say what is wrong with them: ranges of a schedule that run backwards, days that
-/// never come, intervals below a second. Those are reported by the operator. The other way around,
-/// an API server refuses some odd spellings: `0.25m` and `100000us` are 15s and 100ms, and a
-/// version must be in quotes.
+/// The operator accepts whatever the API server accepts, except for schedules with backward ranges,
+/// impossible dates or sub-second intervals, which only the operator detects. Conversely, the API
+/// server rejects a few spellings that the operator accepts: `0.25m`, `100000us` and an unquoted
+/// version.
 extension FieldType {
     package var openAPI: FieldTree {
         switch self {
@@ -50,7 +48,7 @@ extension FieldType {
         }
     }
 
-    /// What the form does not say, for a field at this place.
+    /// The constraints that the OpenAPI schema cannot express, for the field at `place`.
     func celRules(at place: FieldPath) -> [CELRule] {
         switch self {
         case .boolean, .integer, .number, .text, .choice, .schedule, .paths, .hosts, .networks,
@@ -58,7 +56,7 @@ extension FieldType {
             .object, .objects, .permissions:
             return []
         case .quantity(let range):
-            // The bounds of a plain number are in the form.
+            // The OpenAPI schema already bounds plain integers.
             let bounds =
                 "quantity(self).compareTo(quantity('\(range.lowerBound)')) >= 0 && "
                 + "quantity(self).compareTo(quantity('\(range.upperBound)')) <= 0"
@@ -96,8 +94,8 @@ extension FieldType {
         bounded(.map(["type": "integer", "format": "int64"]), to: range)
     }
 
-    /// An API server stores a bound as a float, so one beyond 2^53 is left to the operator. It
-    /// would be rounded, and `Int64.max` overflows there, after which every value is refused.
+    /// The API server stores bounds as floats, so only the operator checks those beyond 2^53. They
+    /// would be rounded, and `Int64.max` would overflow and reject every value.
     private static func bounded(_ form: FieldTree, to range: ClosedRange<Int64>) -> FieldTree {
         let limit: UInt64 = 1 << 53
         var tree = form
@@ -127,8 +125,8 @@ extension FieldType {
         return tree.adding(["maxLength": FieldTree(.integer(Int64(rule.maxLength)))])
     }
 
-    /// A number, for which the bounds are, or a text, for which the pattern is. The form is the one
-    /// of the few with alternatives that a structural schema may have.
+    /// An integer within `range`, or a string that matches `pattern`. Int-or-string is one of the
+    /// few unions that a structural schema allows.
     private static func integerOrText(_ range: ClosedRange<Int64>, pattern: String) -> FieldTree {
         let form: FieldTree = .map([
             "anyOf": [.map(["type": "integer"]), .map(["type": "string"])],
@@ -141,7 +139,7 @@ extension FieldType {
         "^\\+?(([0-9]+(\\.[0-9]*)?|\\.[0-9]+)(k|Ki|[MGTPE]i?|[eE][+-]?[0-9]{1,2})?"
         + "|[1-9][0-9]{6,}m)$"
 
-    /// Each unit with so many digits after its point that it stays a multiple of `step`.
+    /// Limits each unit's decimal places so that the value stays a multiple of `step`.
     private static func durationPattern(_ step: Duration) -> String {
         let units = ["d", "h", "m", "s", "ms"]
         let digits = step == .seconds(1) ? [2, 2, 1, 0] : [3, 3, 3, 3, 0]
@@ -155,7 +153,7 @@ extension FieldType {
         return "^(0|(\(parts[0]))?(\(smaller))*)$"
     }
 
-    /// A bound, in the greatest unit of which it is a multiple.
+    /// A CEL duration literal, in the largest unit that divides the bound.
     private static func celDuration(_ bound: Duration) -> String {
         let units: [(String, Int64)] = [("h", 3_600_000), ("m", 60_000), ("s", 1000)]
         let time = bound.milliseconds
@@ -165,7 +163,7 @@ extension FieldType {
 }
 
 extension Schedule {
-    /// The form of a schedule, or an empty text.
+    /// A regular expression that matches a schedule or the empty string.
     package static let pattern: String = {
         let numbers = [
             "[0-5]?[0-9]", "([01]?[0-9]|2[0-3])", "(0?[1-9]|[12][0-9]|3[01])",

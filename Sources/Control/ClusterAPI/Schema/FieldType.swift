@@ -1,4 +1,4 @@
-/// What kind of value a field takes, and within which bounds.
+/// A field's type and bounds.
 package enum FieldType: Hashable, Sendable {
     case boolean
     case integer(ClosedRange<Int64>)
@@ -8,26 +8,25 @@ package enum FieldType: Hashable, Sendable {
     case quantity(ClosedRange<Quantity>)
     /// Whole multiples of `step`; `orZero` allows 0 besides the range.
     case duration(ClosedRange<Duration>, step: Duration, orZero: Bool)
-    /// A cron expression, or an empty text.
+    /// A cron expression, or the empty string.
     case schedule
-    /// Files' paths, all different.
+    /// Unique file paths.
     case paths(atMost: Int)
-    /// Host names and IP addresses, all different.
+    /// Unique host names and IP addresses.
     case hosts(atMost: Int)
     /// Address ranges in CIDR notation.
     case networks(atMost: Int)
-    /// Of etcd keys.
+    /// Prefixes of etcd keys.
     case prefixes(atMost: Int)
-    /// A map from text to text.
+    /// A map of strings to strings.
     case texts(keys: TextRule, values: TextRule)
     /// A Kubernetes object with any contents.
     case object
     /// A list of Kubernetes objects with any contents.
     case objects
-    /// A list of `Permission`.
     case permissions
 
-    /// Ready to follow the word "expected".
+    /// Describes valid values, to follow the word "expected" in a message.
     package var expectation: String {
         switch self {
         case .boolean: "true or false"
@@ -39,7 +38,7 @@ package enum FieldType: Hashable, Sendable {
             "a number from \(range.lowerBound.text) to \(range.upperBound.text)"
         case .text(let rule): rule.expectation
         case .choice(let words):
-            // A word that looks like a number is one unless it stands in quotes.
+            // Quote choices that YAML would otherwise read as numbers.
             words.map { $0.first?.isNumber == true ? "\"\($0)\"" : $0 }.joined(separator: " or ")
         case .quantity(let range):
             "a number of bytes from \(range.lowerBound) to \(range.upperBound), such as 8Gi, "
@@ -70,7 +69,7 @@ package enum FieldType: Hashable, Sendable {
         return shown.map(\.text).joined(separator: " or ")
     }
 
-    /// One word for `explain`.
+    /// The type name that `explain` shows.
     package var name: String {
         switch self {
         case .boolean: "boolean"
@@ -90,6 +89,6 @@ package enum FieldType: Hashable, Sendable {
 }
 
 extension Double {
-    /// `1` for a whole number, as a person would write it.
+    /// Formats a whole number without a fraction.
     fileprivate var text: String { Int64(exactly: self).map { "\($0)" } ?? "\(self)" }
 }

@@ -15,8 +15,8 @@ package struct ManifestObject: Sendable {
         return object.isOurs || (object.kind != nil && object.apiVersion != nil)
     }
 
-    /// Reports that the object is skipped because it belongs to another API. Nil for an object
-    /// that may be a mistyped resource of ours: skipping it would undeclare its cluster.
+    /// A warning that the object is skipped because it belongs to another API. Nil if it may be a
+    /// mistyped resource of ours, because skipping that would undeclare its cluster.
     package var skipWarning: SpecProblem? {
         guard let kind, !isOurs, kind != "List", apiVersion != nil || kind == "Kustomization"
         else { return nil }
@@ -58,7 +58,7 @@ package struct ManifestObject: Sendable {
         }
     }
 
-    /// The items of a typed list may leave their kind and version to the list.
+    /// Items of a typed list may omit their kind and API version, and inherit them from the list.
     private func typed(_ item: FieldTree, listKind: String) -> FieldTree {
         guard listKind != "List", listKind.hasSuffix("List"), let apiVersion,
             case .map(let fields) = item.value, item["kind"] == nil, item["apiVersion"] == nil

@@ -1,5 +1,5 @@
-/// A column of `kubectl get`, much as `etcd-operator get` has it; there a column can show one field
-/// only.
+/// A column of `kubectl get`. The columns resemble those of `etcd-operator get`, but each can show
+/// only one field.
 package struct PrinterColumn: Sendable {
     let name: String
     let type: String

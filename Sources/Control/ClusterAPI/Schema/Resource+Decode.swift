@@ -1,8 +1,8 @@
-/// What became of a text: a complete resource, unless there are errors.
+/// The result of decoding a resource.
 package struct Decoded<Kind: Resource>: Sendable {
     /// Nil when there is an error.
     package let resource: Kind?
-    /// In the order of the text, errors and warnings together.
+    /// Errors and warnings, in source order.
     package let problems: [SpecProblem]
 
     package var errors: [SpecProblem] { problems.filter { $0.severity == .error } }
@@ -10,12 +10,10 @@ package struct Decoded<Kind: Resource>: Sendable {
 }
 
 extension Resource {
-    /// Reads a resource, fills in the defaults and reports every mistake, not only the first.
+    /// Decodes a resource, applies the defaults and reports all problems, not only the first.
     ///
-    /// - Parameters:
-    ///   - directory: The absolute path against which relative paths are resolved; nil leaves them
-    ///     as they are.
-    ///   - defaults: What holds where the tree says nothing; nil: the defaults of this version.
+    /// - Parameter directory: The absolute base for relative paths; nil leaves them unchanged.
+    /// - Parameter defaults: The values for omitted fields; nil uses this version's defaults.
     package static func decode(
         _ tree: FieldTree,
         in directory: String? = nil,
@@ -24,8 +22,8 @@ extension Resource {
         decoded(by: ResourceReader(schema, tree, defaults), in: directory)
     }
 
-    /// Reads what was accepted once and stored since, perhaps by another version: what only that
-    /// one knew is passed over, and no rule judges it again.
+    /// Decodes a stored resource, which another version may have written. Unknown fields are
+    /// skipped and cross-field rules are not checked again.
     static func decode(stored tree: FieldTree) -> Decoded<Self> {
         decoded(by: ResourceReader(schema, tree, nil, isStored: true), in: nil)
     }
@@ -43,15 +41,15 @@ extension Resource {
     }
 }
 
-/// One pass over a resource: first where every field stands, then field by field in the schema's
-/// order, then the rules between fields.
+/// Decodes one resource: locates its fields, reads them in schema order, then checks the
+/// cross-field rules.
 private struct ResourceReader<Kind: Resource> {
     let schema: Schema<Kind>
     let tree: FieldTree
     let isStored: Bool
     var resource: Kind
     private var problems: [SpecProblem] = []
-    /// Problems beyond those that are told, and the worst of them.
+    /// The number of problems omitted from the report, and their highest severity.
     private var untold = 0
     private var worst = SpecProblem.Severity.warning
     private var isFull: Bool { problems.count >= 50 }
@@ -84,7 +82,7 @@ private struct ResourceReader<Kind: Resource> {
         if !isStored { judge() }
     }
 
-    /// Fields of another kind would all look unknown, so nothing else is read after a wrong kind.
+    /// Decoding stops after a wrong kind, because all of its fields would be reported as unknown.
     private mutating func checkKind() -> Bool {
         let isVersion = check("apiVersion", is: Kind.apiVersion)
         let isKind = check("kind", is: Kind.kind)
@@ -106,7 +104,7 @@ private struct ResourceReader<Kind: Resource> {
         return false
     }
 
-    /// Notes where the fields below a group stand, and reports names that do not belong there.
+    /// Records the values and positions of a group's fields, and reports unknown names.
     private mutating func visit(_ group: FieldTree, at path: FieldPath) {
         for field in group.fields {
             let child = path.appending(field.key)
@@ -116,7 +114,7 @@ private struct ResourceReader<Kind: Resource> {
                 if isStored { continue }
                 report(refusal.severity, child, refusal.message, field.keyMark)
             } else if field.value.value == .null {
-                // As in Kubernetes, a field without a value is a field that is not there.
+                // As in Kubernetes, a null field counts as absent.
                 continue
             } else if schema.field(child) != nil {
                 values[child] = field.value
@@ -190,7 +188,7 @@ private struct ResourceReader<Kind: Resource> {
         _ mark: SourceMark?
     ) {
         if severity == .error { faulty.insert(path) }
-        // A text that is all wrong, such as another kind of file, needs no list of everything.
+        // Cap the report for input that is entirely wrong, such as another kind of file.
         guard !isFull else {
             untold += 1
             if severity == .error { worst = .error }
@@ -208,7 +206,7 @@ private struct ResourceReader<Kind: Resource> {
         }
     }
 
-    /// In the order of the text; what has no place in it comes first.
+    /// In source order, with problems that have no position first.
     func sortedProblems() -> [SpecProblem] {
         let sorted = problems.enumerated().sorted { left, right in
             let first = left.element.mark ?? SourceMark(line: 0, column: 0)

@@ -1,7 +1,7 @@
 extension Resource {
-    /// Who a resource is, the same for every kind.
+    /// The metadata fields that all kinds share.
     ///
-    /// - Parameter longest: How long the name may be, in characters.
+    /// - Parameter longest: The maximum length of the name, in characters.
     static func metadataFields(name longest: Int, _ summary: String) -> [SchemaField<Self>] {
         [
             .text(

@@ -2,7 +2,7 @@ extension Resource {
     /// The complete resource with every default written out, in the schema's order.
     package var tree: FieldTree { tree { _, _ in true } }
 
-    /// The resource as a user would write it, without what is so by default.
+    /// The resource as a user would write it, omitting fields that have their default value.
     package var brief: FieldTree {
         tree { field, value in field.isRequired || field.defaultValue?.value != value }
     }
@@ -29,7 +29,7 @@ extension Resource {
     }
 }
 
-/// Through the tree, so that stored resources, printed ones and those of users are one format.
+/// Codes through `FieldTree`, so that stored, printed and user-written resources share one format.
 extension Resource {
     package init(from decoder: any Decoder) throws {
         let tree = try FieldTree(from: decoder)

@@ -1,7 +1,6 @@
-/// A kind of object that users declare, in files here and at an API server there.
+/// A kind of object that users declare, in files or through the Kubernetes API.
 ///
-/// Read one with `decode(_:in:)`, which fills in every default, so that a value is always complete:
-/// nothing downstream asks "and if the user left it out?".
+/// `decode(_:in:)` applies every default, so downstream code never handles omitted fields.
 package protocol Resource: Hashable, Sendable, Codable {
     associatedtype Status: Hashable, Sendable, Codable
 
@@ -9,17 +8,16 @@ package protocol Resource: Hashable, Sendable, Codable {
     static var plural: String { get }
     static var singular: String { get }
     static var shortNames: [String] { get }
-    /// Its fields, and what must hold about them.
     static var schema: Schema<Self> { get }
 
     var metadata: Metadata { get set }
-    /// What the operator reports; nil before it has looked.
+    /// Nil until the operator has reconciled the resource.
     var status: Status? { get set }
 
-    /// One of which nothing is said but who it is.
+    /// Creates a resource with default values.
     init(metadata: Metadata)
 
-    /// Puts another path in the place of each that it names.
+    /// Applies `change` to every file path in the resource.
     mutating func changePaths(_ change: (String) -> String)
 
     /// Adjusts the defaults that depend on which other fields the user has set.

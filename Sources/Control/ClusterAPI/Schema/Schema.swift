@@ -1,23 +1,20 @@
 /// A resource's fields and rules as data.
 ///
-/// One table serves reading (`Resource.decode(_:in:)`), writing (`Resource.tree`), the `explain`
-/// command, the CustomResourceDefinition that an API server reads, and whatever else must agree
-/// with them about what a field is.
+/// One table drives decoding (`Resource.decode(_:in:)`), encoding (`Resource.tree`), the `explain`
+/// command and the CustomResourceDefinition, so that they agree.
 package struct Schema<Kind: Resource>: Sendable {
-    /// What the resource is, for people.
+    /// The user-facing description of the resource.
     package let summary: String
     package let groups: [FieldGroup]
     /// In the order in which they are read and written.
     package let fields: [SchemaField<Kind>]
     package let refusals: [FieldRefusal]
     var rules: [SpecRule<Kind>] = []
-    /// What the operator writes.
     package let status: [StatusField]
-    /// How an edit of a field reaches what runs, by the field's path.
+    /// How an edit of each field is applied to a running cluster, keyed by field path.
     package var convergences: [String: Convergence] = [:]
-    /// What running clusters refuse, though it is right in itself.
+    /// Edits that a running cluster rejects even though the new spec is valid.
     package var transitions: [TransitionRule] = []
-    /// What `kubectl get` shows.
     package let columns: [PrinterColumn]
 
     package func field(_ path: FieldPath) -> SchemaField<Kind>? {
@@ -36,7 +33,7 @@ package struct Schema<Kind: Resource>: Sendable {
         refusals.first { $0.path == path }
     }
 
-    /// The names that may stand directly below a group, in the schema's order.
+    /// The names of a group's direct children, in schema order.
     package func names(below path: FieldPath) -> [String] {
         let depth = path.names.count
         var names: [String] = []
@@ -47,17 +44,16 @@ package struct Schema<Kind: Resource>: Sendable {
         return names
     }
 
-    /// Every path a user may name: groups and fields.
+    /// The paths of all groups and fields.
     package var paths: [FieldPath] { groups.map(\.path) + fields.map(\.path) }
 
-    /// What must hold about a field or between the fields of a group, besides what types say.
+    /// The messages of the rules on a field or group, excluding those implied by its type.
     package func ruleMessages(at path: FieldPath) -> [String] {
         let own = fields.filter { $0.path == path }.flatMap(\.celRules)
         return (own + rules.compactMap(\.cel)).filter { $0.place == path }.map(\.message)
     }
 
-    /// Every rule that an API server checks: those of each field's type, of its own, and those
-    /// between fields.
+    /// All CRD validation rules: type bounds, per-field rules and cross-field rules.
     package var celRules: [CELRule] {
         fields.flatMap { $0.type.celRules(at: $0.path) + $0.celRules } + rules.compactMap(\.cel)
     }

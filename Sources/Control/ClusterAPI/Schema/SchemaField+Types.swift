@@ -1,4 +1,3 @@
-/// One constructor for each type of field.
 extension SchemaField {
     static func boolean(_ path: String, _ place: any Place<Bool>, _ summary: String) -> Self {
         let type = FieldType.boolean
@@ -9,7 +8,6 @@ extension SchemaField {
         }
     }
 
-    /// A flag that may be absent.
     static func boolean(
         _ path: String,
         optional place: any Place<Bool?>,
@@ -41,7 +39,6 @@ extension SchemaField {
         }
     }
 
-    /// A whole number that may be absent.
     static func integer(
         _ path: String,
         optional place: any Place<Int64?>,
@@ -56,7 +53,6 @@ extension SchemaField {
         }
     }
 
-    /// A moment that may be absent.
     static func time(
         _ path: String,
         optional place: any Place<Timestamp?>,
@@ -106,7 +102,6 @@ extension SchemaField {
         }
     }
 
-    /// A text that may be absent.
     static func text(
         _ path: String,
         optional place: any Place<String?>,
@@ -120,7 +115,6 @@ extension SchemaField {
         }
     }
 
-    /// One of a few words that may be absent.
     static func choice(
         _ path: String,
         optional place: any Place<String?>,
@@ -134,7 +128,6 @@ extension SchemaField {
         }
     }
 
-    /// One of an enumeration's words.
     static func choice<Value: RawRepresentable<String> & CaseIterable & Sendable>(
         _ path: String,
         _ place: any Place<Value>,
@@ -151,7 +144,6 @@ extension SchemaField {
         }
     }
 
-    /// One of an enumeration's words that may be absent.
     static func choice<Value: RawRepresentable<String> & CaseIterable & Sendable>(
         _ path: String,
         optional place: any Place<Value?>,
@@ -179,7 +171,6 @@ extension SchemaField {
         }
     }
 
-    /// A quantity that may be absent.
     static func quantity(
         _ path: String,
         optional place: any Place<Quantity?>,
@@ -223,7 +214,7 @@ extension SchemaField {
         }
     }
 
-    /// A cron expression; an empty text stands for none.
+    /// A cron expression. The empty string means no schedule.
     static func schedule(_ path: String, _ place: any Place<Schedule?>, _ summary: String) -> Self {
         let type = FieldType.schedule
         return Self(path, type, place, summary: summary) {
@@ -254,7 +245,7 @@ extension SchemaField {
         }
     }
 
-    /// Host names and IP addresses, spelled as certificates hold them; absent when empty.
+    /// Host names and IP addresses, normalized as in certificates; absent when empty.
     static func hosts(
         _ path: String,
         _ place: any Place<[String]>,
@@ -272,7 +263,8 @@ extension SchemaField {
         }
     }
 
-    /// The API server checks the addresses when it gets the object that has them.
+    /// The ranges are not checked here. The API server validates the object that they are copied
+    /// to.
     static func networks(
         _ path: String,
         _ place: any Place<[String]>,
@@ -326,7 +318,7 @@ extension SchemaField {
         }
     }
 
-    /// A map of texts, kept sorted by key so that two orders of the same map are equal.
+    /// A string map, sorted by key so that order does not affect equality.
     static func texts<Value: Sendable>(
         _ path: String,
         _ place: any Place<Value>,
@@ -371,7 +363,7 @@ extension SchemaField {
         }
     }
 
-    /// A map with keys like those of labels.
+    /// A map whose keys follow the rules for label keys.
     static func dictionary(
         _ path: String,
         _ place: any Place<[String: String]>,
@@ -431,7 +423,8 @@ private let entriesByKey: @Sendable ([(key: String, value: String)]) -> [String:
 }
 
 extension TextRule {
-    /// The text that follows this rule, from a value of any kind.
+    /// Returns the normalized string, or throws if the value is not a string that satisfies this
+    /// rule.
     func checked(_ value: FieldTree.Value) throws(ValueError) -> String {
         switch value {
         case .string(let text) where accepts(text): return normalized(text)

@@ -1,17 +1,17 @@
-/// What may not stand in a map, besides what its types forbid; once for each who checks it.
+/// An extra constraint on a map's entries, in CEL for the API server and in Swift for the operator.
 struct EntryRule: Sendable {
-    /// For a map at this place.
+    /// The CEL rule for the map at `place`.
     let cel: @Sendable (_ place: FieldPath) -> CELRule
-    /// The problem, nil when there is none.
+    /// Returns the error message for an invalid entry, or nil.
     let judge: @Sendable (_ key: String, _ value: String) -> String?
 }
 
-/// One field of a resource: its place, its type, what it means, and how it gets in and out of the
-/// resource's Swift value. Its default is what a fresh Swift value holds.
+/// One field of a resource: its path, type, description and accessors. Its default is the value in
+/// a newly initialized resource.
 package struct SchemaField<Kind: Resource>: Sendable {
-    /// A value that the field cannot take.
+    /// A validation error in the field's value.
     struct Fault {
-        /// Below the field itself, for a map's entries.
+        /// The key of the invalid entry, if the field is a map.
         var key: String?
         let message: String
         let mark: SourceMark?
@@ -22,11 +22,11 @@ package struct SchemaField<Kind: Resource>: Sendable {
     /// One or two sentences for `explain`.
     package let summary: String
     package let isRequired: Bool
-    /// What an API server checks besides the type.
+    /// CRD validation rules in addition to those of the type.
     let celRules: [CELRule]
-    /// What the field holds, nil when it is absent.
+    /// Returns the field's value, or nil if it is absent.
     package let read: @Sendable (Kind) -> FieldTree.Value?
-    /// Stores the value, or tells what is wrong with it and stores nothing.
+    /// Stores the value, or returns its faults and stores nothing.
     let write: @Sendable (inout Kind, FieldTree) -> [Fault]
 
     package var name: String { path.names.last ?? "" }
@@ -37,7 +37,7 @@ package struct SchemaField<Kind: Resource>: Sendable {
         return value.map { FieldTree($0) }
     }
 
-    /// As a user would write it, nil when the field is absent by default, or empty.
+    /// The default as a user would write it; nil if it is absent or empty.
     package var defaultText: String? {
         switch defaultValue?.value {
         case .bool(let value): "\(value)"
@@ -65,7 +65,8 @@ package struct SchemaField<Kind: Resource>: Sendable {
         self.write = write
     }
 
-    /// The same field, left out of trees and of the CRD's defaults while it has its default.
+    /// A copy of this field that is omitted from trees and CRD defaults while it has its default
+    /// value.
     var absentByDefault: SchemaField {
         let fallback = defaultValue?.value
         let readAlways = read

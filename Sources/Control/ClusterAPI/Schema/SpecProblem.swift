@@ -1,9 +1,9 @@
-/// Something about a resource's text that its author should know.
+/// An error or warning about a resource's manifest.
 package struct SpecProblem: Error, Hashable, Sendable {
     package enum Severity: String, Hashable, Sendable {
         /// The resource cannot be accepted.
         case error
-        /// It is accepted, and probably not what was meant.
+        /// The resource is accepted, but is probably not what was intended.
         case warning
     }
 
@@ -12,7 +12,7 @@ package struct SpecProblem: Error, Hashable, Sendable {
     package let path: String
     /// What was found, what was expected, and what to do.
     package let message: String
-    /// Where it stands, when the resource came from a text.
+    /// The position in the source, if any.
     package let mark: SourceMark?
 
     package init(severity: Severity, path: String, message: String, mark: SourceMark?) {

@@ -1,9 +1,9 @@
-/// A rule about a value that one field's type cannot express, most often about two fields.
+/// A validation rule that a single field's type cannot express, usually involving two fields.
 struct SpecRule<Kind: Resource>: Sendable {
-    /// What a rule may look at.
+    /// The input of a rule.
     struct Subject {
         let resource: Kind
-        /// The fields and groups that the text contains.
+        /// The fields and groups that the manifest sets explicitly.
         let present: Set<FieldPath>
 
         func has(_ path: String) -> Bool { present.contains(FieldPath(parsing: path)) }
@@ -11,7 +11,7 @@ struct SpecRule<Kind: Resource>: Sendable {
 
     /// The rule is skipped while one of these fields has an error. The first is `path`.
     let involves: [FieldPath]
-    /// The rule as an API server checks it; nil for a warning, which it cannot report.
+    /// The CRD validation rule; nil for a warning, which the API server cannot report.
     let cel: CELRule?
     /// Returns the problem, or nil if there is none.
     let judge: @Sendable (Subject) -> String?

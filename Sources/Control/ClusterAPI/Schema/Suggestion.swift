@@ -1,9 +1,9 @@
 import PlainText
 
-/// "Did you mean": the known word nearest to an unknown one.
+/// Suggests the closest known word for a "did you mean" hint.
 package struct Suggestion {
-    /// The nearest candidate, nil when none is near enough to be meant: at most one slip in three
-    /// characters, or equal but for upper and lower case.
+    /// The closest candidate, ignoring case. Nil if all need more than one edit per three
+    /// characters.
     package static func nearest(to word: String, among candidates: [String]) -> String? {
         let lowered = word.lowercased().prefix(64)
         var best: (word: String, distance: Int)?
@@ -17,7 +17,7 @@ package struct Suggestion {
         return best?.word
     }
 
-    /// ` (did you mean "replicas"?)`, or nothing.
+    /// `; did you mean "replicas"?`, or the empty string.
     package static func hint(for word: String, among candidates: [String]) -> String {
         nearest(to: word, among: candidates).map { "; did you mean \"\($0)\"?" } ?? ""
     }

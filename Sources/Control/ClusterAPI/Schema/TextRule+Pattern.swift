@@ -1,6 +1,6 @@
-/// The rules of texts as an API server checks them. A test holds them to `accepts(_:)`.
+/// The string rules in the form that the CRD needs. A test checks them against `accepts(_:)`.
 extension TextRule {
-    /// A regular expression that both Go and ECMA understand; nil when every text will do.
+    /// A regular expression valid in both Go and ECMAScript; nil if any string is accepted.
     package var pattern: String? {
         let label = "[a-z0-9]([a-z0-9-]*[a-z0-9])?"
         let name = "[A-Za-z0-9]([A-Za-z0-9_.-]{0,61}[A-Za-z0-9])?"
@@ -33,8 +33,8 @@ extension TextRule {
         }
     }
 
-    /// In characters. A text without a limit of its own gets one that no use of it reaches: what
-    /// an API server reckons a rule to cost grows with it.
+    /// In characters. Rules without a natural limit get a generous one, because the API server's
+    /// CEL cost estimate grows with the length.
     package var maxLength: Int {
         switch self {
         case .any: 4096

@@ -2,7 +2,7 @@ import PlainText
 
 /// Other spellings of versions and URLs.
 extension TextRule {
-    /// The spelling that is stored, so that a different spelling is not a change of the spec.
+    /// The canonical form that is stored, so that an equivalent spelling does not change the spec.
     func normalized(_ text: String) -> String {
         switch self {
         case .version:
@@ -22,7 +22,7 @@ extension TextRule {
         }
     }
 
-    /// What to change in a text that is not accepted; empty if there is no advice.
+    /// Advice for fixing a rejected string; empty if there is none.
     func hint(for text: String) -> String {
         switch self {
         case .endpoint where text.contains(","): return "; specify only one member"

@@ -1,4 +1,4 @@
-/// What a text field may contain.
+/// The constraint on a string field.
 package enum TextRule: Hashable, Sendable {
     case any
     /// A DNS-1123 label of limited length: it becomes part of host names and file names.
@@ -19,20 +19,20 @@ package enum TextRule: Hashable, Sendable {
     case endpoint
     /// The URL of a service, with an optional path.
     case webAddress
-    /// Of a file on a web server.
+    /// The URL of a file on a web server.
     case url
     /// A cluster, with or without its namespace.
     case clusterName
-    /// A name of the time zone database.
+    /// An IANA time zone name.
     case timeZone
     /// RFC 3339.
     case time
-    /// A release of etcd, or a minor version of it.
+    /// An etcd release or minor version.
     case version
-    /// A file's path; relative ones are resolved against the folder of the spec's file.
+    /// A file path. Relative paths are resolved against the manifest's directory.
     case path
 
-    /// Ready to follow the word "expected".
+    /// Describes valid values, to follow the word "expected" in a message.
     package var expectation: String {
         switch self {
         case .any: "a string"

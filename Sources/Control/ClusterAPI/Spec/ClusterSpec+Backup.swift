@@ -1,21 +1,21 @@
 extension ClusterSpec {
-    /// When backups are taken, where they go and how long they stay.
+    /// The backup schedule, stores and retention.
     package struct Backup: Hashable, Sendable {
-        /// Nil: only when somebody asks for one.
+        /// Nil for on-demand backups only.
         package var schedule: Schedule?
-        /// A name of the time zone database, by which the schedule goes.
+        /// The IANA time zone of the schedules.
         package var timeZone = "UTC"
         @Shared package var store = Store()
         package var retention = Retention()
         @Shared package var secondary = Secondary()
-        /// A file with the keys that backups are sealed with; nil: they are not.
+        /// A file of encryption keys; nil leaves backups unencrypted.
         package var keyFile: String?
         package var keySecretRef: SecretRef?
-        /// Of the work Pod; nil for the namespace's default.
+        /// The work Pod's service account; nil for the namespace's default.
         package var serviceAccountName: String?
         package var objectives = Objectives()
         package var continuous = Continuous()
-        /// When backups are restored only to see whether they can be; nil: only when somebody asks.
+        /// The schedule of restore drills; nil for on-demand drills only.
         package var drillSchedule: Schedule?
 
         package init() {}
@@ -23,26 +23,27 @@ extension ClusterSpec {
 }
 
 extension ClusterSpec {
-    /// The past that a cluster is to go on from; one of `backup`, `file` and `url` is there.
+    /// A restore request. Exactly one of `backup`, `file` and `url` is set.
     package struct Restore: Hashable, Sendable, Codable {
-        /// Each is carried out once, for ever (safety rule 1).
+        /// Each ID is restored at most once, so a request left in the spec never restores again.
         package var id = ""
-        /// A name, or `latest`.
+        /// A backup name, or `latest`.
         package var backup: String?
-        /// `name` or `namespace/name`; nil: the cluster itself.
+        /// The source cluster, as `name` or `namespace/name`; nil for this cluster.
         package var cluster: String?
         /// The timeline that `latest` refers to; nil for the cluster's own, or else the newest.
         package var timeline: String?
-        /// An absolute path, of a snapshot file or of a member's data directory.
+        /// The absolute path of a snapshot file or of a member's data directory.
         package var file: String?
-        /// Of a snapshot file. It may hold a secret: only its beginning is for people.
+        /// The URL of a snapshot file. It may contain a secret, so never show it in full.
         package var url: String?
-        /// The moment to go back to; nil with `revision`: as far as what is named goes.
+        /// The point in time to restore to. If this and `revision` are nil, the source is restored
+        /// in full.
         package var time: Timestamp?
         package var revision: Int64?
-        /// True: users and roles may be those of an earlier time than the rest.
+        /// Whether the restored users and roles may be older than the keys.
         package var allowsOldUsers: Bool?
-        /// For the rewind of a user's keys. A cluster's restore follows `Healing.leases`.
+        /// Used when rewinding a user's keys. A cluster restore follows `Healing.leases` instead.
         package var revokesLeases: Bool?
 
         package init() {}
@@ -50,7 +51,7 @@ extension ClusterSpec {
 }
 
 extension ClusterSpec.Backup {
-    /// Exactly one of them is there where there are backups.
+    /// A backup store. At most one field is set.
     package struct Store: Hashable, Sendable {
         /// An absolute path.
         package var folder: String?
@@ -150,33 +151,33 @@ extension ClusterSpec.Backup {
         }
     }
 
-    /// What backups and restores are measured against.
+    /// The recovery point and recovery time objectives.
     package struct Objectives: Hashable, Sendable {
-        /// How old the newest backup may be; zero: as the schedule says.
+        /// The maximum age of the newest backup; zero to rely on the schedule alone.
         package var rpo = Duration.zero
-        /// How long a restore may take; zero: any time.
+        /// The maximum duration of a restore; zero for no limit.
         package var rto = Duration.zero
 
         package init() {}
     }
 
-    /// The delta log: every change, as it happens.
+    /// Continuous backup of every change to the delta log.
     package struct Continuous: Hashable, Sendable {
         package var isEnabled = false
-        /// After so much time, or so many bytes, what has changed goes to the store.
+        /// Buffered changes are flushed to the store after this interval, or on reaching
+        /// `flushSize`.
         package var flushInterval = Duration.seconds(10)
         package var flushSize = Quantity(bytes: 8 << 20)
 
         package init() {}
     }
 
-    /// Which backups stay.
     package struct Retention: Hashable, Sendable {
         package enum Policy: String, CaseIterable, Hashable, Sendable {
             /// One for each of the last 24 hours, 7 days and 4 weeks.
             case exponential = "Exponential"
             case keepLast = "KeepLast"
-            /// Every one of the last `window`.
+            /// Keeps every backup taken within `window`.
             case window = "Window"
         }
 

@@ -11,7 +11,7 @@ extension ClusterSpec {
 
         package var labels: [String: String] = [:]
         package var annotations: [String: String] = [:]
-        /// Of the member container.
+        /// The member container's resources.
         package var resources: FieldTree?
         package var nodeSelector: [String: String] = [:]
         package var tolerations: [FieldTree] = []
@@ -20,10 +20,10 @@ extension ClusterSpec {
         package var priorityClassName: String?
         /// Each is `{name: SECRET}`, as in a Pod.
         package var imagePullSecrets: [FieldTree] = []
-        /// Of the Pod, not of its container.
+        /// The Pod-level security context.
         package var securityContext: FieldTree?
         package var containerSecurityContext: FieldTree?
-        /// Nil to let the kind of storage decide.
+        /// Nil defaults to Required, or to Preferred with ephemeral storage.
         package var antiAffinity: AntiAffinity?
         package var env: [FieldTree] = []
         package var envFrom: [FieldTree] = []
@@ -52,7 +52,7 @@ extension ClusterSpec {
     }
 }
 
-/// Stored as `spec.pod` is written, so that an absent field decodes to its default.
+/// Encoded in the format of `spec.pod`, so that an absent field decodes to its default.
 extension ClusterSpec.Pod: Codable {
     package init(from decoder: any Decoder) throws {
         let tree = try FieldTree(from: decoder)

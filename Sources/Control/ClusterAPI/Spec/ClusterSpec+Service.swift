@@ -1,5 +1,5 @@
 extension ClusterSpec {
-    /// The Service for clients. An unset field is left to Kubernetes, or to whoever edits it.
+    /// The client Service. The operator does not manage fields that are unset here.
     package struct Service: Hashable, Sendable {
         package var type: String?
         package var port: Int64?

@@ -1,5 +1,5 @@
 extension ClusterSpec {
-    /// The places in a spec that hold a store.
+    /// The spec fields that hold a backup store.
     package enum StoreSlot: String, CaseIterable, Hashable, Sendable {
         case primary
         case secondary
@@ -19,7 +19,7 @@ extension ClusterSpec {
         }
     }
 
-    /// The store as it is declared: the standby's is empty where it defaults to the first.
+    /// The store as declared. A standby store that defaults to `spec.backup.store` is empty.
     package subscript(store slot: StoreSlot) -> Backup.Store {
         get {
             switch slot {

@@ -17,17 +17,17 @@ extension ClusterSpec {
             package init() {}
         }
 
-        /// A place that holds `tls.crt`, `tls.key` and `ca.crt`.
+        /// A Secret or directory that holds `tls.crt`, `tls.key` and `ca.crt`.
         package struct Source: Hashable, Sendable, Codable {
-            /// On Kubernetes.
+            /// Used on Kubernetes.
             package var secretName: String?
-            /// The Secret with the CA, if that is another one.
+            /// The Secret that holds the CA, if it is separate.
             package var caSecretName: String?
-            /// The Secrets' keys, where they are not the usual ones.
+            /// Overrides for the standard Secret keys.
             package var certificateKey: String?
             package var privateKeyKey: String?
             package var caKey: String?
-            /// On one machine: an absolute path.
+            /// An absolute path, used outside Kubernetes.
             package var directory: String?
 
             package init(secretName: String? = nil, directory: String? = nil) {
@@ -60,7 +60,7 @@ extension ClusterSpec {
         package var caGracePeriod = Duration.seconds(7 * 86_400)
         /// False lets a rotation drop the old CA while clients still depend on it.
         package var waitForClients: Bool?
-        /// Further keys of the Secret `<cluster>-client`, each with the key that it copies.
+        /// Additional keys for the Secret `<cluster>-client`, mapped to the keys that they copy.
         package var secretKeyAliases: [String: String]?
         /// True to keep the client CA's key and root's certificate in the Secret `<cluster>-admin`.
         package var adminSecret: Bool?

@@ -1,5 +1,5 @@
 extension ClusterSpec {
-    /// Where the Pod that runs backups and restores differs from a member's.
+    /// Overrides of the member Pod settings for the Pod that runs backups and restores.
     package struct WorkPod: Hashable, Sendable {
         package var labels: [String: String] = [:]
         package var annotations: [String: String] = [:]
@@ -25,7 +25,7 @@ extension ClusterSpec {
             let names = env.map { $0["name"]?.value }
             pod.env = pod.env.filter { !names.contains($0["name"]?.value) } + env
             pod.envFrom += envFrom
-            // These work together, as a node pool's label and its taint do.
+            // Override these as a set, because a node pool's label and taint belong together.
             if !nodeSelector.isEmpty || !tolerations.isEmpty || affinity != nil {
                 pod.nodeSelector = nodeSelector
                 pod.tolerations = tolerations

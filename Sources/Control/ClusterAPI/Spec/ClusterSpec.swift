@@ -1,8 +1,8 @@
-/// The wanted state of a cluster: every field of `spec` that this version acts on.
+/// The desired state of a cluster.
 ///
-/// The defaults are those of the schema (`EtcdCluster.schema`); a test holds the two together.
+/// The defaults must match those of `EtcdCluster.schema`, which a test checks.
 package struct ClusterSpec: Hashable, Sendable {
-    /// Voting members wanted, 0 to 9; 0 keeps the data and runs nothing.
+    /// The desired number of voters, 0 to 9. Zero stops the members and keeps their data.
     package var replicas = 3
     package var engine = Engine.embedded(compatibility: nil)
     @Shared package var storage = Storage()
@@ -19,82 +19,82 @@ package struct ClusterSpec: Hashable, Sendable {
     package var networkPolicy = NetworkPolicy()
     package var hasDisruptionBudget = true
     package var zoneSpread = ZoneSpread.preferred
-    /// The members' image; nil for the operator's, as of their creation or last restart.
+    /// The members' image. Nil uses the operator's image at the time a member was created or last
+    /// restarted.
     package var image: String?
     /// Nil for `cluster.local`.
     package var clusterDomain: String?
-    /// Of every object that the operator creates for the cluster.
+    /// Applied to every object that the operator creates for the cluster.
     package var commonLabels: [String: String] = [:]
     package var commonAnnotations: [String: String] = [:]
     @Shared package var backup = Backup()
-    /// What the cluster is to be put back to, once; nil: nothing.
+    /// A one-time restore request.
     @Shared package var restore: Restore?
     @Shared package var standby: Standby?
-    /// True: the operator observes and reports, and changes nothing.
+    /// If true, the operator observes and reports but changes nothing.
     package var paused = false
-    /// The client URL of a member of a cluster that runs already, and becomes this one.
+    /// The client URL of a member of the running cluster to adopt.
     package var adopt: String?
     /// The other fields of `spec.adopt`.
     package var adoption = Adoption()
-    /// Any text; another one asks for a restart of every member.
+    /// Changing this value triggers a rolling restart.
     package var restartedAt: String?
     package var deletionPolicy = DeletionPolicy.retain
 
     package init() {}
 
-    /// What runs as a member.
+    /// The etcd implementation that members run.
     package enum Engine: Hashable, Sendable {
-        /// The `etcd-member` of this package, announcing itself as this minor version of etcd.
-        /// Nil leaves that to the operator, which fills it in when it accepts the spec.
+        /// This package's `etcd-member`, which reports `compatibility` as its minor version. If
+        /// that is nil, the operator fills it in when it accepts the spec.
         case embedded(compatibility: String?)
-        /// An upstream etcd at this absolute path, or of this name in PATH. It must be of
-        /// `version`, `3.5.1` or any of `3.5`, if that is not nil. On Kubernetes it comes from
-        /// `image`, and `binary` is empty.
+        /// Upstream etcd. `binary` is an absolute path or a name in PATH, and must match `version`
+        /// (such as `3.5.1` or `3.5`) if that is set. On Kubernetes, etcd comes from `image` and
+        /// `binary` is empty.
         case etcd(version: String?, binary: String, image: String? = nil)
     }
 
     package struct Storage: Hashable, Sendable {
-        /// How large a member's database may grow before it accepts no more writes.
+        /// The backend quota, beyond which a member rejects writes.
         package var quota = Quantity(bytes: 8 << 30)
-        /// Absolute paths of folders that members are spread over; none: the state directory.
+        /// Absolute directories to spread the members across; empty for the state directory.
         package var paths: [String] = []
         /// The size of each PersistentVolumeClaim; nil to leave it to the operator.
         package var size: Quantity?
         /// The size up to which the operator expands a PersistentVolumeClaim by itself.
         package var maxSize: Quantity?
-        /// Data is kept in an emptyDir, and so ends with its Pod.
+        /// Data is kept in an emptyDir, and is lost with its Pod.
         package var isEphemeral = false
-        /// The StorageClass of a new PersistentVolumeClaim; nil: the default class.
+        /// The StorageClass of new PersistentVolumeClaims; nil for the default class.
         package var storageClassName: String?
 
         package init() {}
     }
 
-    /// How members behave; each becomes a flag of the member.
+    /// Settings that are passed to the members as flags.
     package struct Settings: Hashable, Sendable {
         package var heartbeatInterval = Duration.milliseconds(100)
         package var electionTimeout = Duration.milliseconds(1000)
-        /// Heartbeats that fit into an election timeout at least.
+        /// The minimum number of heartbeats per election timeout.
         package static let leastBeats = 5
-        /// Applied entries between two snapshots of the log.
+        /// The number of applied entries between Raft snapshots.
         package var snapshotCount: Int64 = 10_000
         package var maxRequestBytes = Quantity(bytes: 1_572_864)
         package var autoCompaction = AutoCompaction()
         /// The prefixes whose writes members log; "" stands for all keys.
         package var writeLogPrefixes: [String] = []
-        /// Further flags, by name without dashes, sorted by name.
+        /// Additional flags, sorted by name. Names have no leading dashes.
         package var extraArgs: [Argument] = []
 
         package init() {}
     }
 
-    /// When members drop old history without anybody asking for it.
     package struct AutoCompaction: Hashable, Sendable {
         package enum Mode: String, CaseIterable, Hashable, Sendable {
             case disabled = "Disabled"
-            /// What is older than `retention` is dropped.
+            /// Compacts revisions older than `retention`.
             case periodic = "Periodic"
-            /// All but the last `revisions` are dropped.
+            /// Compacts all but the last `revisions`.
             case revision = "Revision"
         }
 
@@ -117,7 +117,7 @@ package struct ClusterSpec: Hashable, Sendable {
 
     /// Where members listen.
     package struct Network: Hashable, Sendable {
-        /// An IP address or host name of this machine, as `NetworkAddress` spells it.
+        /// An IP address or host name of this machine, normalized by `NetworkAddress`.
         package var address: String
         /// The first port of the cluster's block; 0 lets the operator pick one once and keep it.
         package var basePort: Int
@@ -141,32 +141,32 @@ package struct ClusterSpec: Hashable, Sendable {
         /// Whether the operator enables or disables authentication; nil to leave it as it is.
         package var enabled: Bool?
         package var rootPassword = RootPassword()
-        /// A file with the name and password of a user who may do everything; nil: it is nobody.
+        /// A file with the name and password of a root user; nil if none is configured.
         package var credentialsFile: String?
         /// On Kubernetes, in place of `credentialsFile`.
         package var credentialsSecretRef: Backup.SecretRef?
-        /// True: restored data that has authentication enabled may be served without it.
+        /// Whether restored data that had authentication enabled may be served without it.
         package var allowsUnauthenticated: Bool?
 
         package init() {}
 
-        /// The spec names the user that the operator logs in as.
+        /// Whether the spec names the user that the operator logs in as.
         package var hasCredentials: Bool { credentialsFile != nil || credentialsSecretRef != nil }
     }
 
-    /// When the operator does something about a member that does not serve.
+    /// Timeouts and policies for repairing failed members.
     package struct Healing: Hashable, Sendable {
         /// How long a member must fail its health checks before it is reported as unhealthy, and
         /// restarted once while the others serve.
         package var unhealthyAfter = Duration.seconds(60)
-        /// How long a member must have failed before another takes its place.
+        /// How long a member must be failing before it is replaced.
         package var replaceAfter = Duration.seconds(300)
-        /// How long a learner may take to catch up before it is given up.
+        /// How long a learner may take to catch up before it is replaced.
         package var learnerTimeout = Duration.seconds(600)
         /// How long a Pod may wait for a node, or for its volume to leave another one.
         package var nodeTimeout = Duration.seconds(600)
         package var quorumLoss = QuorumLoss()
-        /// The same for the data of all members, in whose place the newest backup is put.
+        /// The policy for restoring the newest backup when all members have lost their data.
         package var dataLoss = QuorumLoss()
         /// Nil for the default that the cluster was created with.
         package var leases: LeasePolicy?
@@ -180,24 +180,24 @@ package struct ClusterSpec: Hashable, Sendable {
         case keep = "Keep"
     }
 
-    /// What happens when the data of a majority is lost for good.
+    /// The policy for when a majority of members have permanently lost their data.
     package struct QuorumLoss: Hashable, Sendable {
         package enum Policy: String, CaseIterable, Hashable, Sendable {
-            /// The cluster is built anew from the survivor with the newest data.
+            /// The operator rebuilds the cluster from the survivor with the newest data.
             case automatic = "Automatic"
-            /// The same, when a user says so.
+            /// The operator rebuilds the cluster only when a user requests it.
             case manual = "Manual"
             case never = "Never"
         }
 
         package var policy = Policy.automatic
-        /// How long the majority must have been lost before.
+        /// How long the loss must last before automatic recovery starts.
         package var after = Duration.seconds(120)
 
         package init() {}
     }
 
-    /// What is done now and then, though nothing has failed.
+    /// Periodic maintenance.
     package struct Maintenance: Hashable, Sendable {
         package var defragment = Defragment()
         /// How often the members' hashes are compared; zero for never.
@@ -206,10 +206,10 @@ package struct ClusterSpec: Hashable, Sendable {
         package init() {}
     }
 
-    /// How members get another version of etcd, or another place on the network.
+    /// The policy for changing the members' etcd version or network address.
     package struct Upgrade: Hashable, Sendable {
         package enum BackupFirst: String, CaseIterable, Hashable, Sendable {
-            /// Nothing begins before there is a backup that was taken after the edit.
+            /// The rollout waits for a backup taken after the edit.
             case required = "Required"
             case never = "Never"
         }
@@ -219,14 +219,14 @@ package struct ClusterSpec: Hashable, Sendable {
         package init() {}
     }
 
-    /// When a member's database is written anew without its holes. Both thresholds must be
-    /// exceeded: each write costs the member a moment, and pays only if it frees much.
+    /// When members are defragmented. Both thresholds must be exceeded, because defragmentation
+    /// blocks the member and pays off only if it frees a lot of space.
     package struct Defragment: Hashable, Sendable {
         /// Nil for never.
         package var schedule: Schedule?
-        /// Bytes of the file that hold nothing.
+        /// The threshold for unused bytes in the database file.
         package var freeSpaceAbove = Quantity(bytes: 200 << 20)
-        /// Their share of the file, from 0 to 1.
+        /// The threshold for the unused fraction of the file, from 0 to 1.
         package var ratioAbove = 0.45
 
         package init() {}
@@ -237,9 +237,9 @@ package struct ClusterSpec: Hashable, Sendable {
         case required = "Required"
     }
 
-    /// What the disappearance of the spec means.
+    /// What happens to the cluster when its spec is deleted.
     package enum DeletionPolicy: String, CaseIterable, Hashable, Sendable {
-        /// Stop managing; members run on and their data stays.
+        /// Stop managing the cluster. Its members keep running and keep their data.
         case retain = "Retain"
         /// Stop the members and move their data to the trash, after a delay.
         case delete = "Delete"

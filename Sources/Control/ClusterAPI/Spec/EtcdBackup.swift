@@ -1,4 +1,4 @@
-/// A backup that somebody asks for: it is taken once, as soon as the cluster serves.
+/// A request for a one-time backup, taken as soon as the cluster is available.
 package struct EtcdBackup: Resource {
     package static let kind = "EtcdBackup"
     package static let plural = "etcdbackups"
@@ -12,7 +12,7 @@ package struct EtcdBackup: Resource {
 
     package struct Status: Hashable, Sendable, Codable {
         package enum Phase: String, CaseIterable, Hashable, Sendable, Codable {
-            /// It was not taken yet; `message` says why.
+            /// Not taken yet; `message` gives the reason.
             case pending = "Pending"
             case taken = "Taken"
         }
@@ -23,11 +23,11 @@ package struct EtcdBackup: Resource {
         package var backup: String?
         package var time: Timestamp?
         package var revision: Int64?
-        /// Bytes that it takes in the store.
+        /// The size in the store, in bytes.
         package var size: Int64?
-        /// Set while it cannot be taken, for a cause that may need a person.
+        /// Set while the backup is blocked by a problem that may need manual intervention.
         package var reason: String?
-        /// These two are set on Kubernetes, for tools that wait for the backup.
+        /// This and `conditions` are set on Kubernetes, for tools that wait for the backup.
         package var observedGeneration: Int64?
         package var conditions: [Condition]?
 
@@ -45,7 +45,7 @@ package struct EtcdBackup: Resource {
         self.metadata = metadata
     }
 
-    /// Whose backup it is.
+    /// The cluster to back up.
     package var cluster: ClusterName {
         ClusterName(namespace: metadata.namespace, name: spec.cluster)
     }

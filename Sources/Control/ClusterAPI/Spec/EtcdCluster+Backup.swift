@@ -291,7 +291,7 @@ extension EtcdCluster {
             )
         ) { subject in
             let targets = ["time", "revision"].filter { subject.has("spec.restore.to.\($0)") }
-            // What is left of braces when `restore` goes back to something else.
+            // Editing the spec for a different restore can leave an empty `to: {}` behind.
             if targets.isEmpty { return nil }
             if targets.count != 1 { return "set either time or revision, not both" }
             return subject.has("spec.restore.from.backup")
@@ -346,7 +346,7 @@ extension EtcdCluster {
 }
 
 extension Optional where Wrapped: Hashable {
-    /// What is there, or this in its place: a group comes to be with its first field.
+    /// The wrapped value or a default, so that setting a group's first field creates the group.
     subscript(or new: Wrapped) -> Wrapped {
         get { self ?? new }
         set { self = newValue }
@@ -354,7 +354,7 @@ extension Optional where Wrapped: Hashable {
 }
 
 extension String {
-    /// A text that must be there in the end; nil while it is empty.
+    /// Presents the empty string as nil, for a required field that is not set yet.
     var orNil: String? {
         get { isEmpty ? nil : self }
         set { self = newValue ?? "" }

@@ -1,4 +1,4 @@
-/// The fields that shape all of a cluster's objects on Kubernetes, and its volumes.
+/// The spec fields that apply to all of a cluster's Kubernetes objects, and to its volumes.
 extension EtcdCluster {
     /// Where a member's Pod and the work Pod mount their volume.
     package static let podVolumePath = "/var/lib/etcd"

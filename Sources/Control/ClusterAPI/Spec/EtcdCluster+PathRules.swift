@@ -1,5 +1,5 @@
 extension ClusterSpec {
-    /// Every path in the spec, by the field that holds it.
+    /// Every file path in the spec, keyed by field.
     package var pathsByField: [String: [String]] {
         var paths: [String: [String]] = ["spec.storage.paths": storage.paths]
         func add(_ field: String, _ path: String?) { paths[field] = path.map { [$0] } ?? [] }
@@ -25,7 +25,7 @@ extension ClusterSpec {
 }
 
 extension EtcdCluster {
-    /// Only warnings, because each of these is also a valid relative path.
+    /// These are only warnings, because each suspicious path is also a valid relative path.
     static let pathRules: [SpecRule<EtcdCluster>] = ClusterSpec().pathsByField.keys.sorted()
         .map { pathRule(for: $0) }
 

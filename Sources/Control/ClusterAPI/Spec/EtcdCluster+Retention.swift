@@ -1,4 +1,4 @@
-/// The retention of the first store and of the second.
+/// The retention fields of the primary and secondary stores.
 extension EtcdCluster {
     static func retentionFields(isSecondary: Bool) -> [SchemaField<EtcdCluster>] {
         let path = retentionPath(isSecondary: isSecondary)
@@ -28,8 +28,8 @@ extension EtcdCluster {
         ]
     }
 
-    /// Other values of keepLast and window add to any policy. A stored spec cannot tell a default
-    /// from a field that was left out.
+    /// Warns only about default values, which a stored spec cannot tell from omitted fields. Other
+    /// values of keepLast and window add to any policy.
     static func retentionRules(isSecondary: Bool) -> [SpecRule<EtcdCluster>] {
         let path = retentionPath(isSecondary: isSecondary)
         let policy = "\(path).policy"

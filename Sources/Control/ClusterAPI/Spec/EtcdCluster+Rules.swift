@@ -1,5 +1,5 @@
 extension EtcdCluster {
-    /// What must hold between fields, and what is worth a warning.
+    /// All cross-field rules and warnings.
     static let rules: [SpecRule<EtcdCluster>] = [
         engineRules, securityRules, timingRules, backupRules, restoreRules, targetRules, advice,
         pathRules, ignoredFieldRules, objectRules, serviceRules, adoptionRules,
@@ -74,7 +74,7 @@ extension EtcdCluster {
         .error(
             "spec.settings.electionTimeout",
             and: "spec.settings.heartbeatInterval",
-            // The language adds durations and does not multiply them.
+            // CEL can add durations but not multiply them.
             cel: CELRule(
                 at: "spec.settings",
                 """

@@ -5,9 +5,9 @@ package enum RuntimeKind: String, CaseIterable, Hashable, Sendable {
 }
 
 extension EtcdCluster {
-    /// The errors that keep a valid spec from running on this runtime.
+    /// The errors that prevent a valid spec from running on this runtime.
     ///
-    /// Values are compared, not presence, because an API server writes every default.
+    /// Checks values instead of presence, because the API server fills in every default.
     ///
     /// - Parameter source: The tree that the cluster was decoded from, for line numbers.
     package func problems(on runtime: RuntimeKind, source: FieldTree? = nil) -> [SpecProblem] {
@@ -58,7 +58,7 @@ extension EtcdCluster {
         func machineOnly(_ path: String, _ advice: String) {
             refusals.append(FieldRefusal(path, "does not apply on Kubernetes; \(advice)"))
         }
-        // The schema's limit on the length leaves room for every suffix.
+        // The schema already limits the name's length to allow for every suffix.
         if metadata.name.first?.isLetter != true {
             let message = "must start with a letter, because it names a Service; rename the cluster"
             refusals.append(FieldRefusal("metadata.name", message))
@@ -79,7 +79,7 @@ extension EtcdCluster {
         refusals += reservedMetadata + reservedVariables + reservedSecrets
         if let image = spec.image { refusals += FieldRefusal.invalidImage(image, at: "spec.image") }
         for (path, advice) in backupFilePaths { machineOnly(path, advice) }
-        // No other cluster's store or Secrets are ever used.
+        // On Kubernetes, a restore never uses another cluster's store or Secrets.
         if spec.restore?.cluster != nil, !spec.backup.store.isThere {
             let message = "requires spec.backup.store; set it to the store that holds the backup"
             refusals.append(FieldRefusal("spec.restore.from.cluster", message))

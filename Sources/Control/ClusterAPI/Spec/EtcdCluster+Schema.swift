@@ -1,5 +1,4 @@
 extension EtcdCluster {
-    /// As far as this version acts on it.
     package static let schema = Schema<EtcdCluster>(
         summary: "EtcdCluster describes the desired and observed state of an etcd cluster.",
         groups: allGroups,
@@ -101,7 +100,7 @@ extension EtcdCluster {
             ),
         ]
 
-    /// The longest name for which `<name>-<ordinal>` still is one DNS label.
+    /// The longest name for which `<name>-<ordinal>` fits in a DNS label.
     private static let maxNameLength = 52
 
     private static let specFields: [SchemaField<EtcdCluster>] = [
@@ -391,9 +390,9 @@ extension EtcdCluster {
     ]
 }
 
-/// The engine's alternatives as separate fields. Reading gives nil for the fields of the other
-/// engine, and writing those does nothing: the rules of `spec.engine` refuse them. `type` comes
-/// first in the schema, so that the right alternative is there when its fields are written.
+/// Exposes the engine enum as separate fields. The other engine's fields read as nil and ignore
+/// writes; the `spec.engine` rules reject them. `type` comes first in the schema, so the right case
+/// is selected before its fields are written.
 extension ClusterSpec {
     fileprivate var engineType: String? {
         get {
@@ -403,7 +402,7 @@ extension ClusterSpec {
             }
         }
         set {
-            // What is so already keeps its defaults.
+            // Keep the existing defaults if the type is unchanged.
             guard newValue != engineType else { return }
             engine = newValue == "etcd" ? .etcd(version: nil, binary: "") : ClusterSpec().engine
         }

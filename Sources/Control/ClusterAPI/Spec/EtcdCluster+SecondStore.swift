@@ -72,8 +72,8 @@ extension EtcdCluster {
             },
         ]
 
-    /// Two stores in one place would each prune the other's backups. The API server compares the
-    /// fields as they are written; the operator also ignores redundant slashes.
+    /// Rejects two stores at one location, which would prune each other's backups. The API server
+    /// compares the fields literally; the operator also ignores redundant slashes.
     private static func differs(
         _ kind: String,
         in fields: [String],
@@ -110,7 +110,7 @@ extension EtcdCluster {
 }
 
 extension SpecRule.Subject where Kind == EtcdCluster {
-    /// Whether the text names a kind of store there, even one with errors of its own.
+    /// Whether the manifest configures a store in `slot`, even an invalid one.
     func hasStore(_ slot: ClusterSpec.StoreSlot) -> Bool {
         StoreSchema.kinds.contains { has("\(slot.path).\($0)") }
     }

@@ -1,7 +1,7 @@
 /// The fields of `spec.tls`, and those of `spec.auth` that make the operator manage users.
 ///
-/// All are left out of a stored spec while they have their default, so that a spec without them is
-/// stored as releases without them stored it.
+/// They are omitted from a stored spec while at their defaults, so that a spec that does not use
+/// them is stored exactly as older releases stored it.
 extension EtcdCluster {
     private typealias Role = ClusterSpec.TLS.Provided.Role
 
@@ -180,7 +180,7 @@ extension EtcdCluster {
         return paths
     }
 
-    /// The fields that are set and name a machine's files, each with advice.
+    /// The fields that are set and name local files, each with advice for Kubernetes.
     var securityFilePaths: [(path: String, advice: String)] {
         var found: [(path: String, advice: String)] = []
         if spec.auth.credentialsFile != nil {

@@ -109,7 +109,7 @@ extension EtcdCluster {
         return "\(Self.openAccessWarning) \(place) can read and modify all data; \(plaintextRemedy)"
     }
 
-    /// How that warning begins.
+    /// The prefix of `plaintextWarning`.
     package static let openAccessWarning =
         "without TLS and authentication, any client that can reach"
 

@@ -35,7 +35,7 @@ extension EtcdCluster {
         return FieldTree(.map(fields))
     }
 
-    /// Drops the defaults, which would each be warned about as a field set to no effect.
+    /// Drops fields that have their default value, which would trigger "has no effect" warnings.
     private static func withoutDefaults(_ tree: FieldTree, at path: FieldPath) -> FieldTree {
         guard case .map(let fields) = tree.value, schema.group(path) != nil else { return tree }
         var kept: [FieldTree.Field] = []

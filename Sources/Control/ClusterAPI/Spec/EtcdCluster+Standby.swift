@@ -1,4 +1,3 @@
-/// `spec.standby`.
 extension EtcdCluster {
     static let standbyKeysPath = "spec.standby.encryption.keySecretRef"
     private static let standbyStore = StoreSchema(slot: .standby)

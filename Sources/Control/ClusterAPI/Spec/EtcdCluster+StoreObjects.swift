@@ -69,7 +69,8 @@ extension EtcdCluster {
         return paths
     }
 
-    /// The backup and restore fields that are set and name a machine's files, each with advice.
+    /// The backup and restore fields that are set and name local files, each with advice for
+    /// Kubernetes.
     var backupFilePaths: [(path: String, advice: String)] {
         let backup = spec.backup
         var found: [(path: String, advice: String)] = []

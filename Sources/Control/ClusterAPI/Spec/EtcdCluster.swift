@@ -1,4 +1,4 @@
-/// What a user asks for, and what the operator reports about it.
+/// The `EtcdCluster` resource: a cluster's desired and observed state.
 package struct EtcdCluster: Resource {
     package static let kind = "EtcdCluster"
     package static let plural = "etcdclusters"
@@ -7,7 +7,7 @@ package struct EtcdCluster: Resource {
 
     package var metadata: Metadata
     @Shared package var spec: ClusterSpec
-    /// Nil until the operator has looked at the cluster once.
+    /// Nil until the first reconcile.
     @Shared package var status: ClusterStatus?
 
     package init(metadata: Metadata, spec: ClusterSpec, status: ClusterStatus? = nil) {
@@ -33,8 +33,8 @@ package struct EtcdCluster: Resource {
         spec.engine = .etcd(version: version, binary: change(binary))
     }
 
-    /// The same declaration as the next text of a resource that is known: what the operator writes
-    /// is that one's, so that the two are equal where nothing was edited.
+    /// A copy with the operator-managed fields of `old`, so that the two are equal if nothing was
+    /// edited.
     package func succeeding(_ old: EtcdCluster) -> EtcdCluster {
         var next = self
         next.metadata.generation = old.metadata.generation
@@ -44,7 +44,7 @@ package struct EtcdCluster: Resource {
     }
 }
 
-/// The name of a cluster among all clusters: unique together, as in Kubernetes.
+/// A cluster's namespace and name, which together are unique.
 package struct ClusterName: Hashable, Comparable, Sendable, CustomStringConvertible {
     package static let defaultNamespace = "default"
 
@@ -56,10 +56,9 @@ package struct ClusterName: Hashable, Comparable, Sendable, CustomStringConverti
         self.name = name
     }
 
-    /// `namespace/name`.
     package var description: String { "\(namespace)/\(name)" }
 
-    /// As a command line takes it: `name`, and `-n namespace` where that is needed.
+    /// The command-line arguments that select the cluster: `name`, plus `-n namespace` if needed.
     package var argument: String {
         namespace == ClusterName.defaultNamespace ? name : "\(name) -n \(namespace)"
     }
@@ -69,7 +68,7 @@ package struct ClusterName: Hashable, Comparable, Sendable, CustomStringConverti
     }
 }
 
-/// Who a cluster is, apart from what it should be like.
+/// A resource's object metadata.
 package struct Metadata: Hashable, Sendable {
     package var name: String
     package var namespace: String
@@ -77,7 +76,7 @@ package struct Metadata: Hashable, Sendable {
     package var annotations: [String: String]
     /// Counts the accepted versions of the spec; the operator sets it, starting with 1.
     package var generation: Int64
-    /// Tells apart two clusters that had the same name one after the other; the operator sets it.
+    /// Distinguishes clusters that reuse a name. Set by the operator.
     package var uid: String
 
     package init(
@@ -98,8 +97,8 @@ package struct Metadata: Hashable, Sendable {
 
     package var clusterName: ClusterName { ClusterName(namespace: namespace, name: name) }
 
-    /// The generation that users know this spec by. An API server also counts rejected edits, and
-    /// starts over for a resource that is applied again, so this can differ from `generation`.
+    /// The generation shown to users. It can differ from `generation`, because the API server also
+    /// counts rejected edits and starts over when a resource is recreated.
     package var shownGeneration: Int64 {
         get { annotations[Self.shownGenerationKey].flatMap { Int64($0) } ?? generation }
         set { annotations[Self.shownGenerationKey] = String(newValue) }

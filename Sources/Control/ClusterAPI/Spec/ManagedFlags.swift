@@ -1,6 +1,6 @@
-/// The flags of a member that are the operator's own, so that `extraArgs` may not name them.
+/// The member flags that the operator manages, which `extraArgs` may not set.
 package struct ManagedFlags {
-    /// The field that sets a flag.
+    /// Maps each flag to the spec field that sets it.
     private static let fields: [String: String] = [
         "auto-compaction-mode": "spec.settings.autoCompaction.mode",
         "auto-compaction-retention": "spec.settings.autoCompaction",
@@ -13,7 +13,7 @@ package struct ManagedFlags {
         "write-log-prefixes": "spec.settings.writeLog.prefixes",
     ]
 
-    /// Flags that would change who a member is, where it is, or how the operator finds it.
+    /// Flags that would change a member's identity or location, or how the operator finds it.
     private static let identity: Set<String> = [
         "advertise-client-urls", "config-file", "data-dir", "discovery", "discovery-srv",
         "force-new-cluster", "initial-advertise-peer-urls", "initial-cluster",
@@ -21,7 +21,7 @@ package struct ManagedFlags {
         "listen-client-urls", "listen-peer-urls", "log-outputs", "name", "wal-dir",
     ]
 
-    /// Flags whose use needs support by the operator, which would else lose its members.
+    /// Flags that the operator does not support, and that could make it lose members.
     private static let unsupported: Set<String> = ["strict-reconfig-check"]
 
     /// Flags that follow from `spec.tls`, or that would lock the operator out.
@@ -33,7 +33,6 @@ package struct ManagedFlags {
 
     private static let identityPrefix = "discovery-"
 
-    /// The rule of `extraArgs`.
     static let rule = EntryRule(
         cel: { place in
             let names = identity.union(fields.keys).union(unsupported).union(tls).sorted()
@@ -47,7 +46,7 @@ package struct ManagedFlags {
         judge: { name, _ in refusal(of: name) }
     )
 
-    /// Why a flag is refused; nil when it may be given.
+    /// Why a flag is rejected; nil if it is allowed.
     static func refusal(of name: String) -> String? {
         if let field = fields[name] { return "managed by the operator; use \(field) instead" }
         if tls.contains(name) { return "managed by the operator; use spec.tls instead" }

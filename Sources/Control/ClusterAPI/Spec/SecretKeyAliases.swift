@@ -1,7 +1,7 @@
 extension SchemaField {
-    /// Further keys of a Secret, each with the usual key that it copies.
+    /// A map of additional Secret keys to the standard keys that they copy.
     ///
-    /// - Parameter keys: The usual keys, which stay as they are.
+    /// - Parameter keys: The standard keys, which cannot be overridden.
     static func secretKeyAliases(
         _ path: String,
         _ place: any Place<[String: String]?>,

@@ -1,4 +1,4 @@
-/// The groups and fields of a store, at one of the places in a spec that hold one.
+/// The schema groups and fields of the backup store in one `StoreSlot`.
 struct StoreSchema: Sendable {
     typealias Field = SchemaField<EtcdCluster>
     typealias Service = ClusterSpec.Backup.Service
@@ -12,7 +12,7 @@ struct StoreSchema: Sendable {
 
     func path(of service: Service) -> String { "\(path).\(service.rawValue)" }
 
-    /// The groups below the store's own.
+    /// The store's subgroups.
     var groups: [FieldGroup] {
         let summaries: KeyValuePairs<String, String> = [
             "file": "Stores backups in a directory, ideally on another disk or a network file "

@@ -1,21 +1,21 @@
-/// A changed spec of a cluster that runs, and what is known of the cluster: a spec that is right in
-/// itself may still ask for what cannot be reached from here.
+/// A spec change to a running cluster, with the observed state needed to validate it. A valid spec
+/// may still be unreachable from the current state.
 package struct Transition: Hashable, Sendable {
     package var old: ClusterSpec
     package var new: ClusterSpec
-    /// What the members say that they are; those that have never served say nothing.
+    /// The versions that the members report. Members that have never served are omitted.
     package var running: [EtcdVersion]
-    /// What the engine's program is now; nil where it is not looked at, since members go on with
-    /// the copy that they have.
+    /// The engine binary as now installed. Nil if it was not checked, because the members keep
+    /// their current copy.
     package var program: Program?
-    /// The size of the largest database, in bytes; nil when nobody knows.
+    /// The size of the largest database, in bytes; nil if unknown.
     package var dbSize: Int64?
     /// Whether a rollout will follow, which can lower the cluster version first.
     package var allowsDowngrade = false
 
     package enum Program: Hashable, Sendable {
         case version(EtcdVersion)
-        /// Why it cannot be run, or what it is.
+        /// The reason why the binary cannot be used.
         case unusable(String)
     }
 
@@ -43,26 +43,26 @@ extension ClusterSpec {
         return EtcdVersion(compatibility: compatibility)
     }
 
-    /// Members that get this spec after the other also get the engine's program as it is by then.
-    /// In all other cases they keep the copy that they have (safety rule 35).
+    /// Whether moving from `other` to this spec gives members the currently installed binary.
+    /// Otherwise they keep their own copy, so that a restart never upgrades a member by accident.
     package func renewsProgram(of other: ClusterSpec) -> Bool {
         if engine != other.engine || restartedAt != other.restartedAt { return true }
         if image != other.image { return true }
-        // An older `etcd-member` refuses the TLS flags, and an older agent beside an etcd image
-        // takes no certificates. Both directions count, so that reverting the edit also reverts
-        // the program.
+        // An older `etcd-member` rejects the TLS flags, and an older agent next to an etcd image
+        // accepts no certificates. Both directions count, so that reverting the edit also reverts
+        // the binary.
         if case .etcd(_, _, nil) = engine { return false }
         return tls.isEnabled != other.tls.isEnabled
     }
 }
 
-/// An edit that a running cluster refuses, though the spec itself is right.
+/// A rule that rejects an edit of a running cluster even though the new spec is valid.
 package struct TransitionRule: Sendable {
     /// The field or group that is at fault.
     package let path: FieldPath
-    /// When it is refused, to follow that word.
+    /// The condition, phrased to follow the word "Refused".
     package let summary: String
-    /// The problem, with what to do; nil when there is none.
+    /// Returns the error message, or nil if the edit is allowed.
     let judge: @Sendable (Transition) -> String?
 
     init(_ path: String, _ summary: String, judge: @escaping @Sendable (Transition) -> String?) {
@@ -73,8 +73,7 @@ package struct TransitionRule: Sendable {
 }
 
 extension Schema {
-    /// What keeps a running cluster from getting a changed spec, in the order of the fields; empty
-    /// when it may have it.
+    /// The errors that prevent a running cluster from accepting a spec change, in field order.
     package func problems(of transition: Transition) -> [SpecProblem] {
         transitions.compactMap { rule in
             rule.judge(transition).map {
@@ -90,7 +89,7 @@ extension Schema {
 }
 
 extension EtcdCluster {
-    /// The one table of it, which whoever plans, explains or documents reads.
+    /// The transition rules, shared by the planner, `explain` and the documentation.
     static let transitions: [TransitionRule] = [
         TransitionRule(
             "spec.engine",
@@ -154,7 +153,7 @@ extension EtcdCluster {
 }
 
 extension ClusterSpec {
-    /// Why a program of this version is not the one that the spec asks for; nil when it is.
+    /// The error if the binary's version does not match the spec; nil if it does.
     package func hindrance(of found: EtcdVersion) -> String? {
         guard case .etcd(let wanted?, let binary, _) = engine, !found.isMeant(by: wanted) else {
             return nil

@@ -1,9 +1,8 @@
-/// Which versions of etcd go together in a cluster, and so which it can be moved to while it
-/// serves.
+/// The etcd versions that can coexist in a cluster, and so the possible rolling upgrades.
 ///
-/// A cluster has the minor version of its oldest member. That goes up when the last of the old ones
-/// has left, and down only through the Downgrade API. Members of the next minor version may join,
-/// and no others (etcd's upgrade guides; safety rule 21).
+/// The cluster version is the minor version of the oldest member. It rises when the last older
+/// member leaves, and falls only through the Downgrade API. Members may be at most one minor
+/// version ahead of it, as etcd's upgrade guides require.
 enum VersionTable {
     /// The release that every member must have reached before an upgrade to a minor version.
     private static let prerequisites: [String: EtcdVersion] = [
@@ -12,10 +11,10 @@ enum VersionTable {
         // Required by etcd's upgrade guide for 3.7.
         "3.7": EtcdVersion(3, 6, 11),
     ]
-    /// What `etcd-member` speaks with.
+    /// The oldest etcd that `etcd-member` can have as a peer.
     private static let leastPeer = EtcdVersion(3, 5)
 
-    /// Why members of these versions take none of that one among them; nil when they do.
+    /// Why a member of version `new` cannot join members of the `running` versions; nil if it can.
     static func hindrance(
         from running: [EtcdVersion],
         to new: EtcdVersion,
@@ -42,7 +41,8 @@ enum VersionTable {
         return nil
     }
 
-    /// Why the cluster version cannot be lowered by one minor version; nil if it can, or need not.
+    /// Why the cluster cannot be downgraded by one minor version; nil if it can, or if this is no
+    /// downgrade.
     static func downgradeProblem(to new: EtcdVersion, in transition: Transition) -> String? {
         guard let oldest = transition.running.min(), oldest.isNext(after: new) else { return nil }
         let refusal = "cannot downgrade the cluster from etcd \(oldest.line) to \(new.line)"

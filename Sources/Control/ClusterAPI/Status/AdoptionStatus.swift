@@ -1,11 +1,11 @@
-/// How far the adoption of a StatefulSet has come.
+/// The progress of a StatefulSet's adoption.
 package struct AdoptionStatus: Hashable, Sendable, Codable {
     package enum Stage: String, CaseIterable, Hashable, Sendable, Codable {
         /// New members join, and the StatefulSet's objects are unchanged.
         case joining = "Joining"
         /// Clients' Services and DNS names move to the new members.
         case switching = "Switching"
-        /// The original members leave. From here on, there is no way back.
+        /// The original members are removed. The adoption can no longer be canceled.
         case retiring = "Retiring"
         case complete = "Complete"
         /// The Services move back, and the new members leave.
@@ -17,7 +17,7 @@ package struct AdoptionStatus: Hashable, Sendable, Codable {
     package var stage: Stage
     /// True once the adoption has stopped for the action `Hold`, and otherwise nil.
     package var onHold: Bool?
-    /// What is left for the user to do.
+    /// The remaining manual steps.
     package var nextSteps: [String]?
 
     package init(statefulSet: String, stage: Stage, onHold: Bool? = nil, nextSteps: [String]?) {

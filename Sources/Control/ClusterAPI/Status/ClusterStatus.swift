@@ -1,24 +1,24 @@
-/// What the operator last saw and intends, for people and scripts.
+/// The observed state of a cluster and the operator's plan.
 ///
-/// It only decides whether a spec edit is refused, and that a refused replacement stays refused.
-/// So a status may be lost or out of date without endangering the cluster.
+/// The operator reads it back only to validate spec edits and to keep a refused replacement
+/// refused, so a lost or stale status cannot endanger the cluster.
 package struct ClusterStatus: Hashable, Sendable, Codable {
-    /// One word for people (`Running`, `Bootstrapping`, ...); programs read the conditions.
+    /// A one-word summary such as `Running`. Automation should use the conditions.
     package var phase: String
-    /// The generation of the spec that this status speaks of.
     package var observedGeneration: Int64 = 0
     package var updated = Timestamp(seconds: 0)
     package var conditions: [Condition] = []
     /// etcd's cluster id as lower-case hexadecimal, nil before bootstrap.
     package var clusterID: String?
-    /// Counts the times this cluster was built anew from a backup or survivor; starts with 1.
+    /// Starts at 1, and increases with each new timeline (a restore, or a recovery from a
+    /// survivor).
     package var incarnation = 1
-    /// The name of the leading member.
+    /// The leader's name.
     package var leader: String?
     package var revision: Int64?
-    /// Bytes of the largest member's database.
+    /// The size of the largest member database, in bytes.
     package var dbSize: Int64?
-    /// The etcd version the cluster agreed on.
+    /// The cluster's etcd version.
     package var version: String?
     package var replicas = 0
     package var readyReplicas = 0
@@ -30,14 +30,14 @@ package struct ClusterStatus: Hashable, Sendable, Codable {
     package var dbSizeText: String?
     /// Client URLs, in the order of the members.
     package var endpoints: [String] = []
-    /// In the order of their ordinals.
+    /// Sorted by ordinal.
     package var members: [MemberStatus] = []
     package var plan: PlanStatus?
-    /// Nil where the spec names no store.
+    /// Nil without a backup store.
     @Shared package var backup: BackupStatus?
-    /// The last restore; nil where there was none.
+    /// The most recent restore, if any.
     @Shared package var restore: RestoreStatus?
-    /// Those that were begun, newest first; nil where there was none.
+    /// The restores that were started, newest first; nil if there are none.
     package var restores: [RestoreStatus]?
     /// The warnings that `validate` gives for the spec; nil if there are none.
     package var warnings: [String]?
@@ -58,13 +58,12 @@ package struct ClusterStatus: Hashable, Sendable, Codable {
         self.phase = phase
     }
 
-    /// The condition of a type, nil when the operator has not judged it yet.
+    /// Nil if the condition has not been evaluated yet.
     package func condition(_ type: Condition.Kind) -> Condition? {
         conditions.first { $0.type == type }
     }
 
-    /// Records a judgement. The transition time moves only when the verdict changes, so that it
-    /// says since when the condition holds, not when it was last looked at.
+    /// Sets a condition. `lastTransitionTime` changes only when the status does.
     package mutating func set(
         _ type: Condition.Kind,
         _ status: Condition.Status,
@@ -89,35 +88,33 @@ package struct ClusterStatus: Hashable, Sendable, Codable {
     }
 }
 
-/// What is known of a cluster's backups.
 package struct BackupStatus: Hashable, Sendable, Codable {
-    /// Where they are.
+    /// The location of the backup store.
     package var store: String
     package var timeline: String?
-    /// How many there are.
+    /// The number of backups.
     package var count: Int
-    /// The newest.
+    /// The name of the newest backup.
     package var last: String?
     package var time: Timestamp?
     package var revision: Int64?
-    /// Bytes that it takes in the store.
+    /// The newest backup's size in the store, in bytes.
     package var size: Int64?
-    /// When the next one is due.
+    /// When the next backup is due.
     package var next: Timestamp?
-    /// What is being done, while something is.
+    /// The operation in progress, if any.
     package var underWay: String?
-    /// Why there is none, or the last try had no success.
+    /// Why there is no backup, or why the last attempt failed.
     package var message: String?
-    /// Nil where changes are not saved between full backups.
+    /// Nil without continuous backup.
     package var log: Log?
-    /// Nil where there is no backup.
+    /// Nil if there is no backup.
     package var recoverable: Recoverable?
-    /// Nil where nobody has made any.
+    /// Nil if no drill has run.
     package var drill: Drill?
     /// Nil without `spec.backup.secondary`. The other fields cover both stores.
     package var secondary: Secondary?
 
-    /// The secondary backup store.
     package struct Secondary: Hashable, Sendable, Codable {
         package var store: String
         package var count = 0
@@ -134,13 +131,13 @@ package struct BackupStatus: Hashable, Sendable, Codable {
         }
     }
 
-    /// The last restore that was made only to see whether there could be one.
+    /// The result of the last restore drill.
     package struct Drill: Hashable, Sendable, Codable {
-        /// When it was begun.
+        /// The start time.
         package var time: Timestamp
         /// What was restored, or why it could not be.
         package var message: String
-        /// How long it took until a member had served what was saved; nil where it failed.
+        /// The time until a temporary member served the restored data; nil if the drill failed.
         package var seconds: Int64?
 
         package init(time: Timestamp, message: String, seconds: Int64?) {
@@ -150,15 +147,15 @@ package struct BackupStatus: Hashable, Sendable, Codable {
         }
     }
 
-    /// What can be gone back to besides full backups.
+    /// The range of revisions that the delta log can restore.
     package struct Log: Hashable, Sendable, Codable {
-        /// Every revision from this one on.
+        /// The first restorable revision.
         package var first: Int64
-        /// To this one.
+        /// The last restorable revision.
         package var revision: Int64
-        /// All that there was at this time is saved.
+        /// All changes up to this time are saved.
         package var time: Timestamp?
-        /// What keeps later changes from being saved.
+        /// Why later changes are not being saved.
         package var message: String?
 
         package init(first: Int64, revision: Int64, time: Timestamp?, message: String?) {
@@ -173,7 +170,7 @@ package struct BackupStatus: Hashable, Sendable, Codable {
     package struct Recoverable: Hashable, Sendable, Codable {
         package struct Point: Hashable, Sendable, Codable {
             package var revision: Int64
-            /// All that there was at this time is saved.
+            /// All changes up to this time are saved.
             package var time: Timestamp
 
             package init(revision: Int64, time: Timestamp) {
@@ -190,7 +187,7 @@ package struct BackupStatus: Hashable, Sendable, Codable {
             self.to = to
         }
 
-        /// Takes note of what was saved after a backup.
+        /// Extends the range with changes saved after a backup.
         package mutating func extend(to revision: Int64, _ time: Timestamp?) {
             to.revision = max(to.revision, revision)
             to.time = max(to.time, time ?? to.time)
@@ -224,31 +221,31 @@ extension BackupStatus.Recoverable: CustomStringConvertible {
     }
 }
 
-/// What became of `spec.restore`.
+/// The status of `spec.restore`.
 package struct RestoreStatus: Hashable, Sendable, Codable {
     package enum Phase: String, CaseIterable, Hashable, Sendable, Codable {
-        /// The backup is fetched; nothing has changed yet.
+        /// The backup is being fetched. The cluster is unchanged so far.
         case preparing = "Preparing"
-        /// The members are stopped, and the cluster is built anew.
+        /// The members are stopped and the cluster is being rebuilt.
         case restoring = "Restoring"
         case done = "Done"
-        /// It was not begun, and the members run on as before.
+        /// The restore failed before it changed anything, and the members keep running.
         case failed = "Failed"
     }
 
     package var id: String
     package var phase: Phase
-    /// Where it came from, or why it failed.
+    /// The source of the restore, or why it failed.
     package var message: String
-    /// Since when.
+    /// When this phase began.
     package var time: Timestamp
-    /// What the cluster went on from.
+    /// The restored revision.
     package var revision: Int64?
-    /// When that was taken: users, roles and passwords are what they were then.
+    /// The point in time of the restored users, roles and passwords.
     package var authAsOf: Timestamp?
     /// Nil if the leases were kept, or not counted.
     package var revokedLeases: Int64?
-    /// How long it took until the cluster served again.
+    /// The time until the cluster was available again.
     package var seconds: Int64?
 
     package init(
@@ -266,7 +263,7 @@ package struct RestoreStatus: Hashable, Sendable, Codable {
     }
 }
 
-/// What the operator will do next and why not sooner.
+/// The operator's next step, and what it is waiting for.
 package struct PlanStatus: Hashable, Sendable, Codable {
     /// The next step, nil when there is nothing to do.
     package var next: String?

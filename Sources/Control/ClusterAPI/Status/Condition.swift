@@ -1,23 +1,23 @@
-/// One judgement about a cluster, as Kubernetes writes them.
+/// A Kubernetes-style status condition.
 package struct Condition: Hashable, Sendable, Codable {
     package enum Kind: String, CaseIterable, Hashable, Sendable, Codable {
-        /// The spec is met: every wanted member serves and nothing is left to do.
+        /// The cluster matches its spec: all desired members serve and no work is pending.
         case ready = "Ready"
         /// Clients can read and write.
         case available = "Available"
         /// The operator is changing something.
         case progressing = "Progressing"
-        /// Something is wrong that the operator has not yet put right, or cannot.
+        /// There is a problem that the operator has not fixed yet, or cannot fix.
         case degraded = "Degraded"
         /// More than half of the voters serve.
         case quorumHealthy = "QuorumHealthy"
-        /// All voters held the same when their data was compared last.
+        /// All voters had the same data at the last hash check.
         case dataConsistent = "DataConsistent"
-        /// The spec is no longer where it was read from.
+        /// The spec has disappeared from its source.
         case specMissing = "SpecMissing"
-        /// The newest backup is young enough, and the store has it whole.
+        /// The newest backup is recent enough, and intact in the store.
         case backupHealthy = "BackupHealthy"
-        /// What can be gone back to was restored and compared.
+        /// The last drill restored the backups and verified the result.
         case restoreDrillPassed = "RestoreDrillPassed"
         /// Present, and false, only while members ignore the authentication in their data.
         case authenticationEnforced = "AuthenticationEnforced"
@@ -37,7 +37,7 @@ package struct Condition: Hashable, Sendable, Codable {
 
     package let type: Kind
     package let status: Status
-    /// One word in CamelCase that programs may compare.
+    /// A machine-readable CamelCase word.
     package let reason: String
     package let message: String
     package let lastTransitionTime: Timestamp

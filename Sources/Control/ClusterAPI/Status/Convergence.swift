@@ -1,26 +1,26 @@
-/// How an edit of a field reaches a cluster that runs.
+/// How an edit of a field is applied to a running cluster.
 package enum Convergence: String, CaseIterable, Hashable, Sendable, Codable {
-    /// The operator goes by it from its next pass on, and no process is touched for it.
+    /// Takes effect at the next reconcile, without restarting any member.
     case live
     /// Members join or leave, one at a time.
     case scaling
-    /// Members are restarted with it, one at a time, the leader last. One that does not come up
-    /// with it goes back to what it had, and the roll-out halts.
+    /// Members are restarted one at a time, the leader last. A member that fails to start is rolled
+    /// back, and the rollout halts.
     case rolling
-    /// Members are replaced, one at a time: another joins with it, and then one of the old leaves.
+    /// Members are replaced one at a time: a new member joins, then an old one leaves.
     case surge
     /// Turning it on or off takes a rolling restart, a surge and another rolling restart.
     case staged
-    /// Only volumes that are created afterwards get it.
+    /// Applies only to volumes created afterwards.
     case newVolumes
-    /// It counts only for a cluster that is not there yet.
+    /// Applies only when the cluster is created.
     case creation
-    /// All members are stopped, and the cluster goes on from something else.
+    /// All members are stopped and the cluster is restored.
     case restore
-    /// It tells one cluster from another.
+    /// The field identifies the cluster, so an edit declares a different one.
     case identity
 
-    /// What an edit does, as the end of a sentence.
+    /// The effect of an edit, as the end of a sentence.
     package var summary: String {
         switch self {
         case .live: "takes effect immediately, without restarting any member"
@@ -45,7 +45,7 @@ package enum Convergence: String, CaseIterable, Hashable, Sendable, Codable {
 }
 
 extension Convergence {
-    /// It is part of how members are launched.
+    /// Whether the field is part of the member configuration.
     package var isOfLaunch: Bool {
         switch self {
         case .rolling, .surge, .staged: true
@@ -55,7 +55,7 @@ extension Convergence {
 }
 
 extension Schema {
-    /// How an edit of this field reaches a cluster that runs; nil where there is no such field.
+    /// How an edit of this field is applied; nil for an unknown field.
     package func convergence(of path: FieldPath) -> Convergence? {
         convergences[path.description]
     }

@@ -1,15 +1,15 @@
 /// What a recovery from a lost majority, or a restore after a total loss, is known to have lost.
 package struct DataLossStatus: Hashable, Sendable, Codable {
-    /// The incarnation that started with the recovered data.
+    /// The number of the timeline that started with the recovered data.
     package var incarnation: Int
-    /// When that incarnation replaced the previous one.
+    /// When that timeline replaced the previous one.
     package var time: Timestamp
     /// The surviving member or the backup that the data came from.
     package var source: String
     /// A lower bound: the operator only samples the revision.
     package var highestRevision: Int64
     package var highestRevisionTime: Timestamp?
-    /// Before the revision was bumped.
+    /// The revision of the recovered data, before the revision bump.
     package var recoveredRevision: Int64
     /// The recovered data has every write that was acknowledged before this time.
     package var recoveredTime: Timestamp?
@@ -41,7 +41,7 @@ package struct DataLossStatus: Hashable, Sendable, Codable {
     /// A lower bound, like `highestRevision`.
     package var lostRevisions: Int64 { highestRevision - recoveredRevision }
 
-    /// The text of the event.
+    /// The event message.
     package var summary: String {
         var text = "recovered revision \(recoveredRevision) (source: \(source))"
         if let recoveredTime {

@@ -221,7 +221,7 @@ extension EtcdCluster {
         .integer("seconds", "Seconds until the cluster was available again."),
     ]
 
-    /// The members that serve and those that are wanted are two columns.
+    /// Ready and desired replicas are separate columns, because a column shows only one field.
     static let columns = [
         PrinterColumn("Ready", "integer", "status.readyReplicas"),
         PrinterColumn("Wanted", "integer", "spec.replicas"),
@@ -236,8 +236,8 @@ extension EtcdCluster {
         PrinterColumn("Age", "date", "metadata.creationTimestamp"),
     ]
 
-    /// The words a text may be. No `enum`: an operator that has learnt a new word must be able to
-    /// write it where the definition is still the old one.
+    /// Lists the possible values in a description. A CRD `enum` would keep a newer operator from
+    /// writing a new value while the old CRD is installed.
     private static func words(_ subject: String, _ words: [String]) -> String {
         "\(subject). One of \(words.joined(separator: ", "))."
     }

@@ -1,21 +1,21 @@
-/// Something worth telling that happened to a cluster.
+/// An event in a cluster's history, modeled on Kubernetes events.
 package struct Event: Hashable, Sendable, Codable {
     package enum Kind: String, CaseIterable, Hashable, Sendable, Codable {
         case normal = "Normal"
         case warning = "Warning"
     }
 
-    /// When it happened last.
+    /// The time of the latest occurrence.
     package var time: Timestamp
     /// The cluster, as `namespace/name`; empty for a spec file that names no cluster.
     package let cluster: String
     package let type: Kind
-    /// One word in CamelCase that programs may compare.
+    /// A machine-readable CamelCase word.
     package let reason: String
     package let message: String
-    /// How often the same thing has happened in a row.
+    /// The number of consecutive occurrences.
     package var count: Int
-    /// When it happened first, if it did more than once.
+    /// The time of the first occurrence; nil if there was only one.
     package var firstTime: Timestamp?
 
     package init(
@@ -34,13 +34,13 @@ package struct Event: Hashable, Sendable, Codable {
         self.count = count
     }
 
-    /// The same once more, as one that counts both.
+    /// Counts this event as a repeat of `earlier`.
     package mutating func follow(_ earlier: Event) {
         count = earlier.count + 1
         firstTime = earlier.firstTime ?? earlier.time
     }
 
-    /// True when the other event tells the same, so that it may be counted instead of repeated.
+    /// Whether the events are identical apart from time and count, so that they can be merged.
     package func repeats(_ other: Event) -> Bool {
         cluster == other.cluster && type == other.type && reason == other.reason
             && message == other.message

@@ -1,17 +1,17 @@
-/// One member as the operator last saw it.
+/// A member's last observed state.
 package struct MemberStatus: Hashable, Sendable, Codable {
     package enum Role: String, CaseIterable, Hashable, Sendable, Codable {
         case leader = "Leader"
         case follower = "Follower"
         case learner = "Learner"
-        /// It is not known: the member has not answered.
+        /// The member has not responded.
         case unknown = "Unknown"
     }
 
     package enum Health: String, CaseIterable, Hashable, Sendable, Codable {
         case healthy = "Healthy"
         case starting = "Starting"
-        /// It served before, and has not done so for less than `healing.unhealthyAfter`.
+        /// The member has stopped serving, less than `healing.unhealthyAfter` ago.
         case notServing = "NotServing"
         case unhealthy = "Unhealthy"
         case stopped = "Stopped"
@@ -23,9 +23,9 @@ package struct MemberStatus: Hashable, Sendable, Codable {
     package var id: String?
     package var role: Role = .unknown
     package var health: Health = .unknown
-    /// Why the health is what it is; empty when there is nothing to say.
+    /// The reason for `health`; may be empty.
     package var message = ""
-    /// When `health` took its present value.
+    /// When `health` last changed.
     package var since: Timestamp
     package var version: String?
     package var dbSize: Int64?
@@ -38,7 +38,7 @@ package struct MemberStatus: Hashable, Sendable, Codable {
     package var processID: Int32?
     package var clientURL: String
     package var peerURL: String
-    /// Of its node, on Kubernetes.
+    /// The zone of its node, on Kubernetes.
     package var zone: String?
 
     package init(

@@ -1,18 +1,17 @@
-/// One field of what the operator reports. The values themselves are `ClusterStatus`, which is
-/// plain data; this says what they mean, for `explain` and for an API server. A test holds the two
-/// together.
+/// Describes a status field for `explain` and the CRD. A test checks these descriptions against
+/// `ClusterStatus`.
 package struct StatusField: Sendable {
     package enum Kind: Hashable, Sendable {
         case boolean
         case integer
         case text
         case choice([String])
-        /// A moment, as RFC 3339.
+        /// An RFC 3339 timestamp.
         case time
         case texts
         /// A group of fields.
         case object
-        /// A list of groups that differ in one field; their fields stand below this one's path.
+        /// A list of objects, identified by `key`. Their fields are children of this field's path.
         case list(key: String)
 
         /// For `explain`.
@@ -28,7 +27,7 @@ package struct StatusField: Sendable {
         }
     }
 
-    /// Only the field's name, until `status(_:_:)` has put it below its groups.
+    /// Holds only the field's name until `status(_:_:)` computes the full path.
     package private(set) var path: FieldPath
     package let kind: Kind
     package let summary: String
@@ -65,7 +64,6 @@ package struct StatusField: Sendable {
     }
 }
 
-/// One constructor for each kind.
 extension StatusField {
     static func boolean(_ name: String, _ summary: String) -> Self { Self(name, .boolean, summary) }
     static func integer(_ name: String, _ summary: String) -> Self { Self(name, .integer, summary) }

@@ -1,6 +1,6 @@
 /// The state of a cluster's certificates.
 package struct TLSStatus: Hashable, Sendable, Codable {
-    /// The source of the certificates in use, which outlasts the spec's while TLS is turned off.
+    /// The source of the certificates in use. It lags the spec while TLS is being turned off.
     package var mode: ClusterSpec.TLS.Mode
     /// The earliest expiry among the certificates in use.
     package var expiresAt: Timestamp?
@@ -35,7 +35,7 @@ package struct TLSStatus: Hashable, Sendable, Codable {
     ]
 }
 
-/// The clients of one name whose certificate will stop working.
+/// The clients that share a certificate name, and whose certificate will stop working.
 package struct OutdatedClient: Hashable, Sendable, Codable {
     package enum Reason: String, CaseIterable, Hashable, Sendable, Codable {
         case oldCA = "OldCA"

@@ -1,4 +1,4 @@
-/// A range of keys, as etcd's requests and permissions have it.
+/// A key range, as used in etcd's requests and permissions.
 package struct KeySpan: Hashable, Sendable, Codable, Comparable {
     package let start: [UInt8]
     /// Exclusive; nil for all keys from `start` on.
@@ -68,7 +68,7 @@ package struct Permission: Hashable, Sendable {
         self.access = access
     }
 
-    /// As etcd stores the permission.
+    /// The key and range end that etcd stores.
     package var bounds: (key: [UInt8], rangeEnd: [UInt8]) {
         switch keys {
         case .prefix(let prefix): (Array(prefix.utf8), KeySpan(prefix: Array(prefix.utf8)).rangeEnd)
@@ -174,7 +174,7 @@ extension Permission {
     }
 }
 
-/// In the form that it has in a spec.
+/// Uses the same format as the spec.
 extension Permission: Codable {
     package init(from decoder: any Decoder) throws {
         self = try Self.entry(try FieldTree(from: decoder)) {

@@ -18,7 +18,7 @@ package struct UserResource: Resource {
         package var secretName: String?
         package var secretLabels: [String: String] = [:]
         package var secretAnnotations: [String: String] = [:]
-        /// Further keys of the Secret, each with the key that it copies.
+        /// Additional keys for the Secret, mapped to the keys that they copy.
         package var secretKeyAliases: [String: String]?
         package var softLimit: Quantity?
         /// Only its ID, backup, time, revision and `revokesLeases` are ever set.

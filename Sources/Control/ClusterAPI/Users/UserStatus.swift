@@ -1,4 +1,4 @@
-/// What the operator reports of an EtcdUser.
+/// The status of an EtcdUser.
 package struct UserStatus: Hashable, Sendable, Codable {
     /// The current keys and values that the user may write.
     package struct Usage: Hashable, Sendable, Codable {

@@ -1,13 +1,13 @@
-/// A day of the Gregorian calendar, and which day since 1970 it is.
+/// A Gregorian date, convertible to and from days since 1970.
 ///
-/// Years are counted from March, so that the leap day is the last of its year; 400 years are
-/// always 146,097 days.
+/// The arithmetic starts each year in March, so that the leap day comes last. 400 years are always
+/// 146,097 days.
 struct CivilDate: Hashable {
     let year: Int64
     let month: Int64
     let day: Int64
 
-    /// Nil when there is no such day.
+    /// Nil for an invalid date.
     init?(year: Int64, month: Int64, day: Int64) {
         guard (1...12).contains(month), day >= 1,
             day <= CivilDate.days(inMonth: month, of: year)
@@ -50,7 +50,7 @@ struct CivilDate: Hashable {
 }
 
 extension Int64 {
-    /// Division that rounds down also below zero.
+    /// Division that rounds toward negative infinity.
     init(floorDividing value: Int64, by divisor: Int64) {
         let quotient = value / divisor
         self = value % divisor < 0 ? quotient - 1 : quotient

@@ -1,12 +1,12 @@
-/// A decimal number at the front of a text, kept exactly: digits, and how many follow the point.
+/// An exact decimal number parsed from the start of a string.
 struct Decimal: Hashable {
     let isNegative: Bool
     let digits: UInt64
     let fractionDigits: Int
-    /// What follows the number.
+    /// The text after the number.
     let rest: Substring
 
-    /// Nil when the text does not start with a number, or with one of more than 19 digits.
+    /// Nil if the text does not start with a number, or the number has more than 19 digits.
     init?(prefixOf text: String) {
         var rest = text[...]
         isNegative = rest.first == "-"

@@ -10,8 +10,7 @@ package struct EtcdVersion: Hashable, Comparable, Sendable, CustomStringConverti
         self.patch = patch
     }
 
-    /// Reads `3.5.1`, whatever a build of somebody's own adds to it (`3.6.0-rc.1`); nil when it is
-    /// no version.
+    /// Parses `3.5.1`, ignoring any suffix, as in `3.6.0-rc.1`. Nil if the text is not a version.
     package init?(_ text: some StringProtocol) {
         let release = text.prefix { $0 != "-" && $0 != "+" }
         let numbers = release.split(separator: ".", omittingEmptySubsequences: false)
@@ -26,13 +25,14 @@ package struct EtcdVersion: Hashable, Comparable, Sendable, CustomStringConverti
         (left.major, left.minor, left.patch) < (right.major, right.minor, right.patch)
     }
 
-    /// The minor version, `3.5`: what the members of a cluster agree on.
+    /// The minor version, such as `3.5`.
     package var line: String { "\(major).\(minor)" }
 
-    /// It is what a text asks for: the release `3.5.1`, or any of `3.5`.
+    /// Whether this version matches `text`, which is a release (`3.5.1`) or a minor version
+    /// (`3.5`).
     package func isMeant(by text: String) -> Bool { "\(self).".hasPrefix(text + ".") }
 
-    /// The minor version right after the other's.
+    /// Whether this minor version directly follows that of `other`.
     func isNext(after other: EtcdVersion) -> Bool {
         major == other.major && minor == other.minor + 1
     }
@@ -45,7 +45,7 @@ package struct EtcdVersion: Hashable, Comparable, Sendable, CustomStringConverti
 extension EtcdVersion {
     /// The releases that `etcd-member` can announce, oldest first.
     package static let embedded = [oldestEmbedded, EtcdVersion(3, 6, 14), newestEmbedded]
-    /// Every release of `etcd-member` knows it, and announces it by default.
+    /// Every release of `etcd-member` supports this version, and reports it by default.
     package static let oldestEmbedded = EtcdVersion(3, 5, 33)
     package static let newestEmbedded = EtcdVersion(3, 7, 1)
 

@@ -1,13 +1,13 @@
 /// A host that members can listen on and advertise: an IPv4 or IPv6 address, or a host name.
 package struct NetworkAddress: Hashable, Sendable {
-    /// In lower case and without brackets, and IPv6 as RFC 5952 writes it, so that another spelling
-    /// of the same address replaces no member.
+    /// The canonical form (lower case, no brackets, IPv6 per RFC 5952), so that respelling an
+    /// address does not replace any member.
     package let text: String
     package let isName: Bool
 
     static let expectation = "an IP address or host name of this machine, such as 127.0.0.1 or ::1"
 
-    /// For the CRD. Of an IPv6 address it checks only the characters.
+    /// The pattern for the CRD. For IPv6 it checks only the characters.
     static let pattern: String = {
         let byte = "(25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])"
         let ipv4 = "(22[0-3]|2[01][0-9]|1[0-9][0-9]|[1-9][0-9]?)(\\.\(byte)){3}"

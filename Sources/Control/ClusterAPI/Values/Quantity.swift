@@ -11,7 +11,7 @@ package struct Quantity: Hashable, Comparable, Sendable {
 
     package static func < (left: Quantity, right: Quantity) -> Bool { left.bytes < right.bytes }
 
-    /// From small to large; of two suffixes for the same text length the later is preferred.
+    /// In ascending order. When two suffixes give equally short text, the later one is preferred.
     private static let units: [(suffix: String, bytes: Int64)] = [
         ("", 1), ("k", 1000), ("Ki", 1 << 10), ("M", 1_000_000), ("Mi", 1 << 20),
         ("G", 1_000_000_000), ("Gi", 1 << 30), ("T", 1_000_000_000_000), ("Ti", 1 << 40),
@@ -58,7 +58,7 @@ package struct Quantity: Hashable, Comparable, Sendable {
             + "or \(number)\(decimal) for powers of 1000"
     }
 
-    /// The power of ten of `e9` or `E-3`; nil for anything else, also for the suffix `E`.
+    /// The exponent of `e9` or `E-3`; nil for anything else, including the suffix `E`.
     private static func exponent(_ text: Substring) -> Int? {
         guard let first = text.first, first == "e" || first == "E" else { return nil }
         let digits = text.dropFirst()
@@ -68,7 +68,7 @@ package struct Quantity: Hashable, Comparable, Sendable {
 }
 
 extension Quantity: CustomStringConvertible {
-    /// The shortest exact text, at most three digits after the point.
+    /// The shortest exact text, with at most three decimal places.
     package var description: String {
         var best = String(bytes)
         for unit in Quantity.units.dropFirst() {
@@ -83,7 +83,7 @@ extension Quantity: CustomStringConvertible {
         let whole = bytes / unit.bytes
         guard whole != 0 else { return nil }
         let remainder = (bytes % unit.bytes).magnitude
-        // remainder / unit as thousandths must come out even.
+        // The fraction must be a whole number of thousandths.
         let (high, low) = remainder.multipliedFullWidth(by: 1000)
         let divided = UInt64(unit.bytes).dividingFullWidth((high, low))
         guard divided.remainder == 0 else { return nil }

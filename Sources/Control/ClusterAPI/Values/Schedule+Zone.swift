@@ -1,11 +1,10 @@
 extension Schedule {
-    /// The first time after a moment by clocks that are put forward and back.
+    /// The first run after `moment`, in a time zone with daylight saving time.
     ///
-    /// As in cron: what falls into an hour that is left out comes right after it, and of an hour
-    /// that comes twice the first one counts. A schedule for every hour takes them as they come.
+    /// As in cron, a run in a skipped hour happens right after that hour, and a run in a repeated
+    /// hour happens only the first time. Hourly schedules run in every hour that actually occurs.
     ///
-    /// - Parameter offset: How many seconds the clocks are ahead of UTC, at a moment in seconds
-    ///   since 1970.
+    /// - Parameter offset: The UTC offset in seconds at a given Unix time.
     package func next(after moment: Timestamp, offset: (Int64) -> Int64) -> Timestamp? {
         guard case .calendar(let fields) = timing else { return next(after: moment) }
         let isHourly = fields.isHourly
@@ -23,13 +22,13 @@ extension Schedule {
                 start = time
                 continue
             }
-            // The clocks are changed in between.
+            // The UTC offset changes before the next run.
             let change = Schedule.change(between: start, and: time, offset)
             let later = offset(change)
             if later > present, local < change + later, !isHourly {
                 return Timestamp(seconds: change)
             }
-            // An hour that comes twice is over for whoever counts it once.
+            // Skip the repeated hour, unless the schedule is hourly.
             let from = change + (isHourly ? later : max(present, later))
             let next = next(after: Timestamp(seconds: from - 60))
             return next.map { Timestamp(seconds: $0.seconds - later) }
@@ -49,13 +48,13 @@ extension Schedule {
         return due <= end
     }
 
-    /// The clocks have shown this time before, less than a day ago.
+    /// Whether this local time already occurred within the last day, because the clocks went back.
     private func hasComeBefore(_ local: Int64, at time: Int64, _ offset: (Int64) -> Int64) -> Bool {
         let before = offset(time - 86_400)
         return before > offset(time) && offset(local - before) == before
     }
 
-    /// The first second of another offset, where there is one more or less than at the start.
+    /// Finds by binary search the first second at which the offset differs from that at `start`.
     private static func change(
         between start: Int64,
         and end: Int64,

@@ -14,7 +14,7 @@
 /// are restricted, either suffices; a field is restricted unless it has a `*` of its own in its
 /// list (`*/2` restricts, as for a CronJob of Kubernetes).
 package struct Schedule: Hashable, Sendable {
-    /// As it was written.
+    /// The source text.
     package let text: String
     /// The zone of a `CRON_TZ=` or `TZ=` prefix.
     package let timeZone: String?
@@ -31,7 +31,7 @@ package struct Schedule: Hashable, Sendable {
             + "\"@every 6h\", or one of \(names)"
     }()
 
-    /// Reads a schedule; the error says which part is wrong, and what it takes.
+    /// Parses a schedule. The error names the invalid part and what it accepts.
     package init(parsing text: String) throws(ValueError) {
         var words = text.split(whereSeparator: \.isWhitespace)
         var zone: String?
@@ -70,7 +70,7 @@ package struct Schedule: Hashable, Sendable {
         ValueError(expected: expectation, hint: "; \(reason)")
     }
 
-    /// The first time after a moment, in UTC; nil when there is none, as for February 30.
+    /// The first run after `moment`, in UTC; nil if there is none, as for February 30.
     package func next(after moment: Timestamp) -> Timestamp? {
         switch timing {
         case .calendar(let fields): return fields.next(after: moment)
@@ -88,9 +88,9 @@ struct CronFields: Hashable, Sendable {
     private let days: UInt64
     private let months: UInt64
     private let weekdays: UInt64
-    /// Whether the day of the month, or that of the week, is enough by itself.
+    /// Whether a match of either the day of the month or the weekday is enough.
     private let isEitherDay: Bool
-    /// Every hour counts, whatever it is called.
+    /// Whether the hour field is unrestricted.
     let isHourly: Bool
 
     init(_ parts: [Substring]) throws(ValueError) {
@@ -118,11 +118,11 @@ struct CronFields: Hashable, Sendable {
         isHourly = !fields[1].isRestricted
     }
 
-    /// Two leap days may be eight years apart; a day that has not come after nine never will.
+    /// The number of days to search. Leap days can be eight years apart, so nine years cover every
+    /// possible date.
     private static let horizon: Int64 = 9 * 366
 
-    /// The first time after a moment, a whole minute, by clocks that show UTC; nil when there is
-    /// none, as for February 30.
+    /// The first run after `moment`, in UTC; nil if there is none, as for February 30.
     func next(after moment: Timestamp) -> Timestamp? {
         let minute = Int64(floorDividing: moment.seconds, by: 60) + 1
         let today = Int64(floorDividing: minute, by: 1440)
@@ -147,7 +147,7 @@ struct CronFields: Hashable, Sendable {
         return isEitherDay ? isDay || isWeekday : isDay && isWeekday
     }
 
-    /// The first of the schedule's minutes of a day that is not before `earliest`.
+    /// The first scheduled minute of the day at or after `earliest`.
     private func firstMinute(from earliest: Int64) -> Int64? {
         var minute = earliest % 60
         for hour in earliest / 60..<24 {
@@ -168,7 +168,7 @@ extension UInt64 {
     fileprivate func contains(_ bit: Int64) -> Bool { self >> UInt64(bit) & 1 == 1 }
 }
 
-/// One of a schedule's five fields: what it takes, and the values a text of it means.
+/// The syntax and parser of one of the five cron fields.
 struct ScheduleField {
     struct Values {
         /// One bit for each value.
@@ -182,7 +182,7 @@ struct ScheduleField {
 
     let name: String
     let range: ClosedRange<Int>
-    /// For values from `range.lowerBound`.
+    /// The names of the values, starting at `range.lowerBound`.
     let words: [String]
 
     static let all = [

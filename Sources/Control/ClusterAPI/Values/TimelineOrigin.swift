@@ -1,4 +1,4 @@
-/// One history of a cluster. Each restore, recovery and promotion begins another.
+/// Identifies one timeline of a cluster. Each restore, recovery and promotion starts a new one.
 package struct TimelineID: Hashable, Sendable, Comparable, CustomStringConvertible {
     package let uid: String
     package let incarnation: Int
@@ -39,13 +39,13 @@ extension TimelineID: Codable {
 }
 
 extension [TimelineID] {
-    /// The last timeline of each cluster, which stands for its earlier ones.
+    /// The latest timeline of each cluster, which represents its earlier ones too.
     package var lastOfEach: [TimelineID] {
         Dictionary(map { ($0.uid, $0) }) { Swift.max($0, $1) }.values.sorted()
     }
 }
 
-/// How far a timeline had been saved when a person chose another in its place.
+/// The last saved revision of a timeline when a user chose another timeline to replace it.
 package struct TimelineEnd: Hashable, Sendable, Codable {
     package var timeline: TimelineID
     package var revision: Int64
@@ -55,7 +55,7 @@ package struct TimelineEnd: Hashable, Sendable, Codable {
     }
 }
 
-/// Why a timeline began, and with which data. It never changes.
+/// Why a timeline began, and with which data. Immutable once written.
 package struct TimelineOrigin: Hashable, Sendable, Codable {
     /// Earlier releases cannot read a manifest with a cause that they do not know.
     package enum Cause: String, Hashable, Sendable, Codable {
@@ -73,7 +73,7 @@ package struct TimelineOrigin: Hashable, Sendable, Codable {
         /// As `namespace/name`.
         package var cluster: String
         package var timeline: TimelineID
-        /// The full backup that the revision was reached from.
+        /// The full backup from which the revision was restored.
         package var backup: String?
         package var revision: Int64
 
@@ -92,24 +92,25 @@ package struct TimelineOrigin: Hashable, Sendable, Codable {
     package var restore: String?
     /// Nil for data from a file or URL.
     package var parent: Parent?
-    /// True for a recovery whose survivor held exactly what the parent has saved at that revision.
+    /// True for a recovery whose survivor had exactly the data that the parent timeline saved at
+    /// that revision.
     package var matchesParent: Bool?
-    /// The last revision of the data that it began with.
+    /// The last revision of the initial data.
     package var dataRevision: Int64 = 0
     /// The revision that its first member started at. The delta log continues from here.
     package var firstRevision: Int64 = 0
-    /// True if it began without the leases of that data, and without their keys.
+    /// True if the initial data's leases were revoked, which deleted their keys.
     package var revokesLeases: Bool?
     /// The timelines of other clusters that this cluster's data has come from.
     package var ancestors: [TimelineID] = []
-    /// The timelines of other clusters whose place this cluster has taken.
+    /// The timelines of other clusters that this cluster has replaced.
     package var replaces: [TimelineID] = []
-    /// How far those were saved at that time; nil if unknown.
+    /// The last saved revisions of `replaces` at that time; nil if unknown.
     package var replacedAt: [TimelineEnd]?
-    /// Earlier incarnations of this cluster that it does not continue, because its machine was
-    /// reverted to before them.
+    /// Earlier timelines of this cluster that this one does not continue, because the machine was
+    /// reverted to a state before them.
     package var skipped: [Int]?
-    /// The IDs of the restores that must not run again (safety rule 1, restore once).
+    /// The IDs of completed restores. Each ID may run only once.
     package var restores: [String] = []
 
     package init(_ timeline: TimelineID, _ cause: Cause, began: Timestamp) {
@@ -118,10 +119,11 @@ package struct TimelineOrigin: Hashable, Sendable, Codable {
         self.began = began
     }
 
-    /// Its first data can be fetched again, so it needs no backup of its own to be restored.
+    /// Whether the initial data can be fetched again, so that the timeline is restorable without a
+    /// backup of its own.
     package var isRepeatable: Bool { cause != .empty && cause != .recovery }
 
-    /// It began with data, so its delta log starts ahead of its first backup.
+    /// Whether the timeline began with data, so that its delta log starts before its first backup.
     package var isRebuild: Bool { cause != .empty }
 
     /// Such as `restore undo-1 from revision 12 of 1f2e-1`.

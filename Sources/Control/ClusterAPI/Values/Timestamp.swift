@@ -1,8 +1,8 @@
-/// A moment on the wall clock, printed and read as RFC 3339 in UTC: `2026-11-22T10:15:00.25Z`.
+/// A wall-clock time, formatted as RFC 3339 in UTC: `2026-11-22T10:15:00.25Z`.
 package struct Timestamp: Hashable, Comparable, Sendable {
     /// Since 1970-01-01T00:00:00Z.
     package let seconds: Int64
-    /// 0 ..< 1,000,000,000, counted forward from `seconds` also before 1970.
+    /// In 0 ..< 1,000,000,000. Always added to `seconds`, even before 1970.
     package let nanoseconds: Int32
 
     package init(seconds: Int64, nanoseconds: Int32 = 0) {
@@ -29,7 +29,7 @@ package struct Timestamp: Hashable, Comparable, Sendable {
         (left.seconds, left.nanoseconds) < (right.seconds, right.nanoseconds)
     }
 
-    /// The moment a duration later; stays at the last representable second when there is none.
+    /// Adds a duration, saturating on overflow.
     package func advanced(by duration: Duration) -> Timestamp {
         let (wholeSeconds, attoseconds) = duration.components
         let nanos = Int64(nanoseconds) + attoseconds / 1_000_000_000
@@ -40,7 +40,7 @@ package struct Timestamp: Hashable, Comparable, Sendable {
         return Timestamp(seconds: total, nanoseconds: Int32(nanos - carry * 1_000_000_000))
     }
 
-    /// How long after `earlier` this moment is; negative when it is before.
+    /// The time since `earlier`; negative if that is in fact later.
     package func since(_ earlier: Timestamp) -> Duration {
         .seconds(seconds) - .seconds(earlier.seconds)
             + .nanoseconds(Int64(nanoseconds) - Int64(earlier.nanoseconds))
@@ -63,8 +63,8 @@ extension Timestamp: CustomStringConvertible {
         return text + "Z"
     }
 
-    /// Reads RFC 3339 with any offset, and at most nine digits after the point. Nil when the text
-    /// is not a moment: wrong form, no such day, no such hour. A leap second is not accepted.
+    /// Parses RFC 3339 with any offset and up to nine fractional digits. Nil for a malformed text,
+    /// an invalid date or time, or a leap second.
     package init?(_ text: String) {
         var reader = DigitReader(text)
         guard let year = reader.number(digits: 4), reader.take("-"),
@@ -115,7 +115,7 @@ private func padded(_ number: Int64, _ width: Int) -> String {
     return (number < 0 ? "-" : "") + zeros + digits
 }
 
-/// Takes fixed runs of digits off the front of a text.
+/// A scanner for the fields of an RFC 3339 timestamp.
 private struct DigitReader {
     private var rest: Substring.UTF8View
 
@@ -140,7 +140,7 @@ private struct DigitReader {
         return value
     }
 
-    /// The nanoseconds that one to nine digits after the point stand for.
+    /// Reads one to nine fractional digits as nanoseconds.
     mutating func fraction() -> Int64? {
         var value: Int64 = 0
         var count = 0

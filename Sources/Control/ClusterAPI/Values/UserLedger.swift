@@ -1,5 +1,5 @@
-/// The users that a cluster's operator manages or has deleted, without their secrets. It is in the
-/// record and in the backup store, so that no rebuild brings back access that was taken away.
+/// The users that the operator manages or has deleted, without their secrets. It is kept in both
+/// the cluster record and the backup store, so that a rebuild never restores revoked access.
 package struct UserLedger: Hashable, Sendable, Codable {
     package struct Entry: Hashable, Sendable, Codable {
         /// As last declared; nil if unknown.
@@ -9,7 +9,7 @@ package struct UserLedger: Hashable, Sendable, Codable {
             self.permissions = permissions
         }
 
-        /// About as many bytes as the record spends on it.
+        /// The approximate size of this entry in the record, in bytes.
         fileprivate var size: Int {
             (permissions ?? []).reduce(0) { $0 + $1.label.utf8.count + 96 }
         }
@@ -19,14 +19,14 @@ package struct UserLedger: Hashable, Sendable, Codable {
     package static let maxDeleted = 2000
     private static let maxPermissionBytes = 200 << 10
 
-    /// By username.
+    /// Keyed by username.
     package private(set) var users: [String: Entry] = [:]
     /// Oldest first.
     package private(set) var deleted: [String] = []
 
     package init() {}
 
-    /// For users that are only known to be managed.
+    /// Creates entries for managed users whose permissions are unknown.
     package init(names: [String]) {
         for name in names { users[name] = Entry() }
     }
@@ -45,7 +45,7 @@ package struct UserLedger: Hashable, Sendable, Codable {
         for name in names where users.removeValue(forKey: name) != nil { deleted.append(name) }
     }
 
-    /// Adds what an earlier ledger has of the names that this one lacks.
+    /// Adds the entries of `earlier` for names that this ledger lacks.
     package func inheriting(_ earlier: UserLedger?) -> UserLedger {
         guard var merged = earlier?.without(names) else { return self }
         merged.users.merge(users) { _, own in own }
@@ -60,7 +60,8 @@ package struct UserLedger: Hashable, Sendable, Codable {
         return rest
     }
 
-    /// Without the oldest deletions and the longest lists of permissions, if there are too many.
+    /// The ledger trimmed to its limits, by dropping the oldest deletions and the longest
+    /// permission lists.
     package var bounded: UserLedger {
         var ledger = self
         ledger.deleted = deleted.suffix(Self.maxDeleted)

@@ -1,8 +1,8 @@
-/// Why a text is not the value it should be.
+/// A failure to parse a value.
 package struct ValueError: Error, Hashable, Sendable, CustomStringConvertible {
-    /// What was expected, ready to follow the word "expected".
+    /// Describes valid values, to follow the word "expected" in a message.
     package let expected: String
-    /// Follows what was found: `; did you mean "embedded"?`, or empty.
+    /// A suffix for the message, such as `; did you mean "embedded"?`. May be empty.
     package var hint = ""
 
     package var description: String { "expected \(expected)" }
