@@ -1,6 +1,6 @@
 import Glibc
 
-/// What the process was started with, read once, without Foundation.
+/// The process's environment and working directory, read without Foundation.
 enum Environment {
     static var variables: [String: String] {
         var variables: [String: String] = [:]
@@ -17,7 +17,7 @@ enum Environment {
         return variables
     }
 
-    /// Absolute; `/` when the directory has vanished.
+    /// An absolute path; `/` if the directory no longer exists.
     static var workingDirectory: String {
         guard let path = unsafe getcwd(nil, 0) else { return "/" }
         defer { unsafe free(path) }

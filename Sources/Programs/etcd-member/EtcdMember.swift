@@ -1,7 +1,7 @@
 import MemberCommands
 import Server
 
-/// The program: everything is in `Server` and `MemberCommands`.
+/// The entry point. The implementation is in `Server` and `MemberCommands`.
 @main
 enum EtcdMember {
     static func main() {

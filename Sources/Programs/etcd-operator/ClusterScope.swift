@@ -2,8 +2,7 @@ import ArgumentParser
 import ClusterAPI
 import Verbs
 
-/// Which clusters a verb that only looks is about: one by its name, or without a name all of a
-/// namespace or of every one.
+/// The clusters that a read-only command selects: one by name, or all in one or all namespaces.
 struct ClusterScope: ParsableArguments {
     @Argument(
         help: ArgumentHelp(
@@ -21,7 +20,7 @@ struct ClusterScope: ParsableArguments {
     var allNamespaces = false
 
     func validate() throws {
-        // What the words mean is found out later: the value of a mistyped option may be among them.
+        // Do not parse the words yet: they may include the value of a mistyped option.
         if !words.isEmpty, allNamespaces {
             throw ValidationError(
                 "--all-namespaces cannot be used with a name; select the namespace with -n"
@@ -29,7 +28,7 @@ struct ClusterScope: ParsableArguments {
         }
     }
 
-    /// The one that was named.
+    /// The named cluster; nil if no name was given.
     var one: ClusterName? {
         get throws { words.isEmpty ? nil : namespace.name(try ResourceKind.name(in: words)) }
     }

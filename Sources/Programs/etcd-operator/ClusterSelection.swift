@@ -35,8 +35,8 @@ struct ClusterSelection: ParsableArguments {
         }
     }
 
-    /// Does something with each cluster meant. What cannot be done with one of many is told, and
-    /// the others are gone on with; the worst of the failures is the command's.
+    /// Runs `body` for each selected cluster. With several clusters, a failure is reported and the
+    /// rest continue; the command then exits with the worst code.
     func forEach(
         in directory: StateDirectory,
         _ body: (ClusterName) async throws -> Void
@@ -72,8 +72,8 @@ struct ClusterSelection: ParsableArguments {
         )
     }
 
-    /// Those that exist; a file may declare more, of which nothing can be stopped or started. One
-    /// that cannot be read is among them, since it may exist.
+    /// The clusters that have been created, as opposed to only declared. Unreadable ones are
+    /// included, since they may exist.
     private func created(in directory: StateDirectory) throws -> [ClusterName] {
         try directory.clusters().filter { name in
             guard allNamespaces || name.namespace == namespace.namespace else { return false }

@@ -3,7 +3,7 @@ import KubectlPlugin
 import Machine
 import Verbs
 
-/// The command line. Commands/ has the verbs of this program alone, and Backend/ serves those that
+/// The entry point. Commands/ has this program's own commands, and Backend/ implements those that
 /// it shares with the kubectl plugin.
 @main
 struct EtcdOperator: AsyncParsableCommand {

@@ -2,17 +2,16 @@ import ArgumentParser
 import Machine
 import Verbs
 
-/// Whether a command goes on.
+/// `--watch`, for commands that can keep running.
 struct WatchOptions: ParsableArguments {
     @Flag(name: .shortAndLong, help: "Keep running and print updates until interrupted.")
     var watch = false
 }
 
-/// Looks at once and after every change of the directories that `watch` is told of, until the
-/// program is interrupted or `look` returns false. The interruption is the way in which it should
-/// end, so it is no failure.
+/// Calls `look` immediately and after every change in the directories of `watch`, until it returns
+/// false or the program is interrupted. An interruption is a normal exit.
 ///
-/// - Parameter deadline: It looks then as well; nil: there is no such time.
+/// - Parameter deadline: An additional time at which to call `look`.
 func untilInterrupted(
     _ watch: StateWatch,
     deadline: ContinuousClock.Instant? = nil,
@@ -31,7 +30,8 @@ func untilInterrupted(
     }
 }
 
-/// Says once that no operator runs, and again when that changes: what is shown looks current.
+/// Warns once when no operator is running, and again when that changes, because stale output looks
+/// current.
 struct PresenceNote {
     private var last: OperatorPresence.State?
     private var warnings: [String] = []

@@ -6,7 +6,7 @@ import Verbs
 
 /// A kind of resource that `get` lists from the state directory.
 protocol ListedResource: Printable, Equatable {
-    /// All of them, in the order of their names. What cannot be read is told, and hides no other.
+    /// All resources, sorted by name. Unreadable clusters are reported to `trouble` and skipped.
     static func all(
         in directory: StateDirectory,
         _ presence: OperatorPresence,
@@ -25,7 +25,7 @@ protocol ListedResource: Printable, Equatable {
 
     func isSelected(by name: ClusterName) -> Bool
 
-    /// How it is shown a last time when it is gone.
+    /// The final state that `--watch` prints for a deleted resource.
     var deleted: Self { get }
 }
 
@@ -94,7 +94,8 @@ extension EtcdBackup: ListedResource {
                 trouble(name, error)
             }
         }
-        // Files may ask for two of one name, or for one of another cluster than a moment ago.
+        // A name can appear twice, if files declare it twice or it has just moved to another
+        // cluster.
         var names: Set<ClusterName> = []
         return found.sorted { $0.metadata.clusterName < $1.metadata.clusterName }
             .filter { names.insert($0.metadata.clusterName).inserted }

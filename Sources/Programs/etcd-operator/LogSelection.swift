@@ -4,7 +4,7 @@ import Controller
 import Machine
 import Verbs
 
-/// Whose logs are meant: `CLUSTER`, `MEMBER`, `CLUSTER/MEMBER`, `member/MEMBER` or
+/// The logs that an argument selects: `CLUSTER`, `MEMBER`, `CLUSTER/MEMBER`, `member/MEMBER` or
 /// `etcdcluster/CLUSTER`.
 struct LogSelection {
     let cluster: ClusterName
@@ -72,7 +72,7 @@ struct LogSelection {
         member = text
     }
 
-    /// The members whose logs are meant: those that have a directory now.
+    /// The selected member, or all members that currently have a directory.
     func members(in directory: StateDirectory) throws(OperatorError) -> [String] {
         if let member { return [member] }
         return try LogSelection.members(of: cluster, in: directory)
@@ -82,7 +82,7 @@ struct LogSelection {
         of cluster: ClusterName,
         in directory: StateDirectory
     ) throws(OperatorError) -> [String] {
-        // By ordinal, which is a number: -10 comes after -9.
+        // Sort numerically by ordinal: -10 comes after -9.
         try directory.cluster(cluster).memberNames().sorted {
             ($0.count, $0) < ($1.count, $1)
         }
@@ -104,7 +104,7 @@ struct LogSelection {
         )
     }
 
-    /// Throws, with what is near: there is neither a cluster nor a member of that name.
+    /// Throws a not-found error that suggests similar cluster and member names.
     private static func search(
         _ name: ClusterName,
         in directory: StateDirectory

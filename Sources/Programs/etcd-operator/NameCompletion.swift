@@ -11,7 +11,7 @@ extension CompletionKind {
     /// The clusters and their members.
     static let memberNames = CompletionKind.custom { words, _, _ in
         names(words) { directory, name in
-            // A shell has no use for an error.
+            // Shell completion ignores errors.
             [name.name] + ((try? directory.cluster(name).memberNames()) ?? [])
         }
     }

@@ -5,21 +5,22 @@ import MachineOperator
 import SystemClock
 import Verbs
 
-/// Whether an operator is at work on a state directory. For notes only: it may end or begin at any
-/// moment.
+/// Whether an operator is running on a state directory. Advisory only: one may start or exit at any
+/// time.
 struct OperatorPresence {
     enum State {
         case working
-        /// It lives and does nothing: somebody has stopped it, or the state directory's disk hangs.
+        /// The process exists but is unresponsive: it is suspended, or the state directory's disk
+        /// is hung.
         case silent
         case absent
     }
 
-    /// Nil when none is.
+    /// Nil if no operator is running.
     let processID: Int32?
     let state: State
     private let now = wallNow()
-    /// When one was at work last; nil where nobody knows.
+    /// The time of the last heartbeat; nil if unknown.
     private let lastSeen: Timestamp?
 
     /// Nil if the operator was not asked, or did not respond.
@@ -27,8 +28,8 @@ struct OperatorPresence {
     /// Empty unless `asking` was set.
     let rejections: [SpecRejection]
 
-    /// - Parameter asking: Also ask the operator for what it could not save. Commands that show
-    ///   health do; others do not, because a suspended operator delays them by seconds.
+    /// - Parameter asking: Also queries the operator for state that it could not save. Only
+    ///   commands that show health set this, because a suspended operator delays them by seconds.
     init(_ directory: StateDirectory, asking: Bool = false) {
         let response: ReportResponse = asking ? directory.requestReport() : .unavailable
         var report: OperatorReport?
@@ -74,7 +75,7 @@ struct OperatorPresence {
         return "process \(processID)" + (state == .silent ? " (unresponsive)" : "")
     }
 
-    /// For the standard error beside a table; empty when there is nothing to say.
+    /// A note for standard error that the output may be stale; empty if the operator is working.
     func note(_ directory: StateDirectory) -> String {
         let time = lastSeen.map { seen in
             let age = Duration.seconds(max(0, now.since(seen).components.seconds))
@@ -96,7 +97,7 @@ struct OperatorPresence {
     /// The cluster with the operator's latest status, saved or not.
     func current(_ cluster: EtcdCluster) -> EtcdCluster { report?.updating(cluster) ?? cluster }
 
-    /// The current cluster; without a working operator, with exited processes accounted for.
+    /// Like `current`, but marks members whose process has exited if no operator is working.
     func correct(_ cluster: EtcdCluster) -> EtcdCluster {
         var cluster = current(cluster)
         if state != .working { cluster.status?.markEnded(at: now, unless: processExists) }

@@ -5,7 +5,8 @@ import MachineOperator
 import Planning
 import SystemClock
 
-/// What edits of specs would do to the clusters of a state directory, judged as the operator does.
+/// Predicts the effect of spec edits on the clusters of a state directory, using the operator's own
+/// checks.
 struct Preview {
     private let directory: StateDirectory
     private let programs: MemberProgram
@@ -20,7 +21,7 @@ struct Preview {
         )
     }
 
-    /// Why a cluster that is there would not get this spec; empty when it would.
+    /// Why the existing cluster would refuse this spec; empty if it would accept it.
     func problems(of wanted: Declaration) async throws(OperatorError) -> [SpecProblem] {
         guard let record = try record(wanted.name) else { return [] }
         let status = try directory.cluster(wanted.name).status()
@@ -34,7 +35,7 @@ struct Preview {
         }
     }
 
-    /// The same for all clusters of a file, each with its place.
+    /// The problems of all clusters in a file, formatted with their positions.
     func refusals(of file: SpecFile) async throws(OperatorError) -> [String] {
         var found: [String] = []
         for cluster in file.declarations {
@@ -43,7 +44,7 @@ struct Preview {
         return found
     }
 
-    /// Nil for a cluster that is not there yet.
+    /// Nil for a cluster that does not exist yet.
     func forecast(of wanted: Declaration) async throws(OperatorError) -> Forecast? {
         guard let record = try record(wanted.name) else { return nil }
         let status = try directory.cluster(wanted.name).status()
@@ -57,7 +58,7 @@ struct Preview {
         )
     }
 
-    /// Nothing holds on to what was only planned.
+    /// The cluster's record; nil if it is only planned, since it then accepts any spec.
     private func record(_ name: ClusterName) throws(OperatorError) -> ClusterRecord? {
         let record = try directory.cluster(name).record()
         return record?.phase == .planned ? nil : record

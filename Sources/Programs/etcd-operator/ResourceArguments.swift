@@ -10,8 +10,8 @@ struct ResourceQuery {
     var names: [String] = []
 }
 
-/// The resources that a command is about: `KIND[,KIND...] [NAME...]`, `KIND/NAME...`, `all`, or
-/// only the name of a cluster.
+/// The resources that a command selects: `KIND[,KIND...] [NAME...]`, `KIND/NAME...`, `all`, or a
+/// bare cluster name.
 struct ResourceArguments: ParsableArguments {
     @Argument(
         help: ArgumentHelp(

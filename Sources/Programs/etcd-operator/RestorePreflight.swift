@@ -7,7 +7,8 @@ import Machine
 import Planning
 import Verbs
 
-/// Reports before the spec is edited what the operator would refuse after fetching the snapshot.
+/// Checks, before the spec is edited, for problems that would make the operator refuse a restore
+/// after fetching the snapshot.
 struct RestorePreflight {
     private let source: String
     private let record: ClusterRecord?

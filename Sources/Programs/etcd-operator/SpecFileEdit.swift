@@ -5,7 +5,7 @@ import MachineOperator
 import Planning
 import Verbs
 
-/// How a verb that edits a cluster's file is told which.
+/// The arguments of commands that edit a cluster's spec file.
 struct SpecFileEdit: ParsableArguments {
     @Argument(help: clusterHelp, completion: .clusterNames)
     var words: [String]
@@ -26,11 +26,10 @@ struct SpecFileEdit: ParsableArguments {
     @OptionGroup var namespace: NamespaceOptions
     @OptionGroup var state: StateOptions
 
-    /// Sets one value in the file, and says what was done.
+    /// Sets one value in the file, and prints the result.
     ///
-    /// - Parameters:
-    ///   - check: Throws where the edit is not what was meant.
-    ///   - story: What is done, to follow the cluster's name: `scaled from 3 to 5`.
+    /// - Parameter check: Throws to reject the edit.
+    /// - Parameter story: Describes the edit, to follow the cluster's name: `scaled from 3 to 5`.
     func set(
         _ change: SpecEdit.Change,
         check: (SpecEdit, _ file: String) throws -> Void = { _, _ in },
@@ -55,7 +54,7 @@ struct SpecFileEdit: ParsableArguments {
             return
         }
         var location = ": \(edit.place)"
-        // After a source, which may be a file itself, a bare location would read as part of it.
+        // The restore source may itself be a file, so a bare location after it would be ambiguous.
         if case .restore = change { location = " (spec.restore in \(edit.place))" }
         guard !dryRun else {
             print("\(name.argument) would be \(story(edit))\(location)")

@@ -3,9 +3,9 @@ import Libc
 import MachineOperator
 import Verbs
 
-/// Something a spec can be read from: a file, or the standard input.
+/// A file or standard input from which a spec is read.
 struct SpecSource {
-    /// More than any spec that is accepted.
+    /// Larger than any valid spec.
     private static let maxBytes = 2 << 20
 
     let path: String
@@ -56,7 +56,8 @@ struct SpecSource {
         }
     }
 
-    /// Reads to the end: of a pipe, such as `<(helm template .)`, nobody knows the size before.
+    /// Reads until EOF, because the size of a pipe such as `<(helm template .)` is not known in
+    /// advance.
     func read() throws -> [UInt8] {
         let descriptor = path == "-" ? 0 : unsafe open(path, O_RDONLY | O_CLOEXEC)
         defer { if descriptor > 0 { close(descriptor) } }

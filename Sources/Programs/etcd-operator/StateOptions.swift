@@ -7,7 +7,7 @@ import Machine
 import MachineOperator
 import Verbs
 
-/// Where a command finds the operator's state.
+/// `--state-dir`.
 struct StateOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
@@ -20,19 +20,19 @@ struct StateOptions: ParsableArguments {
     )
     var stateDir: String?
 
-    /// The path, whether or not something is there.
+    /// The state directory's path, which may not exist.
     var path: String {
         if let stateDir { return stateDir }
         return environment("ETCD_OPERATOR_STATE_DIR") ?? OperatorConfiguration.defaultStateDirectory
     }
 
-    /// The directory for reading.
+    /// Opens the existing state directory.
     func open() throws(OperatorError) -> StateDirectory {
         try StateDirectory(existing: path)
     }
 }
 
-/// Which clusters a command is about.
+/// `--namespace`.
 struct NamespaceOptions: ParsableArguments {
     @Option(name: .shortAndLong, help: "The namespace to use.")
     var namespace: String = environment("ETCD_OPERATOR_NAMESPACE") ?? ClusterName.defaultNamespace
@@ -43,7 +43,7 @@ struct NamespaceOptions: ParsableArguments {
 }
 
 extension StateDirectory {
-    /// The cluster that `words` name; without words the only one of the namespace.
+    /// The cluster that `words` name or, if there are none, the namespace's only cluster.
     func cluster(named words: [String], _ namespace: NamespaceOptions) throws -> ClusterName {
         if !words.isEmpty { return namespace.name(try ResourceKind.name(in: words)) }
         let all = try clusters().filter { $0.namespace == namespace.namespace }
@@ -56,7 +56,7 @@ extension StateDirectory {
         )
     }
 
-    /// One cluster, or why it is not there, with the names that are near.
+    /// Loads a cluster, or throws a not-found error that suggests similar names.
     func resource(_ name: ClusterName, _ presence: OperatorPresence? = nil) throws -> EtcdCluster {
         if let found = try cluster(name).resource() {
             return (presence ?? OperatorPresence(self)).correct(found)
@@ -82,13 +82,13 @@ extension StateDirectory {
         )
     }
 
-    /// Every cluster. Why one cannot be read goes to the standard error.
+    /// All clusters. Those that cannot be read are reported on standard error.
     func resources(_ presence: OperatorPresence? = nil) throws(OperatorError) -> [EtcdCluster] {
         let current = presence ?? OperatorPresence(self, asking: true)
         return try currentResources(current) { CommandFailure($1).tell(about: $0) }
     }
 
-    /// The same, as they are by now.
+    /// All clusters with their current status. Those that cannot be read are reported to `trouble`.
     func currentResources(
         _ presence: OperatorPresence,
         telling trouble: (ClusterName, OperatorError) -> Void
@@ -96,11 +96,11 @@ extension StateDirectory {
         try resources(telling: trouble).map(presence.correct)
     }
 
-    /// The folders in which something changes when a cluster comes, goes or has news.
+    /// The directories that change when a cluster is created, deleted or updated.
     func watchedFolders(of isWanted: (ClusterName) -> Bool) throws(OperatorError) -> [String] {
         let names = try clusters()
         let namespaces = Set(names.map(\.namespace)).sorted().map { "\(root)/clusters/\($0)" }
-        // The lock file in the root tells of operators that begin.
+        // Watch the root too: its lock file changes when an operator starts.
         return [root, root + "/clusters"] + namespaces
             + names.filter(isWanted).map { cluster($0).path }
     }

@@ -11,7 +11,7 @@ import Synchronization
 import Verbs
 
 extension BackupScope {
-    /// What the cluster held at some moment.
+    /// The cluster's data at a past point in time.
     func past(_ moment: PointInTime) throws -> PastSnapshot {
         let past = try PastSnapshot(
             at: moment,
@@ -25,7 +25,7 @@ extension BackupScope {
         return past
     }
 
-    /// The same, or what it holds now.
+    /// The cluster's data at a past point in time, or its current data for `now`.
     func snapshot(_ moment: String) throws -> ClusterSnapshot {
         switch ClusterSnapshot.Moment(moment) {
         case .past(let moment):
@@ -61,7 +61,7 @@ func warn(of outage: BackupSeries.Contents.Outage?) {
     Terminal.standardError.write("\(label) \(outage)\n")
 }
 
-/// Prints what a program has left in a file, however much that is.
+/// Streams a file of any size to standard output.
 ///
 /// - Parameter escaping: False for data that must stay byte-exact.
 private func printFile(_ output: any DiskFile, escaping: Bool = false) throws {
@@ -122,7 +122,7 @@ extension BackupScope {
         try printFile(text, escaping: true)
     }
 
-    /// Makes a file in a temporary folder, with a line of progress that is gone afterwards.
+    /// Creates a file in a temporary directory, showing a transient progress line meanwhile.
     func produce(_ make: (_ folder: String, StatusLine) async throws -> any DiskFile) async throws
         -> any DiskFile
     {

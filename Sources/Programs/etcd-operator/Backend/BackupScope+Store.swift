@@ -128,7 +128,7 @@ extension BackupScope: BackupSource {
                     try store.series.discard(name, of: store.contents)
                 }
             }
-            // While another backup is on its way this one may be missed, and is gone all the same.
+            // This can fail while another backup is running, but the backup is deleted regardless.
             _ = try? isForgotten(name, isDiscarded: true)
             Terminal.standardOutput.write("\(name) permanently deleted\n")
             return
@@ -147,7 +147,7 @@ extension BackupScope: BackupSource {
         Terminal.standardOutput.write("\(backup.name) \(what)\n")
     }
 
-    /// The store has lost it, and the operator has told that so far.
+    /// Stops reporting a backup as missing from the store. Returns whether it was being reported.
     private func isForgotten(_ backup: String, isDiscarded: Bool = false) throws -> Bool {
         guard filename == nil else { return false }
         let cluster = try state.open().cluster(try name)

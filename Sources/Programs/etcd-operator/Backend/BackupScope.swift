@@ -7,7 +7,7 @@ import MachineOperator
 import Planning
 import Verbs
 
-/// The cluster whose backups a command is about.
+/// The arguments that select the cluster for a `backup` command.
 struct BackupScope: LocalBackend {
     @Argument(help: clusterNameHelp, completion: .clusterNames)
     var cluster: String
@@ -30,7 +30,7 @@ struct BackupScope: LocalBackend {
         get throws { namespace.name(try ResourceKind.name(in: [cluster])) }
     }
 
-    /// As it is declared.
+    /// The cluster as declared.
     var resource: EtcdCluster {
         get throws {
             let name = try name
@@ -46,10 +46,9 @@ struct BackupScope: LocalBackend {
         }
     }
 
-    /// What the spec says of backups.
     var spec: ClusterSpec.Backup { get throws { try resource.spec.backup } }
 
-    /// Tells the cluster from others of its name; nil where nothing is known of it here.
+    /// The cluster's UID; nil with --filename, or if the cluster has no record.
     var uid: String? {
         get throws { filename == nil ? try state.open().cluster(try name).record()?.uid : nil }
     }

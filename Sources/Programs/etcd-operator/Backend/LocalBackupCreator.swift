@@ -19,7 +19,7 @@ struct LocalBackupCreator: LocalBackend, BackupCreator {
     @Flag(help: .hidden)
     var automatic = false
 
-    /// The `EtcdBackup` that asks for it.
+    /// The `EtcdBackup` that requested this backup.
     @Option(help: .hidden)
     var request: String?
 

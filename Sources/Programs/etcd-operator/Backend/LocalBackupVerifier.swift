@@ -9,7 +9,7 @@ import Verbs
 struct LocalBackupVerifier: LocalBackend, BackupVerifier {
     @OptionGroup var scope: BackupScope
 
-    /// Any other moment too.
+    /// Set by the operator for a scheduled drill, which also restores one other point in time.
     @Flag(help: .hidden) var scheduled = false
     @Option(help: .hidden) var memberBinary: String?
 
@@ -48,7 +48,7 @@ struct LocalBackupVerifier: LocalBackend, BackupVerifier {
         )
     }
 
-    /// Where the cluster is. Its status tells what came of it.
+    /// Runs the drill for a cluster in the state directory, and records the result for its status.
     private func here(_ moment: PointInTime, _ line: StatusLine) async throws
         -> RestoreDrill.Outcome
     {
@@ -58,12 +58,13 @@ struct LocalBackupVerifier: LocalBackend, BackupVerifier {
             memberBinary: memberBinary,
             report: { line.show($0) }
         )
-        // The operator would take that for a failure, so the next one removes what is left.
+        // Abandoning a scheduled drill would count as a failure, so leave its cleanup to the next
+        // drill.
         if !scheduled { removeWhenInterrupted([job.folder]) { job.abandon() } }
         return try await job.run(at: scheduled ? nil : moment)
     }
 
-    /// Where nothing is but the store.
+    /// Runs the drill from the backup store alone, without a state directory.
     private func elsewhere(_ moment: PointInTime, _ line: StatusLine) async throws
         -> RestoreDrill.Outcome
     {

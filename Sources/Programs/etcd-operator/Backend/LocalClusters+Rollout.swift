@@ -33,7 +33,7 @@ extension LocalClusters: RolloutSource {
         }
     }
 
-    /// The status counts only once the operator has accepted the spec file as it is now.
+    /// Trusts the status only once the operator has accepted the current content of the spec file.
     private func progress(
         of name: ClusterName,
         in directory: StateDirectory,

@@ -97,7 +97,8 @@ struct LocalCluster: ClusterHandle {
         call.setDefaults([
             "user": needsUser ? try await files.etcdctlUser(at: endpoints) : nil
         ])
-        // The thread of a pool may hold signals back, and what it holds back the program would.
+        // A thread pool's thread may block signals, and the executed program would inherit that
+        // mask.
         var none = sigset_t()
         unsafe sigemptyset(&none)
         unsafe pthread_sigmask(SIG_SETMASK, &none, nil)

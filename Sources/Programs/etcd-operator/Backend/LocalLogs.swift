@@ -67,7 +67,7 @@ struct LocalLogs: LocalBackend, LogSource {
         )
     }
 
-    /// A log that is not there is no empty one.
+    /// Throws if the member's log does not exist, instead of showing it as empty.
     private func checkThere(
         _ selection: LogSelection,
         _ cluster: ClusterDirectory,

@@ -93,7 +93,7 @@ struct LocalPlans: LocalBackend, PlanSource {
         try await untilInterrupted(changes) {
             changes.add(try directory.watchedFolders { _ in true })
             if format?.isTable ?? true { presence.tell(directory) }
-            // A cluster that was deleted, or is not there yet, has no plan.
+            // A cluster that was deleted or does not exist yet has no plan.
             let all = try reports(in: directory, orNone: true)
             let new = all.filter { report in
                 shown[report.cluster.name].map { !report.says($0) } ?? true
@@ -126,7 +126,7 @@ struct LocalPlans: LocalBackend, PlanSource {
 }
 
 extension PlanReport {
-    /// True when nothing that is told of the plan differs; a revision that grows is no news.
+    /// Whether the plans are equal, ignoring volatile fields such as the revision.
     fileprivate func says(_ other: PlanReport) -> Bool {
         told == other.told
     }

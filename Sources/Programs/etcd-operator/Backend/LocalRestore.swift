@@ -62,7 +62,7 @@ private struct RestoreRun {
         } else if options.undo {
             try choose(&goal.wanted, in: directory)
         }
-        // What is not there is told before the file says it.
+        // Check that the source exists before editing the spec file.
         let found = try find(goal, directory)
         let wanted = found?.wanted ?? goal.wanted
         var snapshot: RestorePreflight.LocalSnapshot?
@@ -77,7 +77,7 @@ private struct RestoreRun {
                 }
             } catch {
                 guard options.undo, !options.plan else { throw error }
-                // The operator may be moving the saved data to the store, and then finds it there.
+                // The operator may be moving the saved data to the store, and will find it there.
                 Terminal.standardError.write("warning: cannot inspect \(path): \(error)\n")
             }
         }
@@ -176,7 +176,7 @@ private struct RestoreRun {
         return wanted.file ?? wanted.url.map { WebFile($0) { _ in }.place } ?? ""
     }
 
-    /// Chooses what the last restore replaced.
+    /// Points the request at the data that was saved before the last restore.
     private func choose(
         _ wanted: inout ClusterSpec.Restore,
         in directory: ClusterDirectory
@@ -195,7 +195,7 @@ private struct RestoreRun {
         (wanted.file, wanted.backup) = (saved.file, saved.backup)
     }
 
-    /// Nil for a file, which is there.
+    /// Finds the backup to restore. Nil for a URL or a file; a file must exist.
     private func find(
         _ goal: PointInTime,
         _ directory: ClusterDirectory
@@ -315,7 +315,7 @@ private struct RestoreRun {
         return "\(count) will be kept; stop their holders first, or set spec.healing.leases: Revoke"
     }
 
-    /// Writes keys anew, to the cluster as it serves.
+    /// Restores the keys under `prefix` by writing them to the running cluster.
     private func restoreKeys(_ prefix: String) async throws {
         let name = file.namespace.name(try ResourceKind.name(in: file.words))
         let state = try file.state.open()

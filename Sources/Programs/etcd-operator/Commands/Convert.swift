@@ -60,7 +60,8 @@ struct Convert: ParsableCommand {
         var declaredIn: [ClusterName: String] = [:]
         var alerts: [String] = []
         var hasErrors = false
-        // A bare name that is no file here is searched in PATH, as in a spec.
+        // As in a spec, a bare name that is not a file in the current directory is searched in
+        // PATH.
         let binary = binary.map { name in
             let path = absolutePath(name)
             return name.contains("/") || (try? FileDisk().status(path)) != nil ? path : name

@@ -43,7 +43,7 @@ struct Crd: ParsableCommand {
         case .yaml:
             Terminal.standardOutput.write(trees.map(\.yaml).joined(separator: "---\n"))
         case .json:
-            // One document, as `kubectl get -o json` has it.
+            // A single document, as `kubectl get -o json` prints.
             let items = FieldTree(.list(trees))
             let list = FieldTree.map(["apiVersion": "v1", "kind": "List", "items": items])
             Terminal.standardOutput.write((trees.count == 1 ? trees[0] : list).json + "\n")

@@ -107,7 +107,7 @@ extension ClusterDirectory {
     /// Empty for a cluster that was never created.
     fileprivate func discrepancies(_ presence: OperatorPresence) throws -> [Discrepancy] {
         guard let record = try record() else { return [] }
-        // A file that is gone says nothing, and `describe` tells of that.
+        // Ignore a missing spec file, which `describe` reports.
         let text = try? SpecSource(path: record.source).read()
         let file = text.map { SpecFile(path: record.source, bytes: $0) }
         return Discrepancy.all(

@@ -93,7 +93,7 @@ struct EventListing {
                 new += isFirst ? events.folded : events
                 followers[name] = follower
             }
-            // One that is made anew begins anew.
+            // Drop deleted clusters, so that a recreated one is read from the start.
             followers = followers.filter { names.contains($0.key) }
             if isFirst, onlyNew { new = [] }
             isFirst = false
@@ -115,7 +115,7 @@ struct EventListing {
         }
     }
 
-    /// By time; those of the same moment stay in the order of their file.
+    /// Sorts by time, keeping the file order of simultaneous events.
     private func sorted(_ events: [Event]) -> [Event] {
         events.enumerated().sorted { left, right in
             (left.element.time, left.offset) < (right.element.time, right.offset)

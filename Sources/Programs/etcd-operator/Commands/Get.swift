@@ -148,7 +148,7 @@ struct Get: AsyncParsableCommand {
             )
             let presence = OperatorPresence(directory, asking: true)
             let found = try Kind.all(in: directory, presence) { name, error in
-                // As long as it lasts, once is enough.
+                // Report each error only once.
                 let failure = CommandFailure(error)
                 if troubles.insert("\(name): \(failure)").inserted { failure.tell(about: name) }
             }.filter { $0.matches(filter) }
@@ -200,7 +200,7 @@ private struct Listing {
     }
 }
 
-/// What of the resources was not shown yet.
+/// Tracks which resources have changed since `get --watch` last printed them.
 private struct News<Kind: ListedResource> {
     private let format: OutputFormat
     private var shown: [ClusterName: Kind] = [:]
@@ -209,7 +209,7 @@ private struct News<Kind: ListedResource> {
         self.format = format
     }
 
-    /// Those that look otherwise than before, in order of their names, then those that are gone.
+    /// Returns the new and changed resources in name order, followed by the deleted ones.
     mutating func take(_ found: [Kind]) -> [Kind] {
         let changed = found.filter { resource in
             guard let old = shown[resource.identity] else { return true }

@@ -81,7 +81,7 @@ struct Run: AsyncParsableCommand, ServiceCommand {
         try checkMemberBinary()
         raiseFileLimit()
         returnLargeBuffersToSystem()
-        // With --stop-on-exit members are not meant to stay.
+        // These warnings are about members outliving the operator, which --stop-on-exit rules out.
         for warning in stopOnExit ? [] : ServiceContext().warnings {
             Terminal.standardError.write("warning: \(warning)\n")
         }
@@ -93,7 +93,7 @@ struct Run: AsyncParsableCommand, ServiceCommand {
         )
         configuration.metricsAddress = metricsAddress
         configuration.servesStatusPage = page.statusPage
-        // Lines of a log between them would garble lines that are renewed in place.
+        // Interleaved debug logs would garble lines that are updated in place.
         let terminal = verbose ? Terminal.standardOutput.plain : Terminal.standardOutput
         var display = RunDisplay(
             report: RunReport(
@@ -107,13 +107,14 @@ struct Run: AsyncParsableCommand, ServiceCommand {
         let interruption = Interruption()
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask { try await Run.work(local, until: interruption) }
-            // Not among the tasks that a signal cancels: the last words come after it.
+            // Runs outside the tasks that a signal cancels, so that shutdown messages are still
+            // shown.
             for await progress in local.progress { display.show(progress) }
             try await group.waitForAll()
         }
     }
 
-    /// Runs the operator; the first signal ends it in good order.
+    /// Runs the operator until the first signal, then shuts it down gracefully.
     private static func work(
         _ local: LocalOperator,
         until interruption: Interruption
@@ -127,10 +128,10 @@ struct Run: AsyncParsableCommand, ServiceCommand {
         }
     }
 
-    /// Files that are not there or hold a mistake are slips of the pen, and worth ending for,
-    /// unless clusters are known from before: those go on without them.
+    /// Fails on missing or invalid spec files, which are probably typos, unless the state directory
+    /// already has clusters to manage.
     private func checkSpecs() throws {
-        // Those go on whatever has become of the files, whose disk may hang.
+        // Existing clusters must be managed regardless of their spec files, whose disk may be hung.
         let known = try? StateDirectory(existing: state.path).clusters()
         guard known?.isEmpty ?? true else { return }
         let paths = specs + filename

@@ -55,7 +55,7 @@ struct Validate: AsyncParsableCommand {
         let preview = runtime == .machine ? openPreview() : nil
         var verdict = Verdict()
         for path in paths {
-            // One that is not there does not keep the others from being checked.
+            // A missing path must not prevent checking the others.
             do {
                 for source in try SpecSource.files(at: path) where verdict.isNew(source.path) {
                     let bytes = try source.read()
@@ -102,7 +102,8 @@ struct Validate: AsyncParsableCommand {
         return blocks
     }
 
-    /// What the clusters here say of a file. That they cannot be asked is no mistake in it.
+    /// The edits in `file` that existing clusters would refuse. Failing to check them is only a
+    /// warning.
     private func refusals(of file: SpecFile, _ preview: Preview?) async throws -> [String] {
         do throws(OperatorError) {
             return try await preview?.refusals(of: file) ?? []
@@ -116,7 +117,7 @@ struct Validate: AsyncParsableCommand {
 
 extension RuntimeKind: ExpressibleByArgument {}
 
-/// What is known so far about the files of one command. Mistakes are told as they are found.
+/// Accumulates the results of `validate`, and prints errors as they are found.
 private struct Verdict {
     private var files: Set<String> = []
     private var declaredIn: [ClusterName: String] = [:]
@@ -124,7 +125,7 @@ private struct Verdict {
     private var requests: [(path: String, backup: EtcdBackup)] = []
     private var errors = 0
     private var warnings = 0
-    /// Nil while all is valid.
+    /// The exit code; nil while everything is valid.
     private(set) var code: CommandFailure.Code?
 
     var summary: String {
@@ -132,10 +133,10 @@ private struct Verdict {
             + "\(counted(errors, "error")), \(counted(warnings, "warning"))"
     }
 
-    /// False for a file that was read already, by its own name or with its directory.
+    /// False for a file that was already read, directly or through its directory.
     mutating func isNew(_ path: String) -> Bool { files.insert(path).inserted }
 
-    /// - Parameter refusals: Why clusters that run would not take what the file says.
+    /// - Parameter refusals: The file's edits that running clusters would refuse.
     mutating func add(_ file: SpecFile, _ refusals: [String]) {
         (file.errors + refusals).forEach { fail($0) }
         file.warnings.forEach { report($0) }

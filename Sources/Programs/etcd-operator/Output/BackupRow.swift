@@ -9,8 +9,8 @@ import Verbs
 struct BackupRow: Printable {
     let backup: Backup
 
-    /// The backups in the stores of the selected clusters. A name selects a cluster or a backup.
-    /// A store that cannot be listed is reported, hides no other, and makes the list incomplete.
+    /// The backups in the stores of the selected clusters. A name selects a cluster or a backup. A
+    /// store that cannot be listed is reported and skipped, and makes the list incomplete.
     static func list(
         _ filter: ResourceFilter,
         in directory: StateDirectory,

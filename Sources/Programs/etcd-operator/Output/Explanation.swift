@@ -1,6 +1,6 @@
 import ClusterAPI
 
-/// A schema in words, in the layout of `kubectl explain`.
+/// Renders a schema's documentation in the layout of `kubectl explain`.
 struct Explanation<Kind: Resource> {
     private let schema = Kind.schema
     private var entries: [Entry] = []
@@ -9,18 +9,18 @@ struct Explanation<Kind: Resource> {
         entries = allEntries()
     }
 
-    /// One field as far as all kinds of fields have it in common.
+    /// The documentation of one group, spec field or status field.
     private struct Entry {
         let path: FieldPath
         let type: String
         let summary: String
         /// `required`, `default 3`, or nothing.
         var note = ""
-        /// What it takes and what must hold, in sentences.
+        /// Sentences about the accepted values and rules.
         var details: [String] = []
     }
 
-    /// Every path that can be asked for.
+    /// Every path that can be explained.
     var paths: [FieldPath] { entries.map(\.path) }
 
     /// Nil when there is no such field.
@@ -63,7 +63,7 @@ struct Explanation<Kind: Resource> {
         }
     }
 
-    /// In the order in which a resource is written.
+    /// In the order in which fields appear in a manifest.
     private func allEntries() -> [Entry] {
         let fixed = [
             Entry(

@@ -7,10 +7,10 @@ struct ForecastReport {
     let wanted: EtcdCluster
     /// The file with the edit.
     let file: String
-    /// Nil: there is no such cluster yet.
+    /// Nil if the cluster does not exist yet.
     let forecast: Forecast?
 
-    /// In one sentence.
+    /// The outcome in one sentence.
     private var summary: String {
         guard let forecast else {
             return "the cluster would be created with \(counted(wanted.spec.replicas, "member"))"
@@ -25,7 +25,7 @@ struct ForecastReport {
         return "\(time), plus the time to copy data"
     }
 
-    /// For people.
+    /// The human-readable report.
     func text(_ layout: Layout) -> String {
         var heading = [
             layout.pair("Name", wanted.metadata.name),
@@ -145,7 +145,7 @@ extension ForecastReport: Printable {
 }
 
 extension Convergence {
-    /// In a table.
+    /// A short form for tables.
     fileprivate var brief: String {
         switch self {
         case .live: "applies immediately"
@@ -162,7 +162,7 @@ extension Convergence {
 }
 
 extension Duration {
-    /// To the second.
+    /// Rounded to the nearest second.
     fileprivate var rounded: Duration {
         .seconds((self + .milliseconds(500)).components.seconds)
     }

@@ -3,11 +3,11 @@ import Controller
 import Machine
 import Verbs
 
-/// The logs of some members as one: by time where the lines say it, each line of several members
-/// with the member's name before it.
+/// Merges the logs of several members by timestamp, optionally prefixing each line with the
+/// member's name.
 struct MemberLogs {
     struct Options {
-        /// The last lines of each member; nil for all.
+        /// The number of final lines to show per member; nil for all.
         var tail: Int?
         var start: Timestamp?
         var isPrevious = false
@@ -21,15 +21,14 @@ struct MemberLogs {
     private struct Source {
         let member: String
         var file: GrowingFile
-        /// Read and not written yet.
+        /// Lines that were read but not printed yet.
         var lines: ArraySlice<Line> = []
-        /// Of the last line; one that does not say it belongs to the one before.
+        /// The latest timestamp. A line without one inherits it.
         var time: Timestamp?
-        /// The last lines are awaited before any is written.
         var tail: Int?
         var hasGap = false
 
-        /// Reads more lines, from the start on that is wanted; false when there are none for now.
+        /// Reads more lines, skipping those before `start`. False if none are available yet.
         mutating func fill(from start: Timestamp?) throws(OperatorError) -> Bool {
             while lines.isEmpty {
                 let new = try file.next()
@@ -76,7 +75,8 @@ struct MemberLogs {
         self.output = output
     }
 
-    /// Reads these members too; one that is known goes on, one that is gone ends.
+    /// Sets the members to follow. Known members keep their position, and those not listed are
+    /// dropped.
     mutating func read(_ members: [String], of cluster: ClusterDirectory) throws(OperatorError) {
         sources.removeAll { !members.contains($0.member) }
         for member in members where !sources.contains(where: { $0.member == member }) {
@@ -93,7 +93,7 @@ struct MemberLogs {
         }
     }
 
-    /// Writes all lines that there are; false when nobody reads them any more.
+    /// Prints all available lines. False once the output has been closed.
     mutating func write() throws(OperatorError) -> Bool {
         for index in sources.indices { _ = try sources[index].fill(from: options.start) }
         while canWrite, let index = earliest() {
@@ -105,7 +105,7 @@ struct MemberLogs {
         return canWrite
     }
 
-    /// Writes the beginnings of lines that will not be awaited.
+    /// Prints incomplete last lines, when not following the logs.
     mutating func writeUnfinished() throws(OperatorError) {
         for index in sources.indices {
             let bytes = try sources[index].file.unfinished()
@@ -118,7 +118,7 @@ struct MemberLogs {
         flush()
     }
 
-    /// The source whose next line was written first; a line without time comes at once.
+    /// The source whose next line is oldest. A line without a timestamp comes first.
     private func earliest() -> Int? {
         var found: (index: Int, time: Timestamp)?
         for (index, source) in sources.enumerated() {

@@ -2,11 +2,12 @@ import ClusterAPI
 import Controller
 import Verbs
 
-/// Shows a report on a terminal, with its last lines renewed in place, or as plain lines elsewhere.
+/// Shows a `RunReport`. On a terminal its last lines are updated in place; otherwise it prints
+/// plain lines.
 struct RunDisplay {
     private var report: RunReport
     private let terminal: Terminal
-    /// How many renewed lines are on the screen, above the cursor.
+    /// The number of updatable lines above the cursor.
     private var shown = 0
 
     init(report: RunReport, terminal: Terminal) {
@@ -23,7 +24,7 @@ struct RunDisplay {
             }
             return
         }
-        // One write, so that the screen never shows half of it.
+        // Use a single write, so that the screen never shows a partial update.
         let start = Array(erasure.utf8)
         var region = report.region
         if case .leaving = progress { region = [] }
@@ -35,7 +36,7 @@ struct RunDisplay {
         terminal.write(bytes: start + terminal.rendered(text))
     }
 
-    /// Moves to the first renewed line and clears from there.
+    /// The escape sequence that erases the updatable lines.
     private var erasure: String {
         shown == 0 ? "" : "\u{1B}[\(shown)A\r\u{1B}[J"
     }

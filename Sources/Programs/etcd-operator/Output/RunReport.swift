@@ -3,16 +3,15 @@ import Controller
 import Planning
 import Verbs
 
-/// What `run` tells of an operator at work: lines that stay, and a few that are renewed in place.
-///
-/// It decides words only; where they go is the display's business.
+/// The output of `run`: permanent lines, and a few that are updated in place. `RunDisplay` prints
+/// them.
 struct RunReport {
     struct Line: Equatable {
         let text: String
         var isProblem = false
     }
 
-    /// The state directory, once it is known to be ours.
+    /// The state directory, once the operator has started on it.
     private var root = ""
     private var statuses: [ClusterName: ClusterStatus] = [:]
     private var announced: Set<ClusterName> = []
@@ -26,7 +25,7 @@ struct RunReport {
         self.terminal = terminal
     }
 
-    /// Takes in one piece of news and returns the lines that tell it.
+    /// Applies a progress update and returns the lines to print for it.
     mutating func lines(for progress: Progress) -> [Line] {
         switch progress {
         case .started(let stateDirectory, let isNew, let adopted):
@@ -53,7 +52,7 @@ struct RunReport {
         }
     }
 
-    /// The cluster is no more; another may come to have its name.
+    /// Forgets a deleted cluster, because a new one may reuse its name.
     private mutating func forget(_ cluster: String) {
         for name in statuses.keys where name.description == cluster {
             statuses[name] = nil
@@ -77,13 +76,13 @@ struct RunReport {
         if isReady, !status.endpoints.isEmpty, announced.insert(name).inserted {
             return announcement(of: name, status)
         }
-        // A cluster that stands still for a reason says so once; the rest is told by events.
+        // Report a cluster that starts out blocked. Events cover later changes.
         guard isFirst, let blocked = status.plan?.blockedBy else { return [] }
         let reason = status.plan?.reason ?? ""
         return [Line(text: "\(shortName(name.description)) is blocked: \(reason) (\(blocked))")]
     }
 
-    /// What a user wants once a cluster serves: where, and something to try.
+    /// The message for a cluster that has become ready: its endpoints, and commands to try.
     private func announcement(of name: ClusterName, _ status: ClusterStatus) -> [Line] {
         let endpoints = status.endpoints.joined(separator: ",")
         let state = stateOption.isEmpty ? "" : " \(stateOption)"
@@ -138,7 +137,7 @@ struct RunReport {
         ]
     }
 
-    /// The lines that are renewed: each cluster and its members.
+    /// The lines that are updated in place: each cluster and its members.
     var region: [String] {
         statuses.sorted { $0.key < $1.key }.flatMap { name, status in
             [headline(name, status)] + status.members.map { member in row(member) }
