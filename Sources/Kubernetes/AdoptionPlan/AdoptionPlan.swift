@@ -13,9 +13,9 @@ package struct AdoptionPlan: Sendable {
     /// Settings that the cluster will not have.
     package let omitted: [String]
     package let steps: [String]
-    /// What clients will notice.
+    /// The effects that clients will notice.
     package let effects: [String]
-    /// What the other objects of its release will do.
+    /// How the other objects of the StatefulSet's Helm release will behave after the adoption.
     package let neighbors: [String]
     package let warnings: [String]
 
@@ -29,9 +29,10 @@ package struct AdoptionPlan: Sendable {
         return try await builder.build(at: now)
     }
 
-    /// Everything to apply, the EtcdCluster last.
+    /// The manifests to apply, with the EtcdCluster last.
     ///
-    /// - Parameter account: The operator's, which may then scale this one StatefulSet.
+    /// - Parameter account: The operator's service account, which is allowed to scale this one
+    ///   StatefulSet.
     package func manifests(for account: (namespace: String, name: String)) -> [FieldTree] {
         let group = "rbac.authorization.k8s.io"
         let name = Object.string("\(cluster.name.name)-adoption")
@@ -189,7 +190,7 @@ private struct PlanBuilder {
             ]
         } else {
             let known = EtcdVersion.embedded.contains { $0.line == line }
-            // Otherwise the check of the versions says what is wrong.
+            // For an unknown version, `checkVersions` reports the problem.
             if known { draft.spec["engine", "embedded", "compatibility"] = .string(line) }
         }
     }
@@ -232,7 +233,8 @@ private struct PlanBuilder {
 
     /// Each member checks permissions when it applies a write, and newer releases check more.
     private func divergenceWarning(_ spec: ClusterSpec) -> String? {
-        // Root's certificate needs no login, so authentication may be on nevertheless.
+        // Root's certificate needs no login, so authentication may be on even if no login was
+        // required.
         let acceptsCertificates = source.etcd.isOn("client-cert-auth")
         guard report.requiresLogin || acceptsCertificates, let oldest = report.versions.min() else {
             return nil
@@ -274,7 +276,7 @@ private struct PlanBuilder {
         return secrets
     }
 
-    // MARK: - What the user reads
+    // MARK: - Plan text
 
     private func found(_ services: [Object], _ endpoint: MemberURL) -> [String] {
         let versions = Set(report.versions).sorted().map(\.description).joined(separator: ", ")

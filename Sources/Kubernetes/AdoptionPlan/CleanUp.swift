@@ -4,8 +4,8 @@ package import KubernetesAPI
 import KubernetesModel
 package import Planning
 
-/// What makes the release of an adopted StatefulSet harmless. It deletes no PVC, no Service, and no
-/// Secret but Helm's own.
+/// The steps that make the Helm release of an adopted StatefulSet harmless. They delete no PVC, no
+/// Service, and no Secret except Helm's own.
 package struct CleanUp: Sendable {
     package struct Step: Sendable, CustomStringConvertible {
         package let resource: APIResource
@@ -19,11 +19,11 @@ package struct CleanUp: Sendable {
         }
     }
 
-    /// In an order after each step of which the rest can be planned again.
+    /// Ordered so that an interrupted clean-up can be planned again after any step.
     package private(set) var steps: [Step] = []
-    /// What stays, and why.
+    /// Notes on the objects that stay, and why.
     package private(set) var notes: [String] = []
-    /// What the user must do after the steps, before another clean-up can finish.
+    /// An action that the user must take after the steps, before a second clean-up can finish.
     package private(set) var obstacle: OperatorError?
 
     package static func make(
@@ -40,7 +40,8 @@ package struct CleanUp: Sendable {
         plan.obstacle = Self.obstacle(in: release, services) ?? Self.runningPods(of: release)
         if plan.obstacle != nil { return plan }
         try await plan.deleteObjects(of: release, record)
-        // These marks end the status's warning, so they go after all that it is about.
+        // Removing these annotations clears the warning in the status, so do it after the
+        // deletions.
         for service in services where service.helmRelease != nil {
             let marks = Dictionary(uniqueKeysWithValues: Object.helmKeys.map { ($0, Object.null) })
             let patch: Object = ["metadata": ["annotations": .map(marks)]]
@@ -162,7 +163,7 @@ package struct CleanUp: Sendable {
         if release.isShared {
             return notes.append("do not roll release \(name) back to a revision with its own etcd")
         }
-        // An application's Service may have been all that led to this release.
+        // The release may have been found only through an application's Service.
         guard let helm = release.helm, helm.has(statefulSet: release.adoption.statefulSet) else {
             return
         }

@@ -9,7 +9,8 @@ struct EtcdContainer: Sendable {
     let container: Object
     let pod: Object
     private let namespace: Namespace
-    /// By name without dashes, whether they come from arguments, variables or a file.
+    /// Keyed by name without leading dashes. Merged from arguments, variables and the configuration
+    /// file.
     private(set) var flags: [String: String] = [:]
     /// The variables with known values, other than secret ones.
     private(set) var variables: [String: String] = [:]
@@ -66,7 +67,7 @@ struct EtcdContainer: Sendable {
         }
     }
 
-    /// With the references of Kubernetes and of a shell replaced, as far as they are known.
+    /// Expands `$(NAME)` and `${NAME}` for the variables whose values are known.
     private func expanded(_ text: String) -> String {
         variables.reduce(text) { text, variable in
             text.replacing("$(\(variable.key))", with: variable.value)
@@ -191,7 +192,7 @@ struct EtcdContainer: Sendable {
 }
 
 extension Entry {
-    /// From a `secretKeyRef` or `configMapKeyRef`.
+    /// Parses a `secretKeyRef` or `configMapKeyRef`.
     fileprivate init?(_ reference: Object, _ resource: APIResource) {
         guard let name = reference["name"].stringValue, let key = reference["key"].stringValue
         else { return nil }

@@ -4,7 +4,7 @@ import Essentials
 import KubernetesAPI
 import YAML
 
-/// What Helm has stored about a release.
+/// A release as Helm has stored it.
 struct HelmRelease {
     /// One document of its manifest.
     struct Item {
@@ -21,7 +21,7 @@ struct HelmRelease {
     /// The objects of the last deployed revision and of any later attempts.
     let items: [Item]
 
-    /// Nil if no Secret has the release: it is forgotten, or Helm keeps it elsewhere.
+    /// Nil if no Secret holds the release: it was deleted, or Helm uses another storage driver.
     init?(_ name: String, in namespace: Namespace) async throws {
         let stored = try await namespace.api.list(
             .secrets,

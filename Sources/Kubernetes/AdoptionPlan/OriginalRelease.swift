@@ -22,7 +22,7 @@ struct OriginalRelease {
 
     let adoption: Adoption
     let namespace: Namespace
-    /// Nil once it is deleted.
+    /// Nil once the StatefulSet is deleted.
     let statefulSet: Object?
     /// The name of the Helm release.
     let name: String?
@@ -30,7 +30,7 @@ struct OriginalRelease {
     /// All Pods of the namespace.
     private let pods: [Object]
 
-    /// - Parameter services: Those that led to the StatefulSet's Pods.
+    /// - Parameter services: The Services that selected the StatefulSet's Pods.
     init(of adoption: Adoption, services: [Object], in namespace: Namespace) async throws {
         self.adoption = adoption
         self.namespace = namespace
@@ -58,10 +58,10 @@ struct OriginalRelease {
         return Set(names).sorted()
     }
 
-    /// Helm must go on managing the rest of it.
+    /// Whether the release has other workloads, which Helm must keep managing.
     var isShared: Bool { !otherWorkloads.isEmpty }
 
-    /// The StatefulSet's Pods, also if it was deleted without them.
+    /// The StatefulSet's Pods, including orphans left by its deletion.
     var originalPods: [Object] { pods.filter { adoption.isOriginal(pod: $0) } }
 
     var isUnderGitOps: Bool {
@@ -71,7 +71,7 @@ struct OriginalRelease {
             || !statefulSet["metadata", "ownerReferences"].items.isEmpty
     }
 
-    /// Those of one kind that came with the StatefulSet.
+    /// The objects of one kind that were installed with the StatefulSet.
     func objects(_ resource: APIResource) async throws -> [Object] {
         do throws(APIError) {
             return try await namespace.api.list(resource, namespace: namespace.name).filter(owns)
@@ -82,8 +82,8 @@ struct OriginalRelease {
         }
     }
 
-    /// False unless the object's labels show that it is etcd's. Being in the same Helm release
-    /// shows nothing.
+    /// Whether the object's labels show that it belongs to this etcd. Being in the same Helm
+    /// release is not enough.
     private func owns(_ object: Object) -> Bool {
         guard object.label(MetadataKey.uid) == nil,
             object.helmRelease == nil || object.helmRelease == name
@@ -152,7 +152,7 @@ struct OriginalRelease {
             + "has succeeded: both stay unsafe after the adoption"
     }
 
-    /// What each object will do once the members have moved.
+    /// Describes how each object will behave once the members have moved.
     func forecast() async throws -> [String] {
         var lines = (helm?.hooks ?? []).filter { !isShared || $0.name.contains("etcd") }.map {
             "Helm runs hook \($0.name) at \($0.events.joined(separator: ", ")); it reaches the new "
@@ -200,14 +200,13 @@ struct OriginalRelease {
 }
 
 extension [String: String] {
-    /// Whether these labels have every one of the others.
     fileprivate func includes(_ others: [String: String]) -> Bool {
         others.allSatisfy { self[$0.key] == $0.value }
     }
 }
 
 extension Object {
-    /// Of a CronJob, which then probably takes snapshots.
+    /// Whether this CronJob mounts a PVC, in which case it probably takes snapshots.
     var mountsClaim: Bool {
         self["spec", "jobTemplate", "spec", "template", "spec", "volumes"].items
             .contains { !$0["persistentVolumeClaim"].isNull }

@@ -5,7 +5,7 @@ import PKI
 
 /// The TLS settings of a StatefulSet, and certificates from its CAs for the new members.
 struct SourceCertificates: Sendable {
-    /// A certificate with its key and CA, where they are and what they say.
+    /// A certificate with its key and CA: their locations in Secrets, and their contents.
     struct Bundle: Sendable {
         let secret: String
         let keys: (certificate: String, privateKey: String)
@@ -31,7 +31,7 @@ struct SourceCertificates: Sendable {
 
     private let server: Bundle
     private let peer: Bundle
-    /// Nil if the members' own certificate is all that there is.
+    /// Nil if there is no separate client certificate.
     private let client: Bundle?
     private let etcd: EtcdContainer
     private let namespace: Namespace
@@ -137,7 +137,7 @@ struct SourceCertificates: Sendable {
         )
     }
 
-    /// What to present to the original members.
+    /// The client certificate and key to present to the original members.
     func identity(at now: Int64) async throws -> (certificate: String, key: String) {
         if let client { return (client.certificate, client.key) }
         let leaf = try Certificate(pem: server.certificate)
@@ -180,7 +180,7 @@ struct SourceCertificates: Sendable {
             }
             let service = "\(cluster.name).\(cluster.namespace).svc"
             let own = role == "server" ? [cluster.name, service, "\(service).\(domain)"] : []
-            // Nothing renews it.
+            // Nothing renews the certificate, so it is valid for as long as its CA.
             let lifetime = try Certificate(pem: authority.certificate).notAfter - now
             let issued = try authority.issue(
                 name: leaf.commonName,

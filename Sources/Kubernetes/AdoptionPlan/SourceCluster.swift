@@ -3,7 +3,7 @@ package import KubernetesAPI
 import KubernetesModel
 package import Planning
 
-/// What the user has chosen, or had to supply.
+/// The user's options for an adoption.
 package struct AdoptionOptions: Sendable {
     /// The cluster's name; nil for the StatefulSet's.
     package var name: String?
@@ -21,12 +21,12 @@ package struct AdoptionOptions: Sendable {
 
 /// A StatefulSet that runs etcd, as far as Kubernetes' objects describe it.
 package struct SourceCluster: Sendable {
-    /// What its members say.
+    /// The state that the members report.
     package struct Report: Sendable {
         package var list: MemberList
         package var versions: [EtcdVersion]
         package var dbSize: Int64
-        /// With `identity` alone, requests are refused.
+        /// Whether the members refuse requests that have only the certificate from `identity`.
         package var requiresLogin: Bool
 
         package init(list: MemberList, versions: [EtcdVersion], dbSize: Int64, requiresLogin: Bool)
@@ -85,7 +85,7 @@ package struct SourceCluster: Sendable {
             .filter { $0.host != "127.0.0.1" && $0.host != "localhost" }
     }
 
-    /// With the scheme and port on which a Pod serves clients.
+    /// The URL of `host` with the scheme and port on which a Pod serves clients.
     package func clientURL(host: String) -> String {
         let url = listeners.first { $0.scheme == "https" } ?? listeners.first
         let scheme = url?.scheme ?? (etcd.flags["cert-file"] == nil ? "http" : "https")
@@ -97,7 +97,7 @@ package struct SourceCluster: Sendable {
         try await certificates?.identity(at: now.seconds)
     }
 
-    /// For members that require a login.
+    /// Root's password, for members that require a login.
     package func rootPassword() async throws -> String {
         guard let passwordEntry else {
             throw refusal(

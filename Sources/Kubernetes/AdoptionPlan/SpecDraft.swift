@@ -3,9 +3,9 @@ import KubernetesAPI
 import KubernetesModel
 import Planning
 
-/// The spec that corresponds to a StatefulSet, and the settings that it leaves behind.
+/// The spec that corresponds to a StatefulSet, and the settings that it omits.
 struct SpecDraft {
-    /// They say who and where a member is, or belong to a chart's scripts.
+    /// Flags that give a member's identity and addresses, or belong to a chart's scripts.
     private static let replaced: Set<String> = [
         "name", "data-dir", "listen-client-urls", "listen-peer-urls", "advertise-client-urls",
         "initial-advertise-peer-urls", "initial-cluster", "initial-cluster-state",
@@ -14,7 +14,7 @@ struct SpecDraft {
         "trusted-ca-file", "client-cert-auth", "auto-tls", "peer-cert-file", "peer-key-file",
         "peer-trusted-ca-file", "peer-client-cert-auth", "peer-auto-tls", "auth-token",
     ]
-    /// They mean the same for every member, and name no file.
+    /// Flags that mean the same for every member and name no file.
     private static let copied: Set<String> = [
         "auth-token-ttl", "bcrypt-cost", "cipher-suites", "cors", "enable-grpc-gateway",
         "grpc-keepalive-interval", "grpc-keepalive-min-time", "grpc-keepalive-timeout",
@@ -56,7 +56,7 @@ struct SpecDraft {
 
     // MARK: - Flags
 
-    /// Nil, and the flag stays, unless it is a number.
+    /// Removes a numeric flag and returns its value. Any other flag stays, and the result is nil.
     private mutating func takeNumber(_ flag: String) -> Int64? {
         guard let number = flags[flag].flatMap({ Int64($0) }) else { return nil }
         flags[flag] = nil
@@ -135,7 +135,7 @@ struct SpecDraft {
             "type", "externalTrafficPolicy", "loadBalancerClass", "loadBalancerSourceRanges",
         ]
         for key in keys { spec["service", key] = service["spec", key] }
-        // They may be what keeps a load balancer internal.
+        // Keep the annotations: they may be what makes a load balancer internal.
         let tools = ["helm.sh/", "kubectl.kubernetes.io/", "argoproj.io/", "fluxcd.io/"]
         for (key, value) in service.annotations where !tools.contains(where: key.contains) {
             spec["service", "annotations", key] = .string(value)
@@ -176,7 +176,7 @@ struct SpecDraft {
         let apart = pod["affinity", "podAntiAffinity"][
             "requiredDuringSchedulingIgnoredDuringExecution"
         ]
-        // The cluster may have too few nodes for more. One member is briefly two.
+        // There may be too few nodes for required anti-affinity. A single member is briefly two.
         if apart.items.isEmpty || replicas == 1 { spec["pod", "antiAffinity"] = "Preferred" }
 
         let others =

@@ -24,7 +24,7 @@ package final class AgentDaemon: Sendable {
     ) throws {
         let root = try StateDirectory(volume: volume)
         let events = try FileEvents()
-        // Nothing is pinned there: the image fixes the binary.
+        // No binary is pinned in this directory: the image determines it.
         let folder = root.root + "/bin"
         let programs = MemberProgram(folder: folder, embedded: nil, on: root.disk, events: events)
         self.output = output
@@ -44,8 +44,8 @@ package final class AgentDaemon: Sendable {
         )
     }
 
-    /// The container's environment is meant for the member. But it would read `ETCD_` variables as
-    /// flags, and upstream etcd would send its peer traffic through a proxy.
+    /// Filters the container's environment for the member, which would read `ETCD_` variables as
+    /// flags. Upstream etcd would also send its peer traffic through a proxy.
     package static func memberVariables(in environment: [String]) -> [String] {
         environment.filter { entry in
             let name = entry.prefix { $0 != "=" }
@@ -121,7 +121,7 @@ package final class AgentDaemon: Sendable {
     private func copyLog() async {
         let files = agent.volume.files
         var file = files.followLog()
-        // An earlier container has printed what is there already.
+        // An earlier container has already printed the existing lines.
         var isSkipping = true
         var lastFailure: OperatorError?
         var isLast = false

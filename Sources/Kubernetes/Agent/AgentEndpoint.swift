@@ -63,7 +63,7 @@ package struct AgentEndpoint: Sendable {
         return own
     }
 
-    /// Responds on a thread of its own, so that a long order or a hung volume delays nothing else.
+    /// Responds on a dedicated thread, so that a long command or a hung volume delays nothing else.
     package func respond(to path: String, body: [UInt8]) async -> (status: Int, body: [UInt8]) {
         let response = Mutex<(status: Int, body: [UInt8])>((500, []))
         await OwnThread.run {

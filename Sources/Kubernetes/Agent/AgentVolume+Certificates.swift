@@ -11,13 +11,14 @@ extension AgentVolume {
     var certificatesPath: String { directory.certificates.directory(of: member) }
 
     var certificateFiles: AgentReport.CertificateFiles {
-        // The operator then sends them again, and that order reports the error.
+        // If the files are unreadable, the operator sends them again, and that command reports the
+        // error.
         let files: [CertificateFile]? = try? readCertificates()
         let digest: String? = files.map { AgentReport.CertificateFiles.digest(of: $0) }
         return AgentReport.CertificateFiles(directory: certificatesPath, digest: digest)
     }
 
-    /// Leaves exactly these files. Each is replaced atomically, in the order given.
+    /// Replaces all certificate files. Each is written atomically, in the order given.
     func replaceCertificates(with files: [CertificateFile]) throws(OperatorError) {
         if let file = files.first(where: { $0.name.contains("/") }) {
             throw OperatorError(.refused, "\(file.name) is not the name of a certificate file")

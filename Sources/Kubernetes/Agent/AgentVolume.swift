@@ -72,7 +72,7 @@ struct AgentVolume: Sendable {
 
     var receivedPath: String { "\(directory.path)/\(Self.receivedSnapshot)" }
 
-    /// Throws unless a recovery can have made a snapshot with this name, or it is a standby's data.
+    /// The path of a recovery's snapshot or a standby's staged data. Throws for any other name.
     func salvagedPath(_ name: String) throws(OperatorError) -> String {
         if name == Order.stagedFile { return "\(directory.member(member).path)/\(name)" }
         if name == LastWrites.exportPath { return "\(directory.path)/\(name)" }
@@ -103,7 +103,7 @@ struct AgentVolume: Sendable {
         return result
     }
 
-    /// Nothing is synced: `seed` checks the hash.
+    /// Does not fsync: `seed` checks the hash.
     func writeSnapshot(_ chunk: SnapshotChunk, at offset: Int64) throws(OperatorError) {
         let path = receivedPath
         do throws(DiskError) {

@@ -5,7 +5,7 @@ import DiskIO
 import Machine
 
 extension EtcdBinary {
-    /// Throws unless the binary reports `version`, by which the operator judged the upgrade.
+    /// Throws unless the binary reports `version`, which the operator used to validate the upgrade.
     package func check(with programs: any ProgramStore) async throws(OperatorError) {
         let found = try await programs.version(of: path)
         if found.isMeant(by: version) { return }
@@ -16,7 +16,7 @@ extension EtcdBinary {
         )
     }
 
-    /// The same check, where no agent runs.
+    /// Checks the binary's version without an agent.
     package func check() async throws {
         let events = try FileEvents()
         let programs = MemberProgram(folder: "", embedded: nil, on: FileDisk(), events: events)

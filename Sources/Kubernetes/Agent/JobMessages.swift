@@ -3,8 +3,8 @@ import ClusterAPI
 import Controller
 import Planning
 
-/// Restates what jobs report in the terms of Kubernetes. Jobs read `WorkMounts.localSpec`, so they
-/// name files, fields and commands that the cluster's user does not have.
+/// Rewrites job messages in Kubernetes terms. Jobs read `WorkMounts.localSpec`, so they name files,
+/// fields and commands that a Kubernetes user does not have.
 struct JobMessages: Sendable {
     /// Applied in order.
     private let replacements: [(old: String, new: String)]
@@ -52,7 +52,7 @@ struct JobMessages: Sendable {
         }
         for index in report.results.indices {
             guard let error = report.results[index].failure else { continue }
-            // The image has no program to read a job's log with, and `what` has its last line.
+            // Omit a log's path: the image has no tool to read it, and `what` has its last line.
             let place = error.place.hasSuffix(".log") ? "" : text(error.place)
             report.results[index].failure = OperatorError(
                 error.code,

@@ -32,7 +32,7 @@ extension MemberAgent {
         return try await perform(request.order)
     }
 
-    /// Admits an order, and executes a start or stop. Returns nil if `perform` must follow.
+    /// Admits a command, and executes a start or stop. Returns nil if `perform` must follow.
     private func begin(
         _ request: AgentRequest.Execute,
         _ ledger: inout OrderLedger
@@ -103,7 +103,8 @@ extension MemberAgent {
         let data = volume.files.data
         let process = processes.process(using: data)
         let isSignaled = try processes.stop(data, patience: gracePeriod)
-        // While the start order is on the volume, the operator must not count on this stop.
+        // While the start command is still saved on the volume, the operator must not rely on this
+        // stop.
         if let failure { throw failure }
         guard isSignaled, case .running(let id, _) = process else { return nil }
         logger.info("signaled the member to stop")
@@ -237,7 +238,7 @@ extension MemberAgent {
         try await volumes.checkUnused(identity.member)
     }
 
-    /// Protects the data of the cluster's members from the orders that build a seed.
+    /// Keeps the commands that build a seed from touching the data of an existing member.
     private func checkIsSeed(_ name: String, in record: ClusterRecord) throws(OperatorError) {
         guard name == identity.member, record.member(name) == nil else {
             throw OperatorError(.refused, "\(identity.member) is not the seed of a recovery")
@@ -246,7 +247,7 @@ extension MemberAgent {
 }
 
 extension Order {
-    /// Only one such order runs at a time, even if the operator has stopped waiting for it.
+    /// Only one exclusive command runs at a time, even if the operator has stopped waiting for it.
     fileprivate var isExclusive: Bool {
         switch self {
         case .stop, .state, .isAuthenticationEnabled, .checkSpaceToSalvage, .readSnapshot: false
@@ -255,7 +256,7 @@ extension Order {
         }
     }
 
-    /// It only reads, or frees space, and so goes ahead if its epoch cannot be saved.
+    /// Whether the command only reads or frees space, and so may run if its epoch cannot be saved.
     fileprivate var worksOnFullVolume: Bool {
         switch self {
         case .checkUnused, .walEnd, .databaseEnd, .clearSeed, .clearRecoveryWork: true

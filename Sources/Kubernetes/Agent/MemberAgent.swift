@@ -8,7 +8,7 @@ import MachinePorts
 import Planning
 import Synchronization
 
-/// Runs one member on one volume, as the operator orders. Its methods may block on the volume.
+/// Runs one member on one volume, on the operator's commands. Its methods may block on the volume.
 package final class MemberAgent: Sendable {
     struct State: Sendable {
         /// When an operator last called, or else when the agent started.
@@ -20,9 +20,9 @@ package final class MemberAgent: Sendable {
         /// How the latest process exited; nil while it runs.
         var lastCause: ExitCause?
         var slowSyncs = 0
-        /// That of the newest order.
+        /// The serial of the newest command.
         var serial: Order.Serial?
-        /// An order is using the volume.
+        /// A command is using the volume.
         var isBusy = false
         var shuttingDownSince: Duration?
         var isShuttingDown: Bool { shuttingDownSince != nil }
@@ -35,7 +35,7 @@ package final class MemberAgent: Sendable {
         var earlierMemoryKills: Int?
     }
 
-    /// How long operators must be silent before the agent restarts its member unasked.
+    /// How long without operator contact before the agent restarts its member on its own.
     private static let silence = Duration.seconds(30)
     private static let restartInterval = Duration.seconds(10)
     private static let keptExits = 16
@@ -144,7 +144,7 @@ package final class MemberAgent: Sendable {
         if case .foreign(let why) = process.state { report.foreignProcess = why }
         report.isStopping = process.isStopping
         if let killedAt = process.killedAt { report.killedAge = now - killedAt }
-        // A volume that cannot be read shows in its state.
+        // An unreadable volume is reported through its state.
         report.freeBytes = try? volume.directory.disk.freeSpace(root)
         report.exits = known.exits.map {
             AgentReport.Exit(
@@ -157,7 +157,7 @@ package final class MemberAgent: Sendable {
         report.slowSyncs = known.slowSyncs
         report.isNameResolved = known.isNameResolved
         report.epoch = known.serial?.epoch ?? 0
-        // A sentinel that cannot be read shows in the volume's state.
+        // An unreadable sentinel is reported through the volume's state.
         let owner: String? = try? volume.owner()
         if owner == request.record.uid { report.revision = known.serial?.revision }
         report.certificates = volume.certificateFiles
@@ -170,7 +170,7 @@ package final class MemberAgent: Sendable {
     ) async -> VolumeObservation {
         if let blank = volume.blankState(in: record) { return VolumeObservation(state: blank) }
         let hasProcess = process != ProcessState.none
-        // Testing the data's lock could make the order fail.
+        // Testing the data directory's lock could make the running command fail.
         let isInUse = !hasProcess && state.withLock { $0.isBusy }
         if let member = record.member(identity.member), !isInUse {
             return await volumes.observe(member, in: record, isRunning: hasProcess)
@@ -233,8 +233,8 @@ package final class MemberAgent: Sendable {
         return "process \(id)"
     }
 
-    /// Restarts the member while no operator is there to do so, but only if its last order was a
-    /// start in this Pod and its data is intact. It never founds a cluster.
+    /// Restarts the member while no operator is in contact, but only if the last command was a
+    /// start in this Pod and the data is intact. Never bootstraps a cluster.
     package func restartIfUnattended() async throws(OperatorError) {
         guard !isRunning, isRestartDue else { return }
         try await etcd?.check(with: programs)

@@ -35,7 +35,7 @@ struct MemoryFiles: Sendable {
         try? disk.removeAll(WorkMounts.copiesPath + "/root-users")
     }
 
-    /// - Parameter path: Where a state directory has this file.
+    /// - Parameter path: The file's usual path in a state directory.
     private func store(
         _ text: String,
         as name: String,

@@ -5,9 +5,9 @@ import Logging
 import Machine
 import StateFiles
 
-/// What an agent must remember of its orders when its container restarts.
+/// The commands that an agent must remember across restarts of its container.
 ///
-/// The start order has a file of its own, so that a stop can delete it on a full volume.
+/// The start command has its own file, so that a stop can delete it on a full volume.
 struct OrderLedger: Sendable {
     struct Start: Sendable, Codable {
         let podUID: String
@@ -15,7 +15,7 @@ struct OrderLedger: Sendable {
     }
 
     private(set) var newest: Order.Serial?
-    /// Nil if no start was ordered, or a stop was ordered since.
+    /// Nil if no start was requested, or a stop was requested since.
     private(set) var start: Start?
     private var saved: Order.Serial?
     private let volume: String
@@ -48,7 +48,7 @@ struct OrderLedger: Sendable {
         newest = serial
     }
 
-    /// Also saves a new revision.
+    /// Saves the newest serial if its epoch or revision has changed.
     mutating func saveEpoch() throws(OperatorError) {
         if saved?.epoch != newest?.epoch || saved?.revision != newest?.revision { try saveSerial() }
     }

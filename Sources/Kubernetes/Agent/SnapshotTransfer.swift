@@ -10,7 +10,7 @@ import Synchronization
 
 /// Executes an agent's `TransferOrder`s. Its methods block.
 final class SnapshotTransfer: Sendable {
-    /// The agent's own, as PEM.
+    /// The agent's certificates, as PEM.
     struct Certificates: Sendable {
         let authority: String
         let certificate: String
@@ -115,7 +115,7 @@ final class SnapshotTransfer: Sendable {
 
     // MARK: - Receiving
 
-    /// Returns the SHA-256. Nothing is synced: the order that uses the file checks it.
+    /// Returns the SHA-256. Does not fsync: the command that uses the file checks the hash.
     private func download(
         _ source: TransferOrder.Source,
         to path: String,

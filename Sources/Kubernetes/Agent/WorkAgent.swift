@@ -8,8 +8,8 @@ package import Machine
 import Planning
 import Synchronization
 
-/// Runs a cluster's backup jobs on the work volume, as the operator orders. Its methods may block
-/// on the volume.
+/// Runs a cluster's backup jobs on the work volume, on the operator's commands. Its methods may
+/// block on the volume.
 package final class WorkAgent: Sendable {
     private struct State: Sendable {
         /// When an operator last called, the agent started, or it resumed the delta log.
@@ -20,11 +20,11 @@ package final class WorkAgent: Sendable {
         var saveFailure: OperatorError?
         /// The directories that were created on claims.
         var createdDirectories: Set<String> = []
-        /// Why the last job went without an optional claim.
+        /// Why optional PVCs were unavailable to the last job.
         var claimFailures: [OperatorError] = []
     }
 
-    /// How long operators must be silent before the agent resumes the delta log unasked.
+    /// How long without operator contact before the agent resumes the delta log on its own.
     private static let silence = Duration.seconds(30)
 
     let identity: AgentIdentity
@@ -89,7 +89,7 @@ package final class WorkAgent: Sendable {
         try ledger.withLock { ledger throws(OperatorError) in
             try accept(request.recipient, uid: request.uid)
             try admit(epoch: request.serial.epoch, &ledger)
-            // Jobs are started concurrently, so their orders may overtake each other.
+            // Jobs are started concurrently, so their commands may arrive out of order.
             if case .startJob = request.order { return }
             try ledger.admit(request.serial)
         }
@@ -142,7 +142,7 @@ package final class WorkAgent: Sendable {
         if epoch != ledger.newest?.epoch {
             try ledger.admit(Order.Serial(epoch: epoch, sequence: 0))
         }
-        // On a full volume, only orders and jobs can free space.
+        // Continue on failure: on a full volume, only commands and jobs can free space.
         logFailure("cannot save the epoch") { () throws(OperatorError) in try ledger.saveEpoch() }
     }
 
@@ -180,7 +180,7 @@ package final class WorkAgent: Sendable {
     /// Updates the copies of the Secrets. Throws if a job would lack one that it needs, have no
     /// store, or read a stale record.
     ///
-    /// - Returns: What keeps one of two backup stores from being used.
+    /// - Returns: The errors that make one of two backup stores unusable.
     @discardableResult
     private func prepareJobs() throws(OperatorError) -> [OperatorError] {
         try ledger.withLock { _ throws(OperatorError) -> [OperatorError] in
@@ -218,7 +218,7 @@ package final class WorkAgent: Sendable {
         }
     }
 
-    /// A folder store creates only the last component of its path. The claim's volume may hang, so
+    /// A directory store creates only the last component of its path. The PVC's volume may hang, so
     /// no request touches it.
     private func createStoreDirectory() throws(OperatorError) {
         let known = state.withLock { $0 }

@@ -48,8 +48,8 @@ package final class WorkDaemon: Sendable {
         }
     }
 
-    /// The cluster may have been deleted. Its members then serve for `serviceRoutingDelay`, and the
-    /// operator is about to order the last heartbeat.
+    /// Waits for the delta log's last flush. If the cluster was deleted, its members still serve
+    /// for `serviceRoutingDelay`, and the operator is about to request the last heartbeat.
     private func drain() async {
         _ = Task { await OwnThread.run { self.agent.requestLastFlush(true) } }
         try? await Task.sleep(for: .seconds(1))

@@ -4,7 +4,7 @@ import Logging
 import Planning
 import Synchronization
 
-/// Runs backup jobs apart from the requests that start them, and keeps their results.
+/// Runs backup jobs independently of the requests that start them, and keeps their results.
 final class WorkJobs: Sendable {
     private struct Running: Sendable {
         let job: BackgroundJob

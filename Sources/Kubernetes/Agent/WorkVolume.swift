@@ -22,7 +22,8 @@ struct WorkVolume: Sendable {
     func save(_ record: ClusterRecord, spec: ClusterSpec) throws(OperatorError) {
         var local = record
         local.accepted.spec = spec
-        // Without launches, only this tells a restore that authentication would be dropped.
+        // The member configurations are removed below, so only the engine can tell a restore that
+        // authentication would be dropped.
         if record.hasEmbeddedMembers, !spec.isEmbedded {
             local.accepted.spec.engine = ClusterSpec().engine
         } else if !spec.isEmbedded, case .etcd(let version, _, _?) = record.applied.spec.engine {
@@ -30,7 +31,7 @@ struct WorkVolume: Sendable {
             let path = EtcdBinary.installedPath
             local.accepted.spec.engine = .etcd(version: version, binary: path, image: nil)
         }
-        // A launch names an image, which a job would take for a pinned binary.
+        // A member configuration names an image, which a job would mistake for a pinned binary.
         for index in local.members.indices {
             local.members[index].launch = nil
             local.members[index].next = nil
@@ -39,13 +40,13 @@ struct WorkVolume: Sendable {
         if local != self.record { try directory.save(local) }
     }
 
-    /// Saves what only the commands that a user runs in the Pod read.
+    /// Saves the status and the backup requests, for the CLI commands that a user runs in the Pod.
     func save(_ status: ClusterStatus?, requests: [EtcdBackup]) throws(OperatorError) {
         if let status, status != (try? directory.status()) { try directory.save(status) }
         try directory.save(requests: requests)
     }
 
-    /// Adds what the jobs have recorded.
+    /// Adds the jobs' recorded results to `report`.
     func describe(_ spec: ClusterSpec.Backup, spread: ScheduleSpread, in report: inout WorkReport)
         throws(OperatorError)
     {
@@ -104,7 +105,7 @@ struct WorkVolume: Sendable {
                 let what = "the work volume has not received the safety backup of \(restore.id)"
                 throw OperatorError(.notFound, what)
             }
-            // The attempt that moved it may have died before this.
+            // An earlier attempt may have crashed after moving the file and before this fsync.
             return try onDisk { () throws(DiskError) in try disk.syncDirectory(safetyFolder) }
         }
         guard try snapshots.sha256(of: path) == sha256 else {

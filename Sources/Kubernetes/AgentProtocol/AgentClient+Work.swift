@@ -8,7 +8,7 @@ import StateFiles
 
 extension AgentClient: WorkConnection {
     /// Identifies the Kubernetes cluster by its CA, which needs no permission to read. Without it,
-    /// a new cluster does not continue from its store unasked.
+    /// a new etcd cluster does not automatically restore from its backup store.
     private static let site: String? = {
         let path = "/var/run/secrets/kubernetes.io/serviceaccount/ca.crt"
         guard let bytes = try? FileDisk().read(path, maxSize: 1 << 20) else { return nil }

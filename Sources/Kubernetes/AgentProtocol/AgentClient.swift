@@ -9,7 +9,7 @@ package final class AgentClient: AgentConnection {
     /// Serves /livez and /readyz in plaintext.
     package static let probePort = 2382
 
-    /// All are PEM.
+    /// PEM-encoded.
     package struct Credentials: Hashable, Sendable {
         let authority: String
         let certificate: String
@@ -86,7 +86,7 @@ package final class AgentClient: AgentConnection {
             switch order {
             case .salvage, .seed, .transfer(.download), .stageStandby, .promoteStandby:
                 .seconds(1800)
-            // It reads the whole database too.
+            // These also read the whole database.
             case .readSnapshot, .installStandby: .seconds(1800)
             case .walEnd, .isAuthenticationEnabled: .seconds(120)
             case .clusterVersion, .verifyWAL, .clearSeed, .clearRecoveryWork: .seconds(120)

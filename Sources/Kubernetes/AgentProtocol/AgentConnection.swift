@@ -4,7 +4,7 @@ package import Planning
 /// The operator's connection to the agent in one member's Pod.
 ///
 /// No request is retried. An error of the agent keeps its code. The code `.control` means that
-/// there was no usable response, so an order may or may not have been executed.
+/// there was no usable response, so a command may or may not have been executed.
 package protocol AgentConnection: Sendable {
     /// Fails after two seconds.
     ///
@@ -20,8 +20,8 @@ package protocol AgentConnection: Sendable {
     func traceSummary() async throws(OperatorError) -> TraceSummary
 
     /// - Parameters:
-    ///   - uid: The record's.
-    ///   - serial: Greater than that of every order that was sent to this agent before.
+    ///   - uid: The record's UID.
+    ///   - serial: Greater than that of every command sent to this agent before.
     func send(
         _ order: Order,
         uid: String,

@@ -1,7 +1,8 @@
 package import Controller
 package import Planning
 
-/// What an agent observes. It gives ages, since its monotonic clock is not the operator's.
+/// An agent's observations. Times are given as ages, since its monotonic clock is not the
+/// operator's.
 package struct AgentReport: Sendable, Codable {
     /// Acknowledges the exits of a report.
     package struct Cursor: Hashable, Sendable, Codable {
@@ -47,9 +48,9 @@ package struct AgentReport: Sendable, Codable {
     package var slowSyncs = 0
     /// The member's DNS name has resolved to the Pod's IP address.
     package var isNameResolved = false
-    /// The highest epoch of any order so far.
+    /// The highest epoch of any command so far.
     package var epoch: UInt64 = 0
-    /// Of the newest order; nil if the volume is not this cluster's.
+    /// The record revision of the newest command; nil if the volume is not this cluster's.
     package var revision: UInt64?
     /// Nil if the agent is too old for TLS.
     package var certificates: CertificateFiles?

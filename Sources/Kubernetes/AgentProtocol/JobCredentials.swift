@@ -9,8 +9,8 @@ package struct SecretText: Hashable, Sendable, Codable, Redacted {
     }
 }
 
-/// What the work Pod's jobs connect to members with. A nil field keeps what the agent has, so that
-/// jobs go on working while the operator cannot read a Secret.
+/// The credentials with which the work Pod's jobs connect to members. A nil field keeps the agent's
+/// value, so that jobs keep working while the operator cannot read a Secret.
 package struct JobCredentials: Hashable, Sendable, Codable {
     /// The CAs by which clients verify members, as PEM.
     package var authorities: String?

@@ -3,15 +3,16 @@ package import Credentials
 import FoundationEssentials
 package import Planning
 
-/// What the operator asks an agent to do. Most cases are the methods of `Runtime` and `Volumes`
+/// A command from the operator to an agent. Most cases are the methods of `Runtime` and `Volumes`
 /// with the same names; their comments name the fields of `OrderResult` that they set.
 ///
 /// Agents outlive operator upgrades, and the names of cases and labels are JSON keys. So nothing is
 /// renamed or removed, and new values are optional.
 package indirect enum Order: Sendable, Codable {
-    /// Sets `process`. Needs a stamped volume.
+    /// Sets `process`. The volume must have its marker file.
     case start(arguments: [String], state: InitialState)
-    /// Sets `process` if a signal was sent. Also prevents unasked restarts.
+    /// Sets `process` if a signal was sent. Also keeps the agent from restarting the member on its
+    /// own.
     case stop(gracePeriod: Duration)
     /// Fails the readiness probe for this long, or until the next start. The member keeps serving.
     case leaveService(duration: Duration)
@@ -39,7 +40,7 @@ package indirect enum Order: Sendable, Codable {
     case readSnapshot(path: String, offset: Int64)
     /// Stores a chunk for `seed`. Offset 0 discards what was stored before.
     case writeSnapshot(chunk: SnapshotChunk, offset: Int64)
-    /// Replaces the two orders above, which remain for older agents.
+    /// Replaces `readSnapshot` and `writeSnapshot`, which remain for older agents.
     case transfer(order: TransferOrder)
     /// Restores what `writeSnapshot` stored, if it has this hash. `record` is the old cluster's.
     /// `rootUsers` is `RootUsers.file`, if the cluster has managed users.
@@ -61,7 +62,7 @@ package indirect enum Order: Sendable, Codable {
     case clearRecoveryWork
     /// Refused unless the record's recovery retires the member.
     case retire(record: ClusterRecord)
-    /// Leaves exactly these files in the directory that `AgentReport.certificates` names.
+    /// Replaces all files in the directory that `AgentReport.certificates` names.
     case replaceCertificates(files: [CertificateFile])
 
     /// Sets `standby`, if there is data. With `fetched`, applies the received file, if it has this
@@ -80,11 +81,11 @@ package indirect enum Order: Sendable, Codable {
     /// The path by which a standby's first member offers its data for `installStandby`.
     package static let stagedFile = "standby/store/data.mdb"
 
-    /// Sorts the orders of all operators that a cluster has had.
+    /// Orders commands across all operators that a cluster has had.
     package struct Serial: Hashable, Comparable, Sendable, Codable {
         package var epoch: UInt64
         package var sequence: UInt64
-        /// Of the record on which the order rests. It has no part in the sorting.
+        /// The revision of the record that the command is based on. Not compared.
         package var revision: UInt64?
 
         package init(epoch: UInt64, sequence: UInt64) {
@@ -102,7 +103,6 @@ package indirect enum Order: Sendable, Codable {
 /// By default, kube-proxy updates its rules at most once a second.
 package let serviceRoutingDelay = Duration.seconds(2)
 
-/// What an order produced.
 package struct OrderResult: Sendable, Codable {
     /// Describes the process that was started or signaled.
     package var process: String?
@@ -113,7 +113,7 @@ package struct OrderResult: Sendable, Codable {
     package var version: String?
     package var salvaged: Recovery.Salvaged?
     package var chunk: SnapshotChunk?
-    /// Of the whole snapshot, in lower-case hexadecimal.
+    /// The hash of the whole snapshot, in lower-case hexadecimal.
     package var sha256: String?
     package var size: Int64?
     package var job: WorkReport.Job?
@@ -123,7 +123,7 @@ package struct OrderResult: Sendable, Codable {
 
     package init() {}
 
-    /// A field that the order sets.
+    /// Returns a field that the command must set, or throws if it is missing.
     package func required<Value>(
         _ field: KeyPath<OrderResult, Value?>
     ) throws(OperatorError) -> Value {

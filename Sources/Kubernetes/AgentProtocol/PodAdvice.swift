@@ -1,5 +1,5 @@
-/// Replaces advice that works only on a machine. Agents share their disk code with the local
-/// runtime, and those of earlier releases stay until their Pods are recreated.
+/// Replaces advice that applies only to the local runtime. Agents share their disk code with that
+/// runtime, and agents of earlier releases run until their Pods are recreated.
 package func podAdvice(_ message: String) -> String {
     let permissions = "check runAsUser and fsGroup in spec.pod.securityContext"
     var text = message

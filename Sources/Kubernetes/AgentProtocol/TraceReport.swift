@@ -3,9 +3,9 @@ package import Controller
 /// The response to POST /v1/trace, which needs no record and changes nothing.
 package struct TraceReport: Sendable, Codable {
     package let trace: RecordTrace
-    /// The highest epoch of any order so far.
+    /// The highest epoch of any command so far.
     package let epoch: UInt64
-    /// Of the newest order.
+    /// The record revision of the newest command.
     package let revision: UInt64?
     package let isRunning: Bool
 

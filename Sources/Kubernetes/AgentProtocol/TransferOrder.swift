@@ -3,8 +3,8 @@
 /// The operator creates a CA for each transfer, so the receiver's certificate opens nothing but the
 /// one file. As for `Order`, nothing is renamed or removed.
 package enum TransferOrder: Sendable, Codable {
-    /// Serves what `readSnapshot` would, to clients of this CA, in place of any earlier offer. Sets
-    /// `size`.
+    /// Serves the file that `readSnapshot` would read to clients of this CA, replacing any earlier
+    /// offer. Sets `size`.
     case offer(path: String, authority: String)
     /// Stores the offered snapshot where `writeSnapshot` would. Sets `sha256`.
     case download(from: Source)
@@ -20,7 +20,7 @@ package enum TransferOrder: Sendable, Codable {
         /// The name that the agent's certificate must match.
         package var hostName: String
         package var size: Int64
-        /// The receiver's, as PEM.
+        /// The receiver's client certificate, as PEM.
         package var certificate: String
         package var key: SecretText
 

@@ -5,12 +5,12 @@ package import Planning
 /// The operator's connection to the agent in a cluster's work Pod, whose name takes the place of
 /// the member's. Errors are as for `AgentConnection`.
 package protocol WorkConnection: Sendable {
-    /// Stores what the jobs read, and reports on them. Fails after five seconds.
+    /// Sends the state that the jobs read, and returns a report on them. Fails after five seconds.
     ///
     /// - Parameters:
     ///   - status: Nil keeps the stored one.
     ///   - credentials: Sent each time, since a new Pod has none.
-    ///   - epoch: The record's. A request is refused if the agent has seen a higher one.
+    ///   - epoch: The record's epoch. A request is refused if the agent has seen a higher one.
     func observeWork(
         _ record: ClusterRecord,
         status: ClusterStatus?,
@@ -19,8 +19,8 @@ package protocol WorkConnection: Sendable {
         epoch: UInt64
     ) async throws(OperatorError) -> WorkReport
 
-    /// - Parameter serial: Greater than that of every order that was sent to this agent before,
-    ///   with a sequence above 0. Of `startJob`, only the epoch is checked.
+    /// - Parameter serial: Greater than that of every command sent to this agent before, with a
+    ///   sequence above 0. For `startJob`, only the epoch is checked.
     func sendWork(
         _ order: WorkOrder,
         uid: String,
@@ -28,11 +28,11 @@ package protocol WorkConnection: Sendable {
     ) async throws(OperatorError) -> OrderResult
 }
 
-/// What the operator asks a work Pod's agent to do. Each order can be repeated, and needs an
-/// earlier `observeWork`. As for `Order`, nothing is renamed or removed.
+/// A command from the operator to a work Pod's agent. Each is idempotent, and needs an earlier
+/// `observeWork`. As for `Order`, nothing is renamed or removed.
 package indirect enum WorkOrder: Sendable, Codable {
-    /// Sets `job`, and returns at once. If the same job is running, that one is named; if another
-    /// of its kind is, the error is `.locked`.
+    /// Sets `job`, and returns at once. If the same job is running, returns its ID; if another of
+    /// its kind is, fails with `.locked`.
     case startJob(job: BackgroundJob)
     case cancelFetch
     case dropFetchedSnapshot
@@ -44,11 +44,11 @@ package indirect enum WorkOrder: Sendable, Codable {
     /// Durably keeps what `writeSnapshot` stored, if it has this hash, for the next backup to
     /// upload. `record` is in the phase `retiring` of a restore.
     case keepSafetyBackup(record: ClusterRecord, sha256: String)
-    /// What earlier operators send for `dropFetchedSnapshot`.
+    /// The name that older operators use for `dropFetchedSnapshot`.
     case clearFetchedSnapshot
 }
 
-/// What a work Pod's volume holds, and the state of its jobs.
+/// The contents of a work Pod's volume, and the state of its jobs.
 package struct WorkReport: Sendable, Codable {
     package struct Job: Hashable, Sendable, Codable {
         /// Identifies the agent's process. Jobs do not outlive it.

@@ -40,7 +40,7 @@ package struct WorkMounts: Hashable, Sendable {
     package let secrets: [Secret]
     /// In the order of the stores, without duplicates.
     package let claims: [Claim]
-    /// With files in place of Secrets, and directories in place of claims.
+    /// The spec with files in place of Secrets, and directories in place of PVCs.
     package let localSpec: ClusterSpec
     package let copies: [SecretCopy]
 

@@ -12,7 +12,7 @@ package struct ListenError: Error, Sendable, CustomStringConvertible {
 
 /// Accepts HTTP/1 connections for one service.
 final class Listener: Sendable {
-    /// Nothing else runs on it, so probes are answered however busy the process is.
+    /// Dedicated, so that probes get a response however busy the process is.
     private static let loop = MultiThreadedEventLoopGroup(numberOfThreads: 1)
 
     let port: Int

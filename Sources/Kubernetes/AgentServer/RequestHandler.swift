@@ -2,7 +2,7 @@ import NIOCore
 import NIOHTTP1
 import TLS
 
-/// What a listener serves.
+/// The method, limits and handler of a listener.
 struct Service: Sendable {
     typealias Response = (status: Int, body: [UInt8])
 

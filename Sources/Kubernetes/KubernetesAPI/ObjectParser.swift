@@ -25,7 +25,7 @@ struct ObjectParser {
 
     private var invalid: Invalid { Invalid(offset: offset) }
 
-    /// Zero at the end, which is valid nowhere.
+    /// Zero at the end of the input, since a zero byte is never valid JSON.
     private var current: UInt8 { offset < bytes.count ? bytes[offset] : 0 }
 
     private mutating func skipSpace() {

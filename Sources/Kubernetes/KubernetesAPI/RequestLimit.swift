@@ -36,7 +36,8 @@ package final class RequestLimit: Sendable {
             await group.next()
             group.cancelAll()
         }
-        // A ticket that has left the queue was given a slot, even if the wait ended otherwise.
+        // A ticket that has left the queue holds a slot, even if the wait timed out or was
+        // canceled.
         return state.withLock { state in
             guard let index = state.waiting.firstIndex(where: { $0.ticket == ticket }) else {
                 return true

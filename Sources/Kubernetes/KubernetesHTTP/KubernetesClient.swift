@@ -174,7 +174,7 @@ package final class KubernetesClient: APIServer {
                 let busy = "the API server has not responded to earlier requests"
                 throw APIError(status: 0, message: Task.isCancelled ? "canceled" : busy)
             }
-            // A request ahead of this one may have been told to wait.
+            // An earlier request may have received a `Retry-After` meanwhile.
             if pause(for: resource) == nil { return }
             limit.release()
         }

@@ -68,15 +68,15 @@ extension Adoption {
             + "`\(cleanUpCommand)`"
     }
 
-    /// The Service as the stage needs it. What it was before is kept in an annotation, so that one
-    /// write changes both.
+    /// The Service as the adoption's stage needs it. Its original fields are kept in an annotation,
+    /// so that one write changes both.
     ///
     /// - Parameter selector: The labels of the new members' Pods.
     package func desired(_ service: Object, in record: ClusterRecord, selector: [String: String])
         -> Object
     {
         let isClaimed = service.labels[MetadataKey.adoptedBy] == record.uid
-        // It has become the cluster's own client Service.
+        // The Service has become the cluster's own client Service.
         if service.labels[MetadataKey.uid] == record.uid { return service }
         switch stage {
         case .joining, .canceled: return service
@@ -85,7 +85,7 @@ extension Adoption {
         case .complete: guard isClaimed else { return service }
         }
         var result = isClaimed ? service : service.claimed(by: record.uid)
-        // The original members find each other through it.
+        // The original members find each other through the headless Service.
         if service.name == headlessService, stage != .complete { return result }
         result["spec", "selector"] = .strings(selector)
         result["spec", "publishNotReadyAddresses"] = .null
@@ -107,7 +107,8 @@ extension Adoption {
 }
 
 extension Object {
-    /// They ask Helm and Argo CD not to delete an object that their manifests no longer have.
+    /// These annotations ask Helm and Argo CD not to delete an object that their manifests no
+    /// longer have.
     private static let keepAnnotations = [
         "helm.sh/resource-policy": "keep",
         "argocd.argoproj.io/sync-options": "Prune=false,Delete=false",
@@ -140,7 +141,7 @@ extension Object {
         return result
     }
 
-    /// Unchanged if the annotation was lost.
+    /// The Service with its original fields restored; unchanged if the annotation was lost.
     fileprivate var released: Object {
         let text = annotations[MetadataKey.original] ?? ""
         guard let original = try? Object(json: Array(text.utf8)) else { return self }

@@ -63,7 +63,8 @@ package struct AdoptionCheck: Sendable {
                 remedy: "move the data with a snapshot instead"
             )
         }
-        // Its controller would take the new Pods for surplus ones of its own, and delete them.
+        // The StatefulSet controller would treat the new Pods as its own surplus Pods, and delete
+        // them.
         var labels = cluster.spec.commonLabels.merging(cluster.spec.pod.labels) { $1 }
         labels["app.kubernetes.io/name"] = "etcd"
         let selector = spec["selector", "matchLabels"].stringFields
@@ -117,6 +118,6 @@ package struct AdoptionCheck: Sendable {
 }
 
 extension Object {
-    /// Of a StatefulSet.
+    /// A StatefulSet's `spec.replicas`.
     package var replicas: Int { Int(self["spec", "replicas"].intValue ?? 1) }
 }

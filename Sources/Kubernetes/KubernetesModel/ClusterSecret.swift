@@ -1,7 +1,7 @@
 package import ClusterAPI
 
 /// The Secrets that the operator creates for a cluster. They have no owner, and so outlive the
-/// EtcdCluster like the data that they open.
+/// EtcdCluster, like the data that they give access to.
 package enum ClusterSecret: String, CaseIterable {
     /// Mutual TLS between the operator and agents.
     case agent

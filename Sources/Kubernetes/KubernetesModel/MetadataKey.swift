@@ -23,15 +23,15 @@ package enum MetadataKey {
     package static let revision = "etcd-operator.dev/record-revision"
     /// The comma-separated keys that an object has from `spec.commonLabels`.
     package static let commonLabels = "etcd-operator.dev/common-labels"
-    /// The same for `spec.commonAnnotations`.
+    /// The comma-separated keys that an object has from `spec.commonAnnotations`.
     package static let commonAnnotations = "etcd-operator.dev/common-annotations"
     /// On a Service of an adopted StatefulSet: the UID of the cluster that it leads to.
     package static let adoptedBy = "etcd-operator.dev/adopted-by"
-    /// On such a Service: the fields that were changed, as they were before.
+    /// On a Service of an adopted StatefulSet: the original values of the changed fields.
     package static let original = "etcd-operator.dev/original"
     /// On the Secret of an EtcdUser: its name.
     package static let user = "etcd-operator.dev/user"
-    /// On such a Secret: the `spec.rotatePassword` that the password was generated for.
+    /// On the Secret of an EtcdUser: the `spec.rotatePassword` that the password was generated for.
     package static let rotation = "etcd-operator.dev/password-rotation"
     /// On the Secret `<cluster>-client`: its keys from `spec.tls.secretKeyAliases`, with commas.
     package static let aliases = "etcd-operator.dev/key-aliases"

@@ -16,7 +16,7 @@ extension UserResource {
         } else {
             self.init(metadata: Metadata(name: object.name, namespace: object.namespace))
             spec.cluster = object["spec", "cluster"].stringValue ?? ""
-            // It keeps the etcd user from being deleted.
+            // Keep the username, so that the etcd user is not deleted.
             spec.username = object["spec", "username"].stringValue
             rejection = errors.map { "\($0.path): \($0.message)" }.joined(separator: "; ")
         }

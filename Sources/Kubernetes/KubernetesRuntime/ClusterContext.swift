@@ -4,7 +4,7 @@ package import Controller
 package import KubernetesAPI
 package import Logging
 
-/// What the runtime of one cluster needs from the operator around it.
+/// The dependencies that the operator gives to the runtime of one cluster.
 package struct ClusterContext: Sendable {
     package typealias Connector<Connection> =
         @Sendable (

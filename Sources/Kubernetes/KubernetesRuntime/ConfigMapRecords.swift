@@ -22,11 +22,11 @@ package final class ConfigMapRecords: Records {
     }
 
     private struct State {
-        /// What this operator last wrote; nil until it has an epoch.
+        /// The contents that this operator last wrote; nil until it has an epoch.
         var contents: Contents?
         var checkedAt = Duration.zero
         var superseded: OperatorError?
-        /// What the first save stores beside the record.
+        /// The values that the first save stores beside the record.
         var firstEpoch: UInt64 = 1
         var firstNodes: [String: String] = [:]
         var firstRevisions = RecordRevisions()
@@ -71,7 +71,8 @@ package final class ConfigMapRecords: Records {
 
     package var location: String { "configmap \(name)-record" }
 
-    /// Higher than that of every earlier operator; zero until the record is loaded or created.
+    /// This operator's epoch, higher than that of every earlier operator; zero until the record is
+    /// loaded or created.
     package var epoch: UInt64 { contents?.epoch ?? 0 }
 
     /// Nil until the record is loaded or created.
@@ -156,8 +157,8 @@ package final class ConfigMapRecords: Records {
         if stored?.resourceVersion != known.resourceVersion { try await replace(with: known) }
     }
 
-    /// Takes an epoch. It is never retried: after a lost response, the same epoch in the ConfigMap
-    /// could be another operator's. The next `load` raises it again.
+    /// Claims an epoch. Never retried: after a lost response, the same epoch in the ConfigMap could
+    /// be another operator's. The next `load` raises it again.
     private func claim(_ claimed: Contents) async throws(OperatorError) {
         try await requesting { try await write(claimed) }
     }
@@ -282,7 +283,7 @@ package final class ConfigMapRecords: Records {
 
     // MARK: - Lost and rolled-back records
 
-    /// Sets what the first save stores beside a rebuilt record.
+    /// Sets the values that the first save stores beside a rebuilt record.
     func prepareRebuild(epoch: UInt64, revision: UInt64, nodes: [String: String]) {
         state.withLock { state in
             state.firstEpoch = epoch
@@ -291,10 +292,11 @@ package final class ConfigMapRecords: Records {
         }
     }
 
-    /// What shows that the record is older than the cluster; nil if nothing does.
+    /// The evidence that the record is older than the cluster; nil if there is none.
     var rollback: String? { state.withLock { $0.rollback } }
 
-    /// Sets `rollback` if `witness` was acted on at a revision that the record never had.
+    /// Sets `rollback` if `witness`, an agent or a PVC, has seen a revision that the record never
+    /// had.
     func check(revision: UInt64?, of witness: String) {
         guard let revision, let revisions, !revisions.includes(revision) else { return }
         let evidence = "it lacks revision \(revision), which \(witness) has seen"

@@ -79,9 +79,10 @@ package final class DataDeletion: Sendable {
         }
     }
 
-    /// Does what is due, and logs failures. No worker may start during the call.
+    /// Runs the steps that are due, and logs failures. No worker may start during the call.
     ///
-    /// - Parameter isWatched: The EtcdCluster is cached, so its deletion will be noted.
+    /// - Parameter isWatched: Whether the EtcdCluster is cached, so that its deletion will be
+    ///   noted.
     package func advance(isWatched: (ClusterName) -> Bool = { _ in false }) async {
         let known = state.withLock { $0 }
         let now = clocks.monotonicNow()
@@ -103,7 +104,8 @@ package final class DataDeletion: Sendable {
                     try await countDown(name)
                 }
             } catch {
-                // Only observed absence counts.
+                // Restart the countdown: only time in which the EtcdCluster was seen to be absent
+                // counts.
                 state.withLock { $0.countdowns[name] = nil }
                 let metadata: Logger.Metadata = ["cluster": "\(name)", "error": "\(error)"]
                 logger.warning("cannot apply spec.deletionPolicy", metadata: metadata)
@@ -158,7 +160,7 @@ package final class DataDeletion: Sendable {
         if case .held(let why) = missing.verdict(record?.accepted.spec, record) {
             return try await hold(stored, of: resource, because: why)
         }
-        // Before the write, whose response may be lost.
+        // Noted before the write, whose response may be lost.
         state.withLock { _ = $0.labeled.insert(resource.clusterName) }
         try await setLabel(definition?.uid, on: stored)
         let message =

@@ -56,7 +56,7 @@ package struct KubernetesOperator: Sendable {
     }
 
     /// Runs until the task is canceled. Throws if the Lease is lost: the process must then exit,
-    /// because nothing else stops requests to etcd that are under way.
+    /// because nothing else stops in-flight requests to etcd.
     package func run() async throws(OperatorError) {
         logger.info("waiting for the lease")
         guard await election.acquire() else { return }
@@ -78,7 +78,7 @@ package struct KubernetesOperator: Sendable {
                 remedy: "check the connection to the API server"
             )
         }
-        // In a new task, because a canceled one does not wait.
+        // Wait in a new task, because a canceled one does not wait.
         let waiting = Task { await stopped.wait(atMost: .seconds(5)) }
         if await waiting.value {
             await election.release()

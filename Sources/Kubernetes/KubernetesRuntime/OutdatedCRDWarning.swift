@@ -1,6 +1,6 @@
 import KubernetesAPI
 
-/// The warning in a status that the installed CRD does not accept whole.
+/// The warning that is added to a status when the installed CRD accepts only part of it.
 enum OutdatedCRDWarning {
     private static let start = "the CRDs are outdated"
 

@@ -32,7 +32,7 @@ package final class PodRuntime: Runtime, Placement, Volumes {
     /// Why objects that the spec asks for are not in place, and since when on the monotonic clock.
     private let unapplied = Mutex<(errors: [OperatorError], since: Duration)?>(nil)
     let refusedSuccessor = Mutex<Absence?>(nil)
-    /// As the worker last passed it.
+    /// The record that the worker last passed in.
     let record = Mutex<ClusterRecord?>(nil)
 
     package init(context: ClusterContext, records: ConfigMapRecords) {
@@ -102,7 +102,7 @@ package final class PodRuntime: Runtime, Placement, Volumes {
         records.publisher.setZones(placement.zones)
         let warnings = [placement.warning, routes.warning, work.state.identityWarning(of: record)]
         records.publisher.setWarnings(growth.warnings + warnings.compactMap(\.self))
-        // An agent that was unreachable has missed the changes since.
+        // An agent that was unreachable may have missed changes to the record.
         for error in await updateCopies(of: record) {
             context.warn("cannot update a member's copy of the cluster record", error)
         }
@@ -113,7 +113,7 @@ package final class PodRuntime: Runtime, Placement, Volumes {
         unapplied.withLock { $0 = errors.isEmpty ? nil : (errors, $0?.since ?? now) }
     }
 
-    /// A name that is taken needs a person. Any other error counts once it has lasted.
+    /// A name conflict needs a user's action and is reported at once; any other error after 30 s.
     package var upkeepNotes: [Note] {
         guard let (errors, since) = unapplied.withLock({ $0 }) else { return growth.notes }
         let hasLasted = context.clocks.monotonicNow() - since >= .seconds(30)
@@ -123,7 +123,7 @@ package final class PodRuntime: Runtime, Placement, Volumes {
             }
     }
 
-    /// Adds to the refusal of a PVC by a quota what the trash takes of it.
+    /// Describes a failure. If a quota refused a PVC, adds how many PVCs the trash holds.
     private func described(_ failure: OperatorError?, in record: ClusterRecord) -> String? {
         guard let text = failure?.description, text.contains("exceeded quota"),
             text.lowercased().contains("persistentvolumeclaims")
@@ -200,7 +200,7 @@ package final class PodRuntime: Runtime, Placement, Volumes {
         found.pod = try await reader.pod(name, of: record)
         found.claim = try await reader.claim(of: name, record)
         if let claim = found.claim, claim.isUnbound, found.pod == nil {
-            // It may be deleted for having no data, which must not rest on the cache.
+            // The PVC may be deleted for having no data, so do not rely on the cache.
             found.claim = try await reader.find(.claims, claim.name, record).map { ClaimView($0) }
         }
         let evidence = agents[name].evidence

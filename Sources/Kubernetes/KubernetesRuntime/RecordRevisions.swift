@@ -38,7 +38,7 @@ package struct RecordRevisions: Equatable, Sendable {
         revision <= latest && !gaps.contains { $0.contains(revision) }
     }
 
-    /// Precedes each write.
+    /// Call before each write.
     package mutating func advance(at now: Timestamp) {
         latest = max(latest + 1, Self.milliseconds(now))
     }

@@ -37,7 +37,8 @@ struct SchemaGap: Hashable, Sendable, CustomStringConvertible {
         return value.map { "the value \($0) of \(field)" } ?? field
     }
 
-    /// An unknown value takes its object with it, which could not be decoded without the value.
+    /// The status without this gap. An unknown value is removed with its enclosing object, which
+    /// could not be decoded without it.
     func removed(from status: Object) -> Object { remove(path[...], from: status) }
 
     private func remove(_ rest: ArraySlice<String>, from node: Object) -> Object {

@@ -13,7 +13,7 @@ package final class StatusKeeper: APIServer {
     private struct Entry {
         /// The latest write, with the whole status, whether it succeeded or not.
         var wanted: APIRequest
-        /// What the last successful write left out.
+        /// The parts of the status that the last successful write left out.
         var gaps: [SchemaGap] = []
         /// The status that the API server has; nil if that is unknown.
         var stored: Object?
@@ -73,7 +73,7 @@ package final class StatusKeeper: APIServer {
         }
     }
 
-    /// Forgets deleted objects, and offers the API server each status that it has only a part of.
+    /// Forgets deleted objects, and retries each status that the API server accepted only in part.
     package func retry(existing: () -> [Object]) async {
         // Read first, so that an object that is created meanwhile does not count as deleted.
         let known: [String] = entries.withLock { Array($0.keys) }
@@ -102,7 +102,8 @@ package final class StatusKeeper: APIServer {
         }
     }
 
-    /// Leaves out what each refusal names, until the API server accepts the rest.
+    /// Writes a status, leaving out the fields that each refusal names until the API server accepts
+    /// the rest.
     ///
     /// - Parameter stored: A status that need not be written. The result is then `.null`.
     private func write(

@@ -12,7 +12,7 @@ import Synchronization
 /// Both have budgets, because an overloaded machine makes clusters flap, and their writes would
 /// add to the load.
 final class StatusPublisher: Sendable {
-    /// All that a published status is made from.
+    /// The inputs of a published status.
     private struct Source: Equatable {
         let status: ClusterStatus
         let generation: Int64
@@ -56,7 +56,8 @@ final class StatusPublisher: Sendable {
         }
 
         mutating func admit(_ source: Source, isMinor: Bool, at now: Duration) -> Bool {
-            // Users wait for the generation, and the cluster ID forbids a second bootstrap.
+            // Never throttle a new generation, which users wait for, or a new cluster ID, which
+            // prevents a second bootstrap.
             if let attempt, now - attempt.at < StatusPublisher.interval,
                 attempt.source.generation == source.generation,
                 attempt.source.status.clusterID == source.status.clusterID
@@ -103,13 +104,13 @@ final class StatusPublisher: Sendable {
 
     func setServiceURL(_ url: String) { state.withLock { $0.serviceURL = url } }
 
-    /// They follow the spec's warnings.
+    /// These warnings are listed after the spec's.
     func setWarnings(_ warnings: [String]) { state.withLock { $0.warnings = warnings } }
 
     /// - Parameter zones: By member.
     func setZones(_ zones: [String: String]) { state.withLock { $0.zones = zones } }
 
-    /// They become `status.plan.objects`.
+    /// The actions become `status.plan.objects`.
     func setPendingActions(_ actions: [String]) { state.withLock { $0.pendingActions = actions } }
 
     /// Reports this generation as invalid, from the next `flush` until the next `observe`.
@@ -266,7 +267,8 @@ final class StatusPublisher: Sendable {
 
     private func render(_ event: Event) -> Object {
         let first = event.firstTime ?? event.time
-        // Repetitions get the same name. Only this process counts them, so its own seed will do.
+        // Repetitions get the same name. Only this process counts them, so a per-process hash seed
+        // is fine.
         var hasher = Hasher()
         hasher.combine(first)
         hasher.combine(event.reason)

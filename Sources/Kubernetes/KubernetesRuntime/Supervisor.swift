@@ -18,7 +18,7 @@ final class Supervisor: Sendable {
         let clusters: Informer
         let pods: Informer
         let claims: Informer
-        /// Not awaited: healing must not depend on the CRDs of these two.
+        /// Their sync is not awaited: healing must not depend on the EtcdBackup and EtcdUser CRDs.
         let backups: Informer
         let users: Informer
 
@@ -116,7 +116,7 @@ final class Supervisor: Sendable {
         let onMember: Informer.Handler = { old, new in self.memberChanged(new ?? old) }
         let onNode: Informer.Handler = { old, new in self.nodeChanged(old, new) }
         let onBackup: Informer.Handler = { old, new in
-            // A status write changes neither.
+            // Ignore status writes, which change neither the UID nor the generation.
             guard let new, old?.uid != new.uid || old?.generation != new.generation else { return }
             self.trigger(EtcdBackup(served: new).cluster)
         }
@@ -181,7 +181,7 @@ final class Supervisor: Sendable {
         }
         for (name, running) in allWorkers {
             if wanted[name]?.resource.uid != running.uid { running.task.cancel() }
-            // Until then the entry keeps a second worker off the same record.
+            // Until the worker has finished, its entry keeps a second worker off the same record.
             if running.finished.isOpen { workers.withLock { $0[name] = nil } }
         }
         let existing = allWorkers
@@ -199,7 +199,8 @@ final class Supervisor: Sendable {
                 let isAdmitted = await self.firstReconciles.acquire()
                 await withTaskGroup { group in
                     group.addTask {
-                        // It gives up after a few seconds, so a hung cluster delays no other.
+                        // `refresh` times out after a few seconds, so a hung cluster delays no
+                        // other.
                         await worker.refresh()
                         if isAdmitted { self.firstReconciles.release() }
                     }
@@ -230,13 +231,13 @@ final class Supervisor: Sendable {
         guard let old, let new, old.uid == new.uid, !new.isTerminating else {
             return changed.ring()
         }
-        // The worker's own status writes change neither.
+        // Ignore the worker's own status writes, which change neither.
         if old.generation != new.generation || old.annotations != new.annotations {
             trigger(new.clusterName)
         }
     }
 
-    /// Orphaned Pods go on serving.
+    /// Records the deletion in the backup stores, unless the Pods were orphaned and keep serving.
     private func announceDeletion(of resource: Object) {
         guard let running = allWorkers[resource.clusterName], running.uid == resource.uid,
             !running.task.isCancelled, resource[Informer.finalStateUnknown].boolValue != true,

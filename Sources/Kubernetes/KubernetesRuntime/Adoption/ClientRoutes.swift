@@ -8,7 +8,7 @@ import Synchronization
 /// Keeps the Services and DNS names of an adopted StatefulSet as the adoption's stage needs them.
 final class ClientRoutes: Sendable {
     private struct State {
-        /// What was last ensured, and when.
+        /// The stage and timeline that were last applied, and when.
         var ensured: (stage: Adoption.Stage, incarnation: Int, at: Duration)?
         var generation: Int64?
         var routedSince: Duration?
@@ -29,7 +29,7 @@ final class ClientRoutes: Sendable {
         reader = ObjectReader(context: context)
     }
 
-    /// Since when nothing had to be changed for this stage, on the monotonic clock.
+    /// The monotonic time since which the Services have needed no change for this stage.
     func routedSince(for stage: Adoption.Stage) -> Duration? {
         state.withLock { $0.ensured?.stage == stage ? $0.routedSince : nil }
     }
@@ -76,7 +76,7 @@ final class ClientRoutes: Sendable {
     ) async throws(OperatorError) -> Bool {
         let record = objects.record
         let alias = record.cluster.aliasServiceName
-        // Each throws if the name is someone else's.
+        // Each throws if an object with this name does not belong to the cluster.
         _ = try await reader.find(.services, alias, record)
         let slice = try await reader.find(.endpointSlices, alias, record)
         let (api, namespace) = (context.api, record.namespace)

@@ -13,8 +13,8 @@ extension ClusterObjects {
         return service
     }
 
-    /// Adds an address to the DNS name of each original Pod. It is a Service's, so it reaches a
-    /// ready member whichever is replaced, and takes no connection to a peer port.
+    /// Adds an address to the DNS name of each original Pod. The address is a Service's, so it
+    /// always reaches a ready member, and accepts no connection to a peer port.
     func aliases(for adoption: Adoption, at address: String) -> Object {
         var slice = ownedObject(record.cluster.aliasServiceName)
         slice["metadata", "labels", "kubernetes.io/service-name"] = .string(

@@ -41,7 +41,8 @@ private struct StatefulSetSource: AdoptionSource {
         observed.problem = runtime.routes.failure?.description
         do throws(OperatorError) {
             var addresses: [String: String] = [:]
-            // Before the Pods, so that one that was scaled away cannot be created after its read.
+            // Read before the Pods, so that a Pod that was scaled away cannot be created after it
+            // is read.
             if adoption.stage != .canceling {
                 observed.replicas = try await read(adoption.statefulSet)?.replicas ?? 0
             }

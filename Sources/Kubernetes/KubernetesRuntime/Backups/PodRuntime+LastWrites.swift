@@ -24,8 +24,8 @@ extension PodRuntime {
         return LastWrites.File(path: LastWrites.receivedPath, sha256: digest)
     }
 
-    /// Has the terminating work Pod tell the stores that the EtcdCluster was deleted. There is no
-    /// finalizer, so this is tried once, and nothing waits for it.
+    /// Asks the terminating work Pod to record in the backup stores that the EtcdCluster was
+    /// deleted. There is no finalizer, so this is tried once, and nothing waits for it.
     ///
     /// - Returns: A warning if the stores may lack writes.
     func announceDeletion() async -> String? {

@@ -36,7 +36,7 @@ extension PodRuntime {
 
     /// Throws `.damaged` if none of the members has usable data.
     ///
-    /// - Parameter isPatient: Only damage is a reason to pass over a member.
+    /// - Parameter isPatient: Skip only damaged members, and throw any other error.
     private func saveBestMember(
         of old: ReplacedCluster,
         in record: ClusterRecord,

@@ -72,7 +72,8 @@ extension PodRuntime {
         try await work.send(.keepSafetyBackup(record: next, sha256: digest))
     }
 
-    /// `evacuate` has done this, or the record has a `ReplacedCluster`.
+    /// Nothing to do: either `evacuate` has copied the backup, or the record has a
+    /// `ReplacedCluster`.
     package func keepSafetyBackup(of record: ClusterRecord) async throws(OperatorError) {}
 
 }

@@ -43,7 +43,7 @@ extension PodRuntime {
             try checkCanRevokeLeases(record.withCopies.members)
         }
         let rootUsers = identity.withLock { $0.rootUsers }
-        // All members must have the same users, so one older agent decides for all.
+        // All members must have the same users, so write none if any agent is too old to.
         let hasOldAgent = hasAgentThatIgnoresUsers(among: record.withCopies.members)
         let order = Order.promoteStandby(
             point: point,

@@ -13,7 +13,7 @@ extension PodRuntime {
         case work
     }
 
-    /// Returns the snapshot's SHA-256. The order that uses a copy checks it.
+    /// Returns the snapshot's SHA-256, which the command that uses a copy checks.
     func copySnapshot(
         _ path: String,
         from source: SnapshotHolder,
@@ -22,7 +22,7 @@ extension PodRuntime {
         do throws(OperatorError) {
             return try await transfer(path, from: source, to: targets)
         } catch {
-            // An agent may be too old for it, or a NetworkPolicy may keep the Pods apart.
+            // An agent may be too old for a direct transfer, or a NetworkPolicy may block it.
             context.warn("relaying a snapshot through the operator, which is slower", error)
             return try await relay(path, from: source, to: targets)
         }

@@ -6,7 +6,7 @@ import KubernetesModel
 import Planning
 import Synchronization
 
-/// Observes the work Pod and its agent, and sends the agent orders.
+/// Observes the work Pod and its agent, and sends commands to the agent.
 final class WorkPod: Sendable {
     private let context: ClusterContext
     private let reader: ObjectReader
@@ -26,7 +26,7 @@ final class WorkPod: Sendable {
 
     // MARK: - Upkeep
 
-    /// Reads what `planObjects` needs, and returns what keeps the Pod from being created.
+    /// Reads the input of `planObjects`. The error says why the Pod cannot be created.
     func readObjects(of record: ClusterRecord) async -> (ObjectState.Work?, OperatorError?) {
         var found = ObjectState.Work()
         guard record.wantsWorkPod else {
@@ -51,7 +51,7 @@ final class WorkPod: Sendable {
             var isSettled = false
             if let pod = found.pod {
                 let wanted = wantedFingerprint(of: pod, record)
-                // Its successor keeps these settings.
+                // The replacement Pod keeps these settings.
                 work.withLock { $0.triesLatestSettings = wanted != proven.fingerprint }
                 isSettled = pod.fingerprint == wanted && pod.container.hasStarted
                 found.isNodeDown =
@@ -86,7 +86,8 @@ final class WorkPod: Sendable {
         return wanted.fingerprint
     }
 
-    /// Kubernetes has no optional claims, so the Pod goes without these until they exist.
+    /// The optional PVCs that do not exist. Kubernetes has no optional claims, so the Pod omits
+    /// these until they exist.
     private func missingClaims(of mounts: WorkMounts) async throws(OperatorError) -> Set<String> {
         var missing: Set<String> = []
         for claim in mounts.claims where claim.isOptional {
@@ -100,7 +101,8 @@ final class WorkPod: Sendable {
         return missing
     }
 
-    /// The kubelet would only wait for these. The agent reports a missing key.
+    /// An error for the first required Secret or PVC that is missing, for which the kubelet would
+    /// just wait. The agent reports a missing key.
     private func missingMount(of mounts: WorkMounts) async throws(OperatorError) -> OperatorError? {
         let namespace = context.name.namespace
         var needed: [(APIResource, String)] = []
@@ -126,7 +128,7 @@ final class WorkPod: Sendable {
         work.withLock { $0.upkeepFailure = failure?.description }
         for action in applied where action.owner == record.workPodName {
             switch action.change {
-            // The time that the previous PVC was away does not count against this one.
+            // The time for which the previous PVC was unreachable does not count against this one.
             case .createClaim: work.withLock { $0.awaySince = nil }
             case .trashClaim(let claim, _): await reportReplacement(of: claim, why: action.reason)
             default: break
@@ -179,7 +181,7 @@ final class WorkPod: Sendable {
         if let blocker, !wasReported { await records.publisher.warn(.backupUnavailable, blocker) }
     }
 
-    /// Nil if the Pod has no agent that could take orders.
+    /// Nil if the Pod has no agent that could take commands.
     private func observe(
         _ pod: PodView,
         _ record: ClusterRecord,
@@ -211,9 +213,9 @@ final class WorkPod: Sendable {
         )
     }
 
-    // MARK: - Orders
+    // MARK: - Commands
 
-    /// Sends an order to an agent that responded when it was last observed.
+    /// Sends a command to an agent that responded when it was last observed.
     @discardableResult
     func send(_ order: WorkOrder) async throws(OperatorError) -> OrderResult {
         let known = work.withLock { $0 }

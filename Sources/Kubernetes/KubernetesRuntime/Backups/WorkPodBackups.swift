@@ -55,7 +55,7 @@ package struct WorkPodBackups: BackupWork, BackupReader {
 
     package func lastDrill() async -> DrillObservation? { state.report?.lastDrill }
 
-    /// Only from a current report: no member is stopped for a snapshot that is out of reach.
+    /// Uses only a current report, so that no member is stopped for an unreachable snapshot.
     package func preparedRestore() async -> PreparedRestore? { currentReport?.prepared }
 
     package func fetchProgress() async -> String? { currentReport?.fetchProgress }

@@ -3,11 +3,11 @@ import ClusterAPI
 import Controller
 import Planning
 
-/// What is known about the work Pod.
+/// The observed state of the work Pod.
 struct WorkState: Sendable {
-    /// The UID of the cluster that it was last observed for.
+    /// The UID of the cluster for which the Pod was last observed.
     var clusterUID = ""
-    /// Why its Pod or PVC could not be created or deleted.
+    /// Why the Pod or its PVC could not be created or deleted.
     var upkeepFailure: String?
     /// The connection to the agent, and the Pod's UID and address that it was made for.
     var agent: (any WorkConnection)?
@@ -21,14 +21,15 @@ struct WorkState: Sendable {
     var isReachable = false
     /// Why no job can run; nil if one can, or none is needed.
     var absence: Absence?
-    /// Since when the agent is unreachable for a reason other than `upkeepFailure`.
+    /// When the agent became unreachable for a reason other than `upkeepFailure`.
     var awaySince: Duration?
     var silentSince: Duration?
-    /// An Event has reported the current absence.
+    /// An Event has reported the current `absence`.
     var isAbsenceReported = false
-    /// False only if the last report listed none, and no restore could add one after it.
+    /// False only if the last report listed no safety backup, and no restore could have added one
+    /// since.
     var mayHoldSafetyBackup = true
-    /// The next Pod gets a `spec.pod` that the members have not proven.
+    /// The next Pod gets a `spec.pod` that the members have not run with yet.
     var triesLatestSettings = false
     /// The optional PVCs that did not exist when they were last read.
     var missingClaims: Set<String> = []
@@ -78,7 +79,7 @@ struct WorkState: Sendable {
             deniedSince = isDenied ? (deniedSince ?? now) : nil
             return
         }
-        // Neither says anything about the PVC.
+        // Neither an upkeep failure nor a pause says anything about the PVC.
         let isExcused = found.upkeepFailure != nil || found.isPaused
         awaySince = isExcused ? nil : (awaySince ?? now)
         silentSince = found.pod?.container.isRunning == true ? (silentSince ?? now) : nil
@@ -91,7 +92,7 @@ struct WorkState: Sendable {
 }
 
 extension ClusterSpec {
-    /// Some object store has no Secret, and the work Pod has a ServiceAccount that can stand in.
+    /// Some object store has no Secret, and the work Pod has a ServiceAccount to use instead.
     fileprivate var usesCloudIdentity: Bool {
         let stores = StoreSlot.allCases.flatMap { slot in
             Backup.Service.allCases.compactMap { self[store: slot][service: $0] }
@@ -102,7 +103,8 @@ extension ClusterSpec {
 }
 
 extension WorkReport {
-    /// Each provider words it differently. A wrong guess only restarts an idle Pod.
+    /// Whether a failure seems to be about credentials. Each provider words it differently; a wrong
+    /// guess only restarts an idle Pod.
     fileprivate var blamesCredentials: Bool {
         let signs = ["credential", "identity", "denied", "authoriz", "permission", "forbidden"]
         return [backups?.failure, backups?.unusable, prepared?.failure].contains { failure in

@@ -4,8 +4,8 @@ import KubernetesAPI
 import Planning
 import Synchronization
 
-/// Keeps an eviction and a step of the operator from each taking one voter, by raising the PDB
-/// while the operator disrupts one.
+/// Raises the PDB while the operator disrupts a voter, so that an eviction cannot take down a
+/// second voter at the same time.
 final class EvictionHold: Sendable {
     private struct State {
         /// On the monotonic clock.
@@ -17,7 +17,7 @@ final class EvictionHold: Sendable {
     /// Covers a stop's grace period and the readiness probe's delay. After that the voter either
     /// serves or its Pod is not ready, and the usual budget is right again.
     private static let duration = Duration.seconds(20)
-    /// On the PDB while it requires all voters.
+    /// The annotation that the PDB has while it requires all voters.
     private static let holdKey = "etcd-operator.dev/evictions-held"
 
     private let context: ClusterContext
@@ -33,7 +33,7 @@ final class EvictionHold: Sendable {
 
     /// Returns what the disruption has to wait for; nil if it can go ahead.
     ///
-    /// - Parameter isTerminating: Whether a member's Pod was, when it was last observed.
+    /// - Parameter isTerminating: Whether a member's Pod was terminating when it was last observed.
     func admitDisruption(
         of member: String,
         relyingOn others: [String],
@@ -80,7 +80,7 @@ final class EvictionHold: Sendable {
         return ClusterObjects(record, owner: context.owner).disruptionBudget
     }
 
-    /// Its data would end with its Pod.
+    /// Such a voter would lose its data with its Pod.
     private func hasVoterOnDeletedClaim(_ record: ClusterRecord) -> Bool {
         reader.cachedClaims(of: record).contains { claim in
             claim.isTerminating && claim.member.flatMap(record.member)?.isVoter == true

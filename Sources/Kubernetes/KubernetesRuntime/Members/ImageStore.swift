@@ -7,7 +7,7 @@ package import Planning
 package struct ImageStore: ProgramStore {
     package let embeddedPath: String
 
-    /// - Parameter image: The image of new clusters, and of those that are asked to restart.
+    /// - Parameter image: The image for new clusters, and for clusters that are asked to restart.
     package init(image: String) {
         embeddedPath = image
     }
@@ -23,7 +23,7 @@ package struct ImageStore: ProgramStore {
     /// The operator cannot run an image. Each Pod checks that its etcd has the stated version.
     package func version(of source: String) async throws(OperatorError) -> EtcdVersion {
         guard let version = MemberImages(program: source).etcd?.version else {
-            // What `etcd-member` speaks.
+            // The version that `etcd-member` implements.
             return EtcdVersion(3, 5)
         }
         guard let stated = EtcdVersion(version) ?? EtcdVersion("\(version).0") else {

@@ -4,11 +4,12 @@ import Controller
 import KubernetesAPI
 import Planning
 
-/// A connection to an agent whose observations share a limit with those of all other clusters.
+/// A connection to an agent whose observations share a concurrency limit with those of all other
+/// clusters.
 ///
 /// Each request in flight takes a thread, and Dispatch has a fixed number. Without the limit, the
-/// agents of a failed zone could take them all, including the one that renews the Lease. Orders
-/// never wait, and neither does a wait count against an agent's timeout.
+/// agents of a failed zone could take them all, including the one that renews the Lease. Commands
+/// bypass the limit, and time spent waiting does not count against an agent's timeout.
 struct LimitedAgent<Connection: Sendable>: Sendable {
     let connection: Connection
     let limit: RequestLimit

@@ -6,7 +6,7 @@ import KubernetesModel
 import Planning
 import Synchronization
 
-/// Observes a cluster's members through their objects and agents, and sends the agents orders.
+/// Observes a cluster's members through their objects and agents, and sends commands to the agents.
 final class MemberAgents: Sendable {
     typealias TraceResponse = Result<TraceReport, OperatorError>
 
@@ -49,7 +49,7 @@ final class MemberAgents: Sendable {
                 evidence.agentError = error.description
             }
         }
-        // Here, because steps inspect a member and then send it an order.
+        // Check for a rollback here, because steps inspect a member and then send it a command.
         records.check(revision: evidence.report?.revision, of: "the agent of \(name)")
         let found = evidence
         let (now, wall) = (context.clocks.monotonicNow(), context.clocks.wallNow())
@@ -86,7 +86,7 @@ final class MemberAgents: Sendable {
         return evidence
     }
 
-    /// By member. Pods without an agent are left out.
+    /// Keyed by member. Pods without an agent are left out.
     func readTraces(from pods: [PodView]) async -> [String: TraceResponse] {
         await ask(pods) { agent throws(OperatorError) in try await agent.trace() }
     }
@@ -118,7 +118,7 @@ final class MemberAgents: Sendable {
         }
     }
 
-    /// Nil if the Pod has no agent that could take orders.
+    /// Nil if the Pod has no agent that could take commands.
     private func connect(to pod: PodView) throws(OperatorError) -> (any AgentConnection)? {
         guard !pod.isTerminating, !pod.hasEnded, let address = pod.address else { return nil }
         guard let credentials = shared.secret?.credentials else {
@@ -138,11 +138,11 @@ final class MemberAgents: Sendable {
         return agent
     }
 
-    // MARK: - Orders
+    // MARK: - Commands
 
     var hasSentOrders: Bool { sequence.withLock { $0 > 0 } }
 
-    /// Sends an order to an agent that responded when it was last observed.
+    /// Sends a command to an agent that responded when it was last observed.
     func send(_ order: Order, to member: String, uid: String) async throws(OperatorError)
         -> OrderResult
     {

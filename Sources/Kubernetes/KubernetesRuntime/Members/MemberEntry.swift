@@ -3,7 +3,7 @@ import ClusterAPI
 import Controller
 import Planning
 
-/// What the runtime remembers about one member between observations.
+/// The state that the runtime keeps about one member between observations.
 struct MemberEntry: Sendable {
     var evidence = MemberEvidence()
     private(set) var process = ProcessObservation(state: .unreachable)
@@ -45,8 +45,9 @@ struct MemberEntry: Sendable {
         process = evidence.process(at: now)
         volume = evidence.volume(at: wall)
         guard let report = found.report else { return }
-        // The first report has exits of runs that this operator did not see. Taking one for a
-        // failed first start could restart a member that has voted with an empty volume.
+        // Skip the first report's exits, which are from runs that this operator did not see.
+        // Mistaking one for a failed first start could restart a member that has voted with an
+        // empty volume.
         if let cursor {
             exits += report.memberExits(at: now)
             let before = cursor.agent == report.cursor.agent ? slowSyncTotal : 0

@@ -4,19 +4,19 @@ package import Controller
 import KubernetesModel
 import Planning
 
-/// What Kubernetes and the agent say about one member, and the state that follows from it.
+/// The observations of Kubernetes and the agent about one member, and the state derived from them.
 ///
-/// Silence proves nothing: data is gone only if its PVC is and the member is fenced, or if a user
-/// says so (safety rule 5, proven loss).
+/// A missing response proves nothing: data is lost only if its PVC is gone and the member is
+/// fenced, or if a user says so (safety rule 5, proven loss).
 package struct MemberEvidence: Sendable {
     /// Nil only if an uncached read found none. The same holds for `claim`.
     package var pod: PodView?
     package var claim: ClaimView?
     /// The Pod's node.
     package var node: NodeView?
-    /// Its entry in `ConfigMapRecords.nodes`. Read only if its PVC is absent or lost.
+    /// The member's node in `ConfigMapRecords.nodes`. Read only if its PVC is absent or lost.
     package var lastNode: NodeView?
-    /// The name of that node, if its Node object no longer exists.
+    /// The name of the member's last node, if its Node object no longer exists.
     package var deletedNode: String?
     /// Why the objects could not be read, or are not this cluster's.
     package var readError: String?
@@ -32,17 +32,17 @@ package struct MemberEvidence: Sendable {
 
     package var id: String?
     package var isLaunched = false
-    /// It is being removed, and is off the member list or was never on it.
+    /// The member is being removed, and is off the member list or was never on it.
     package var hasLeft = false
-    /// A user has listed it in the annotation `lost-members`.
+    /// A user has listed the member in the annotation `lost-members`.
     package var isDeclaredLost = false
-    /// It is meant to have no Pod.
+    /// The member is meant to have no Pod.
     package var isHibernating = false
     package var isPaused = false
 
     static let memoryRemedy = "raise spec.pod.resources.limits.memory"
 
-    /// As the schedulers of different releases say it, in lower case.
+    /// The scheduler's messages for a volume conflict in different releases, in lower case.
     private static let volumeConflicts = [
         "volume node affinity", "persistentvolume's node affinity", "[volumebinding]",
         "no available volume zone",
@@ -50,7 +50,7 @@ package struct MemberEvidence: Sendable {
 
     /// How long a delay is normal, such as the scheduler's wait for a terminating Pod.
     private static let shortDelay = Duration.seconds(15)
-    /// The same for provisioning a volume, attaching it and pulling the image.
+    /// How long a delay is normal for provisioning a volume, attaching it and pulling the image.
     private static let startDelay = Duration.seconds(300)
     /// A node that is cut off stays Ready for up to 50 s, by Kubernetes' defaults.
     private static let nodeGracePeriod = Duration.seconds(60)
@@ -89,7 +89,8 @@ package struct MemberEvidence: Sendable {
             absence.cause = .blank
             volume.state = isGone ? .gone : .unreachable(absence)
         } else if volume.state == .intact, isRunning, isClaimGoing {
-            // The data ends with this Pod, so the member is replaced while the others have theirs.
+            // The data will be deleted with this Pod, so replace the member while the others have
+            // theirs.
             volume.state = .gone
         }
         return volume
@@ -114,12 +115,12 @@ package struct MemberEvidence: Sendable {
         return lastNode.isOutOfService || (pod == nil && lastNode.isReady)
     }
 
-    /// Its removal got as far as the trash, which takes only stopped members.
+    /// The member was removed and its PVC trashed, which happens only once it has stopped.
     private var isDiscarded: Bool {
         hasLeft && claim?.isTrashed == true && pod == nil && readError == nil
     }
 
-    /// A force-deleted Pod goes on running on a node that has just been cut off. That is harmless
+    /// A force-deleted Pod keeps running on a node that has just been partitioned. That is harmless
     /// for a replacement, but a recovery must wait until the node would have turned NotReady.
     private var isProvenStopped: Bool {
         guard isFenced else { return false }
@@ -132,12 +133,12 @@ package struct MemberEvidence: Sendable {
     /// Only the Pod keeps the volume in existence.
     private var isClaimGoing: Bool { claim?.isGoing ?? true }
 
-    /// Its agent reports that no member process runs.
+    /// The agent reports that no member process runs.
     var isIdle: Bool { report != nil && report?.processID == nil }
 
-    /// It has a PVC, and only other Pods keep its own from being created or scheduled.
+    /// The member has a PVC, and only other Pods keep its Pod from being created or scheduled.
     var lacksRoom: Bool {
-        // With ephemeral storage, giving up the other Pods would lose their data.
+        // With ephemeral storage, deleting the other Pods would lose their data.
         guard claim?.isEphemeral == false else { return false }
         guard let pod else { return upkeepFailure?.contains("exceeded quota") == true }
         guard pod.nodeName == nil, let cause = pod.schedulingFailure else { return false }
@@ -145,7 +146,7 @@ package struct MemberEvidence: Sendable {
         return shortages.contains { cause.contains($0) }
     }
 
-    /// Its agent runs, but could not start it.
+    /// The agent runs, but could not start the member.
     var isAgentUnusable: Bool {
         if isIdle, case .unknown? = report?.volume.state { return true }
         return report == nil && readError == nil && silentFor >= Self.shortDelay
@@ -180,7 +181,7 @@ package struct MemberEvidence: Sendable {
                 return Absence(upkeepFailure, isTransient: true)
             }
             var absence = Absence(upkeepFailure, isTransient: false, cause: cause)
-            // Unlike Pods, PVCs do not make room by themselves.
+            // Unlike Pods, PVCs do not free their quota without a user's action.
             if claim == nil, upkeepFailure.contains("exceeded quota") { absence.needsUser = true }
             return absence
         }
@@ -297,7 +298,7 @@ package struct MemberEvidence: Sendable {
 }
 
 extension PodView.Container {
-    /// Why it failed or cannot start. A failure stands while the container is tried again.
+    /// Why the container failed or cannot start. A failure is still reported while it restarts.
     fileprivate var failure: String? {
         if let exit = lastExit, exit.code != 0 {
             let output = exit.output.map { podAdvice(String($0.suffix(500))) }

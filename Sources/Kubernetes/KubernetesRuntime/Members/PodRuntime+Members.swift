@@ -23,7 +23,7 @@ extension PodRuntime {
         record.slots
     }
 
-    /// A host name belongs to one member.
+    /// Nothing to check: a host name belongs to one member.
     package func checkFree(_ slots: [ClusterRecord.Slot], uid: String) async throws(OperatorError) {
     }
 
@@ -111,7 +111,7 @@ extension PodRuntime {
                 !evidence.isFenced
             else { return nil }
         }
-        // Such an agent starts nothing, and must not write to files of another user.
+        // An unusable agent starts nothing, and must not write to files of another user.
         if evidence.isIdle, evidence.isAgentUnusable { return nil }
         return try await send(.stop(gracePeriod: gracePeriod), to: member).process
     }

@@ -35,7 +35,7 @@ extension PodRuntime {
 
     package func observe(_ member: String) async -> ProcessObservation { agents[member].process }
 
-    /// Upkeep deletes such Pods.
+    /// Empty, because upkeep deletes the Pods of unknown members.
     package func strays(besides members: [String]) async -> [String] { [] }
 
     // MARK: - Volumes
@@ -48,7 +48,7 @@ extension PodRuntime {
         agents[member.name].volume
     }
 
-    /// Observes again, because steps use this to confirm what they were planned on.
+    /// Observes again, because steps call this to confirm the state that they were planned on.
     package func state(of member: String, in record: ClusterRecord) async -> DirectoryState {
         await agents.inspect(member, in: record)
         return agents[member].volume.state

@@ -72,7 +72,7 @@ extension PodRuntime {
         guard var record = rebuilt, record.uid == uid, epoch < UInt64.max else {
             throw obstacle("the PVCs have no copy of it that accounts for all of them")
         }
-        // A member that an operator started overrides an old copy.
+        // A running member overrides an old copy that says the cluster is stopped.
         if !nodes.isEmpty { record.want(.up) }
         records.prepareRebuild(epoch: epoch + 1, revision: revision, nodes: nodes)
         return record
@@ -83,7 +83,7 @@ extension PodRuntime {
         return OperatorError(.state, what, remedy: remedy)
     }
 
-    /// Stands in for the record where Pods and the Secret are built. Nil if the cluster is paused.
+    /// A placeholder record for building the Pods and the Secret. Nil if the cluster is paused.
     private func draftRecord(uid: String) async throws(OperatorError) -> ClusterRecord? {
         let name = context.name
         guard let object = try await reader.read(.etcdClusters, name.name, namespace: namespace),

@@ -87,7 +87,7 @@ extension PodRuntime {
         }
         let rootUsers = identity.withLock { $0.rootUsers }
         var (data, written) = (snapshot, users)
-        // All seeds must have the same users, so one older agent decides for all.
+        // All seeds must have the same users, so write none if any agent is too old to.
         if members.contains(where: { agents[$0.name].evidence.report?.writesUsers != true }) {
             let isRestore = record.recovery == nil || record.recovery?.restore != nil
             let names = users?.usersToLeaveOut(ofOldData: isRestore) ?? []
@@ -106,7 +106,7 @@ extension PodRuntime {
                 users: written
             )
             let result = try await send(order, to: member.name)
-            // Each would otherwise start as a cluster of its own.
+            // Each seed would otherwise start as a cluster of its own.
             guard members.count == 1 || result.flag == true else {
                 throw OperatorError(
                     .refused,
@@ -133,7 +133,7 @@ extension PodRuntime {
 
     package func retireOldMembers(of record: ClusterRecord) async throws(OperatorError) {
         for name in record.recovery?.retiring ?? [] {
-            // The others' data stays in place until the safety backup is made from it.
+            // A replaced member's data stays in place until the safety backup is made from it.
             if !record.replacedMemberNames.contains(name) { await retire(name, as: record) }
             _ = try await moveToTrash(name, in: record)
         }
@@ -150,7 +150,8 @@ extension PodRuntime {
         }
     }
 
-    /// Work on an unreachable volume stays: it takes space, but is cleared before any reuse.
+    /// Skips unreachable volumes: their temporary files take space, but are cleared before any
+    /// reuse.
     package func clearRecoveryWork() async throws(OperatorError) -> Bool {
         var isClear = true
         for member in try currentRecord().members {

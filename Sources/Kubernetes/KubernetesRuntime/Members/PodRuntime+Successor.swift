@@ -41,7 +41,7 @@ extension PodRuntime {
             _ = try await context.api.send(request)
             return nil
         } catch {
-            // Both come after all other checks, and both are due to the old Pod.
+            // Both errors are due to the old Pod, and come only after all other checks have passed.
             if error.isConflict || error.message.contains("exceeded quota") { return nil }
             if let amended = ClusterObjects.amend(pod, after: error) {
                 return await refusal(of: amended)

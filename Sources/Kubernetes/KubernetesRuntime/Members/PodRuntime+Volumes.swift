@@ -47,7 +47,7 @@ extension PodRuntime {
         if record.wantsWorkPod,
             let claim = WorkObjects(record, defaults: context.podDefaults).currentClaim(in: claims)
         {
-            // A job that has no room does not say how much the later ones will need.
+            // A job that ran out of space does not show how much later jobs will need.
             let workNeed = work.state.report?.lacksSpace == true ? Int64.max : need
             demands.append(.init(claim: claim, sizes: .work(of: record), need: workNeed))
         }

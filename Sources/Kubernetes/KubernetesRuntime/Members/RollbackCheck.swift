@@ -7,14 +7,14 @@ package struct RollbackCheck {
     private let epoch: UInt64
     private let hasSentOrders: Bool
 
-    /// - Parameter epoch: This operator's, which it took by raising the ConfigMap's.
+    /// - Parameter epoch: This operator's epoch, which it claimed by raising the ConfigMap's.
     package init(_ record: ClusterRecord, epoch: UInt64, hasSentOrders: Bool) {
         self.record = record
         self.epoch = epoch
         self.hasSentOrders = hasSentOrders
     }
 
-    /// What shows that a volume of this cluster has seen a later record; nil if nothing does.
+    /// The evidence that a volume of this cluster has seen a later record; nil if there is none.
     package func evidence(
         from member: String,
         epoch seen: UInt64,

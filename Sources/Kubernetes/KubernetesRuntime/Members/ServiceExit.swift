@@ -2,8 +2,8 @@ import AgentProtocol
 
 /// Decides how long a step waits for its member to leave the client Service. Times are monotonic.
 package struct ServiceExit: Sendable {
-    /// How long one order keeps the Pod unready. If the step is dropped, or the operator dies, the
-    /// member then returns to the Service.
+    /// How long one command keeps the Pod unready. If the step is dropped, or the operator dies,
+    /// the member then returns to the Service.
     package static let orderDuration = Duration.seconds(15)
     /// The step goes ahead after this long, even if the kubelet still reports the Pod as ready.
     package static let timeout = Duration.seconds(10)

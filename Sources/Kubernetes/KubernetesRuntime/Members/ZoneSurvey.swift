@@ -15,7 +15,7 @@ package final class ZoneSurvey: Sendable {
         reader = ObjectReader(context: context)
     }
 
-    /// The zones are by member; one without a node or a zone is left out.
+    /// Returns the zones by member, omitting members without a node or a zone.
     func survey(_ record: ClusterRecord) -> (zones: [String: String], warning: String?) {
         var zones: [String: String] = [:]
         for pod in reader.cachedPods(of: record) {

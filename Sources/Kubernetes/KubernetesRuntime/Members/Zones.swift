@@ -5,7 +5,7 @@ import Synchronization
 
 /// The zones that a cluster's members can run in.
 package struct Zones: Hashable, Sendable {
-    /// Kubernetes and autoscalers set these while a node is unwell, starting or leaving.
+    /// Kubernetes and autoscalers set these while a node is unhealthy, starting or shutting down.
     private static let passingTaints = ["node.kubernetes.io/", "node.cloudprovider.kubernetes.io/"]
 
     package private(set) var count = 0

@@ -6,7 +6,7 @@ import Synchronization
 /// Expands a cluster's PVCs to the size that `VolumeSizes` gives them. A failure is retried every
 /// minute, since an administrator may allow expansion or raise a quota later.
 final class ClaimGrowth: Sendable {
-    /// A PVC, and what is asked of it.
+    /// A PVC and its size requirements.
     struct Demand: Sendable {
         let claim: ClaimView
         let sizes: VolumeSizes
@@ -40,7 +40,8 @@ final class ClaimGrowth: Sendable {
         self.status = status
     }
 
-    /// About the expansions that the storage driver has failed, and refused ones of the spec.
+    /// Notes on expansions that the storage driver failed, and on refused ones that the spec asks
+    /// for.
     var notes: [Note] { problems.withLock { $0.notes } }
 
     var warnings: [String] { problems.withLock { $0.warnings } }
@@ -140,7 +141,7 @@ extension ClaimView {
         return requestedSize
     }
 
-    /// It is bound, and neither requests nor has that much.
+    /// Whether the PVC is bound, and both its request and its capacity are below `size`.
     fileprivate func canGrow(to size: Quantity) -> Bool {
         guard isBound, !isTerminating, let requestedSize else { return false }
         return max(requestedSize, capacity ?? requestedSize) < size

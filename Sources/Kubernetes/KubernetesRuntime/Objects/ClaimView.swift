@@ -3,7 +3,7 @@ package import KubernetesAPI
 import KubernetesModel
 import Planning
 
-/// What the runtime reads from a PVC.
+/// The fields of a PVC that the runtime reads.
 package struct ClaimView: Hashable, Sendable {
     package let name: String
     let uid: String
@@ -17,14 +17,14 @@ package struct ClaimView: Hashable, Sendable {
     let storageClass: String?
     let requestedSize: Quantity?
     let capacity: Quantity?
-    /// Why the storage driver has failed to expand it, after Kubernetes accepted the request.
+    /// Why the storage driver failed to expand the volume after Kubernetes accepted the request.
     package let expansionError: String?
     let labels: [String: String]
     let annotations: [String: String]
-    /// No such PVC exists: it stands for the emptyDir of a Pod.
+    /// No such PVC exists: this view stands for a Pod's emptyDir.
     private(set) var isEphemeral = false
     let isBound: Bool
-    /// It has never had a volume, and so has no data.
+    /// The PVC has never had a volume, and so has no data.
     let isUnbound: Bool
     let isLost: Bool
     let isTerminating: Bool
@@ -33,7 +33,7 @@ package struct ClaimView: Hashable, Sendable {
     let trashTime: Timestamp?
     /// An agent has responded from this work PVC.
     let wasUsed: Bool
-    /// The record's revision at its creation. A value that cannot be one is ignored.
+    /// The record's revision when the PVC was created. An invalid value is ignored.
     let recordRevision: UInt64?
 
     package init(_ claim: Object) {
@@ -86,6 +86,6 @@ package struct ClaimView: Hashable, Sendable {
 
     func isMounted(by pod: PodView) -> Bool { isEphemeral || name == pod.claimName }
 
-    /// Only a Pod that has it mounted keeps its data in existence.
+    /// The PVC is terminating or lost, so its data lasts only as long as a Pod has it mounted.
     var isGoing: Bool { isTerminating || isLost }
 }

@@ -6,7 +6,7 @@ import Planning
 
 /// Builds the Services and the NetworkPolicy.
 extension ClusterObjects {
-    /// The chart sets it on the operator's Pods.
+    /// The chart sets this label on the operator's Pods.
     private static let operatorLabels = ["app.kubernetes.io/component": "etcd-operator"]
 
     /// Only voters are ever ready, so the selector does not depend on the voter label.

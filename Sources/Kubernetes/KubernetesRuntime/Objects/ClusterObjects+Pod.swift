@@ -16,7 +16,7 @@ extension ClusterObjects {
     private static let defaultResources: Object = ["requests": ["cpu": "100m", "memory": "128Mi"]]
 
     /// - Parameters:
-    ///   - isPlaced: Its volume is bound, and so decides its zone.
+    ///   - isPlaced: The member's volume is bound, which determines its zone.
     ///   - hasBarredZone: See `Zones.hasBarred`.
     package func pod(
         of member: String,
@@ -39,7 +39,7 @@ extension ClusterObjects {
         var annotations = ["linkerd.io/inject": "disabled"]
         // Admission may put a sidecar first.
         annotations["kubectl.kubernetes.io/default-container"] = PodView.containerName
-        // It does not know our kind of controller. Its evictions respect the PDB.
+        // Cluster Autoscaler does not know our kind of controller. Its evictions respect the PDB.
         if record.hasCurrentDefaults, !record.isEphemeral {
             annotations["cluster-autoscaler.kubernetes.io/safe-to-evict"] = "true"
         }
@@ -240,7 +240,8 @@ extension ClusterObjects {
         var rule = ignoringWorkPods(term(NodeView.zoneLabel))
         rule["maxSkew"] = 1
         rule["whenUnsatisfiable"] = "DoNotSchedule"
-        // Not always: a zone that is down has tainted nodes too, and is to be waited for.
+        // Not the default: a zone that is down has tainted nodes too, and the Pod should wait for
+        // it.
         if honoringTaints { rule["nodeTaintsPolicy"] = "Honor" }
         // Kubernetes refuses a second such constraint, so the user's wins.
         let isTaken = own.contains {
@@ -263,7 +264,7 @@ extension ClusterObjects {
         return result
     }
 
-    /// Selects one incarnation, so that a recovery's seed can run beside the old Pods.
+    /// Selects the Pods of one timeline, so that a recovery's seed can run beside the old Pods.
     private func term(_ topologyKey: String) -> Object {
         var term: Object = ["topologyKey": .string(topologyKey)]
         term["labelSelector", "matchLabels"] = .strings(incarnationLabels)

@@ -25,7 +25,8 @@ struct CommonMetadata: Sendable {
         }
     }
 
-    /// The merge patch for the `metadata` of an object that has these; empty if it needs none.
+    /// The merge patch for the `metadata` of an object with these labels and annotations; empty if
+    /// it needs none.
     func patch(labels old: [String: String], annotations notes: [String: String]) -> Object {
         var labelChanges = Self.changes(
             from: old,

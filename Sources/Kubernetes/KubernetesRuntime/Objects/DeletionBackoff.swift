@@ -1,7 +1,7 @@
 /// Delays the deletion of a Pod whose predecessors were deleted for the same reason.
 ///
-/// Whatever ended one Pod, such as a kubelet under disk pressure or an admission webhook, does the
-/// same to the next. Without a delay, the operator would create Pods as fast as it can.
+/// The cause that terminated one Pod, such as disk pressure or an admission webhook, will terminate
+/// the next too. Without a delay, the operator would create Pods as fast as it can.
 struct DeletionBackoff: Sendable {
     private struct Key: Hashable {
         let pod: String
@@ -20,7 +20,8 @@ struct DeletionBackoff: Sendable {
 
     private var series: [Key: Series] = [:]
 
-    /// Notes a planned deletion, and returns the number of Pods before it if it has to wait.
+    /// Records a planned deletion. If it must wait, returns the number of earlier Pods in the
+    /// series.
     mutating func delays(_ pod: PodView, because reason: String, at now: Duration) -> Int? {
         let key = Key(pod: pod.name, reason: reason)
         var current = series[key]

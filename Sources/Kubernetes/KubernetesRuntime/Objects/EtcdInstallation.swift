@@ -9,7 +9,7 @@ extension MemberImages.Etcd {
     /// Makes a Pod's agent run this etcd. Upstream's image has neither a shell nor a C library, so
     /// init containers take a static copier into it, copy etcd out, and check its version.
     ///
-    /// - Parameter spec: Of a Pod whose first container is the agent's.
+    /// - Parameter spec: The spec of a Pod whose first container is the agent's.
     func install(in spec: inout Object) {
         var containers = spec["containers"].items
         guard var agent = containers.first else { return }

@@ -1,8 +1,8 @@
 package import KubernetesAPI
 
-/// What the runtime reads from a Node.
+/// The fields of a Node that the runtime reads.
 package struct NodeView: Hashable, Sendable {
-    /// Of Cluster Autoscaler and Karpenter.
+    /// The taints that Cluster Autoscaler and Karpenter set before a drain.
     static let drainTaints: Set<String> = [
         "ToBeDeletedByClusterAutoscaler", "karpenter.sh/disrupted", "karpenter.sh/disruption",
     ]
@@ -12,9 +12,9 @@ package struct NodeView: Hashable, Sendable {
     let name: String
     let zone: String?
     let isReady: Bool
-    /// It is cordoned, or an autoscaler is about to drain it.
+    /// The node is cordoned, or an autoscaler is about to drain it.
     let isDraining: Bool
-    /// An administrator has declared that it is shut down.
+    /// An administrator has declared that the node is shut down.
     let isOutOfService: Bool
 
     package init(_ node: Object) {

@@ -1,7 +1,7 @@
 package import ClusterAPI
 package import KubernetesAPI
 
-/// What a cluster's Pods and PVCs are planned for.
+/// The purpose of a plan for a cluster's Pods and PVCs.
 package enum ObjectGoal: Hashable, Sendable {
     /// Matching the record, in every reconcile.
     case upkeep
@@ -11,14 +11,14 @@ package enum ObjectGoal: Hashable, Sendable {
     case start(member: String)
     /// The planner's step that trashes a removed member's data.
     case trash(member: String)
-    /// The planner's step that gives up a reserved seed, whose data may have been deleted.
+    /// The planner's step that releases a reserved seed, whose data may have been deleted.
     case releaseSeed(String, isEmpty: Bool)
     /// The planner's step that deletes expired trash.
     case purge(ClaimView)
     /// `deletionPolicy: Delete`, once the cluster and its Pods are gone.
     case deleteData([ClaimView])
 
-    /// `DisruptionBudget` has admitted it.
+    /// Whether this is a planner step, which `DisruptionBudget` has already admitted.
     var isAdmittedStep: Bool {
         switch self {
         case .start, .trash, .releaseSeed, .purge: true
@@ -33,7 +33,7 @@ package struct ObjectAction: Hashable, Sendable {
         case createPod(Object)
         case createClaim(Object)
         case deletePod(PodView)
-        /// Does not wait for the kubelet, so the Pod may go on running. Never for a member.
+        /// Does not wait for the kubelet, so the Pod may keep running. Never used for a member.
         case forceDeletePod(PodView)
         case deleteClaim(ClaimView)
         /// Without a time, the PVC never expires.
@@ -52,7 +52,8 @@ package struct ObjectAction: Hashable, Sendable {
         }
     }
 
-    /// The name of the Pod that it is for. If one action fails, that Pod's later ones are skipped.
+    /// The name of the Pod that the action is for. If one action fails, that Pod's later ones are
+    /// skipped.
     package let owner: String
     package let change: Change
     package let reason: String
@@ -63,7 +64,7 @@ package struct ObjectAction: Hashable, Sendable {
         self.reason = reason
     }
 
-    /// Its journal line; nil for a change of labels that needs none.
+    /// The action's journal entry; nil for a change of metadata, which is not journaled.
     var entry: (kind: String, text: String, target: String)? {
         switch change {
         case .createPod(let pod): ("CreatePod", "create Pod \(pod.name)", pod.name)

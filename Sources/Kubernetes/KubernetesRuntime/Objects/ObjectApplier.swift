@@ -28,7 +28,8 @@ package final class ObjectApplier: Sendable {
     private let clocks: Clocks
     private let logger: Logger
     private let backoff = Mutex(DeletionBackoff())
-    /// The UIDs of the last deleted Pods, which a lagging cache has planned for deletion again.
+    /// The UIDs of the last deleted Pods, whose deletion a lagging cache may cause to be planned
+    /// again.
     private let deletedPods = Mutex<[String]>([])
 
     /// - Parameter journal: Nil once the cluster is deleted, and its journal with it.
@@ -59,7 +60,6 @@ package final class ObjectApplier: Sendable {
         )
     }
 
-    /// Plans for a goal, and executes the plan.
     func pursue(_ goal: ObjectGoal, in state: ObjectState) async -> Outcome {
         await apply(planObjects(state, for: goal), for: goal)
     }
@@ -134,7 +134,8 @@ package final class ObjectApplier: Sendable {
             }
             return true
         } catch {
-            // A trashed member's Pod must not go while its PVC lacks the label.
+            // Throw even for a conflict: a trashed member's Pod must not be deleted while its PVC
+            // lacks the label.
             if case .trashClaim = change { throw OperatorError(.state, error.description) }
             if case .expandClaim = change, error.status == 403 || error.status == 422 {
                 throw OperatorError(.refused, error.message)

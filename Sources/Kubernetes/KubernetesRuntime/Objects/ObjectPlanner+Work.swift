@@ -23,7 +23,7 @@ extension ObjectState {
         guard let claim = wanted.currentClaim(in: work.claims), claim.isMounted(by: pod) else {
             return removeWorkPod(pod, work, because: "its PVC is trashed, deleted or lost")
         }
-        // A Pod that works goes on writing the delta log until its successor can start.
+        // Keep the working Pod, which writes the delta log, until its replacement can start.
         if work.lacksMount { return [] }
         if let why = reasonToReplace(claim, of: pod, work) {
             if claim.isEphemeral { return removeWorkPod(pod, work, because: why) }

@@ -6,7 +6,7 @@ import Planning
 /// Decides every creation and deletion of a cluster's Pods and PVCs. The same state always gives
 /// the same actions, and only `ObjectApplier` executes them.
 ///
-/// A Pod runs an agent, which starts the member only when ordered to. So upkeep only keeps Pods in
+/// A Pod runs an agent, which starts the member only on command. So upkeep only keeps Pods in
 /// existence, and the cluster's planner alone decides what runs in them.
 package func planObjects(_ state: ObjectState, for goal: ObjectGoal) -> [ObjectAction] {
     let actions = actions(for: goal, in: state)
@@ -39,11 +39,11 @@ private func actions(for goal: ObjectGoal, in state: ObjectState) -> [ObjectActi
 private struct Tenant {
     let member: ClusterRecord.Member
     let record: ClusterRecord
-    /// It has no data that counts, so its PVC may be created or replaced.
+    /// The member has no data worth keeping, so its PVC may be created or replaced.
     let isNew: Bool
-    /// Why it is to have no Pod; nil if it needs one.
+    /// Why the member should have no Pod; nil if it needs one.
     var vacancy: String?
-    /// Its PVC is trashed, and is read for a safety backup.
+    /// The member's PVC is trashed, and is read for a safety backup.
     var isReplaced = false
 }
 
@@ -52,7 +52,7 @@ extension ObjectState {
         let wanted = record.podNames
         let leftovers = members.keys.filter { !wanted.contains($0) }.sorted()
         let (all, count) = (tenants, record.managedMembers.count)
-        // In the order of their claim to room. A restore is of no use without the work Pod.
+        // Ordered by priority for scarce resources. A restore needs the work Pod before its seeds.
         return leftovers.flatMap(removeLeftover) + all.prefix(count).flatMap(maintain)
             + workUpkeep() + all.dropFirst(count).flatMap(maintain)
     }
@@ -87,11 +87,12 @@ extension ObjectState {
         return tenants
     }
 
-    /// A Pod that has no node yet, and is needed more than this seed's.
+    /// The name of an unscheduled Pod that has priority over this seed's Pod.
     private func rival(of seed: String) -> String? {
         let first = record.isStandby ? record.members.first?.name : record.seedNames.first
         if record.recovery?.phase != .building, let old = record.members.first(where: awaitsRoom) {
-            // The planner gives up the other seeds. Only with a Pod can their PVCs be deleted too.
+            // The planner releases the other seeds. Their PVCs can be deleted only while they have
+            // a Pod.
             let isKept = !record.isStandby && seed != first && members[seed]?.pod?.nodeName != nil
             return isKept ? nil : old.name
         }
@@ -164,7 +165,7 @@ extension ObjectState {
     private func reasonToDelete(_ pod: PodView, _ found: Member, of tenant: Tenant) -> String? {
         if pod.hasEnded { return "it has ended" }
         guard let claim = found.claim, !claim.isGoing else {
-            // Otherwise the Pod is all that keeps the data.
+            // In any other case, deleting the Pod would delete the data.
             return tenant.isNew || !pod.container.hasStarted ? "its PVC is deleted or lost" : nil
         }
         if let vacancy = tenant.vacancy {

@@ -2,7 +2,7 @@ package import ClusterAPI
 import KubernetesAPI
 package import Planning
 
-/// What the operator puts into every Pod of a cluster.
+/// The settings that the operator puts into every Pod of a cluster.
 package struct PodDefaults: Sendable {
     /// The `ownerReferences` entry that names the EtcdCluster.
     var owner = Object.null
@@ -10,15 +10,15 @@ package struct PodDefaults: Sendable {
     var pullPolicy: String?
 }
 
-/// Everything from which a cluster's Pods and PVCs are planned.
+/// The input for planning a cluster's Pods and PVCs.
 package struct ObjectState: Sendable {
     /// The objects of one member. Nil means that an uncached read found none.
     package struct Member: Sendable {
         package var pod: PodView?
         package var claim: ClaimView?
-        /// Its agent reports that no member process runs.
+        /// The agent reports that no member process runs.
         package var isIdle = false
-        /// Its container runs, but its agent stays silent or cannot read the volume.
+        /// The container runs, but the agent does not respond or cannot read the volume.
         package var isUnusable = false
 
         package init(pod: PodView? = nil, claim: ClaimView? = nil) {
@@ -37,12 +37,12 @@ package struct ObjectState: Sendable {
         var missingClaims: Set<String> = []
         var isNodeDown = false
         var isReachable = false
-        /// Why its agent has been unreachable for `spec.healing.replaceAfter`.
+        /// Why the agent is unreachable, once that has lasted for `spec.healing.replaceAfter`.
         var longAbsence: String?
         /// See `WorkState.renewalAge`.
         var renewalAge: Duration?
         var mayHoldSafetyBackup = true
-        /// The next Pod gets a `spec.pod` that the members have not proven.
+        /// The next Pod gets a `spec.pod` that the members have not run with yet.
         var triesLatestSettings = false
     }
 
@@ -51,7 +51,7 @@ package struct ObjectState: Sendable {
     /// By name. A member whose objects could not be read is left out, and nothing is done to it.
     package var members: [String: Member] = [:]
     var defaults = PodDefaults()
-    /// Nil if its objects could not be read.
+    /// Nil if the work Pod's objects could not be read.
     var work: Work?
     /// See `Zones.hasBarred`.
     var hasBarredZone = false
@@ -69,8 +69,8 @@ package struct ObjectState: Sendable {
 }
 
 extension ClusterRecord {
-    /// A recovery needs its agents until it has been canceled, and a stop until it has read their
-    /// last writes.
+    /// Whether the cluster should have no Pods. A recovery needs the agents until it is canceled,
+    /// and a planned stop until it has read the members' last writes.
     var wantsNoPods: Bool {
         recovery == nil && plannedStop?.readsMembers != true
             && (desired != .up || accepted.spec.replicas == 0)
@@ -85,7 +85,7 @@ extension ClusterRecord {
         wantsNoPods || recovery?.room?.members.contains(member) == true
     }
 
-    /// These may be voters before the record says so.
+    /// Learners that may already be voters before the record says so.
     var promotableLearners: [Member] {
         members.filter { !$0.isVoter && $0.hasLog && $0.departure == nil }
     }
@@ -108,7 +108,8 @@ extension ClusterRecord {
         return successor(like: voter.name, token: token)
     }
 
-    /// The members, and those that a recovery builds, retires or has yet to save.
+    /// The names of the members, and of those that a recovery builds, retires or has yet to back
+    /// up.
     var podNames: Set<String> {
         var names = Set(managedMembers.map(\.name) + replacedMemberNames)
         names.formUnion(recovery?.retiring ?? [])

@@ -17,7 +17,7 @@ package struct PodTemplate: Hashable, Sendable {
         let others: [LaunchRecord] = record.staying.compactMap { $0.lastGood ?? $0.launch }
         let own: LaunchRecord? = member.next ?? member.launch
         if own == nil, let rollout = record.rollout(forNew: member) {
-            // Its images are proven before it is added as a learner.
+            // The new member tests the rollout's images before it is added as a learner.
             images = MemberImages(program: rollout.program)
             settings = rollout.target.spec.pod
         } else if let launch = own ?? others.last {
@@ -41,7 +41,8 @@ package struct PodTemplate: Hashable, Sendable {
 }
 
 extension ClusterRecord {
-    /// The rollout, while it replaces members instead of restarting them, or their image.
+    /// The rollout whose configuration a new member gets: one that changes the image, or replaces
+    /// members instead of restarting them.
     fileprivate func rollout(forNew member: Member) -> Rollout? {
         guard let rollout, rollout.halted == nil else { return nil }
         if rollsOutImage, !member.isVoter { return rollout }

@@ -2,7 +2,7 @@ import ClusterAPI
 package import KubernetesAPI
 import KubernetesModel
 
-/// What the runtime reads from a Pod.
+/// The fields of a Pod that the runtime reads.
 ///
 /// Admission webhooks add and reorder containers and volumes, so ours are found by name.
 package struct PodView: Hashable, Sendable {
@@ -30,7 +30,8 @@ package struct PodView: Hashable, Sendable {
         let time: String?
 
         var isOutOfMemory: Bool { reason == "OOMKilled" }
-        /// The runtime has lost track of it, so its output says nothing about the cause.
+        /// The container runtime lost track of the container, so its output says nothing about the
+        /// cause.
         var isOfNodeRestart: Bool { reason == "Unknown" || reason == "ContainerStatusUnknown" }
     }
 
@@ -41,7 +42,7 @@ package struct PodView: Hashable, Sendable {
     let uid: String
     let labels: [String: String]
     let annotations: [String: String]
-    /// The operator's own rule keeps it off the other members' nodes.
+    /// The operator's own anti-affinity rule keeps the Pod off the other members' nodes.
     let needsOwnNode: Bool
     /// `PodTemplate.fingerprint` at its creation.
     let fingerprint: String?
@@ -56,10 +57,9 @@ package struct PodView: Hashable, Sendable {
     let claimName: String?
     let hasEnded: Bool
     let isReady: Bool
-    /// Why it has ended, or was evicted.
+    /// Why the Pod terminated or was evicted.
     let message: String?
     let schedulingFailure: String?
-    /// When it got its node.
     let scheduledTime: Timestamp?
     let container: Container
     let initContainers: [Container]
@@ -123,7 +123,7 @@ package struct PodView: Hashable, Sendable {
 
     var isSpreadOverZones: Bool { annotations[MetadataKey.zoneSpread] != nil }
 
-    /// It is named after a member, unlike the work Pod or a user's copy of the labels.
+    /// The Pod is named after a member, unlike the work Pod or a user's Pod with copied labels.
     var isMemberPod: Bool { labels[MetadataKey.member] == name }
 
     /// As far as Kubernetes knows: only a serving voter passes its readiness probe.

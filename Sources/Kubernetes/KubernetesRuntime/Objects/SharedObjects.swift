@@ -12,7 +12,7 @@ final class SharedObjects: Sendable {
         var secret: AgentSecret?
         /// By kind and name.
         var ensured: [String: (object: Object, at: Duration)] = [:]
-        /// By kind and name: what was last applied, and the resource version that it got.
+        /// By kind and name: the last applied object, and the resource version that it got.
         var applied: [String: (object: Object, version: String)] = [:]
         var failure: OperatorError?
         var externalNames: [String] = []
@@ -39,7 +39,7 @@ final class SharedObjects: Sendable {
     /// See `ClusterObjects.externalNames`.
     var externalNames: [String] { state.withLock { $0.externalNames } }
 
-    /// Why one of them could not be ensured.
+    /// Why one of the objects could not be created or updated.
     var failure: OperatorError? { state.withLock { $0.failure } }
 
     /// Logs a failure once.
@@ -54,8 +54,8 @@ final class SharedObjects: Sendable {
         var wanted: [(APIResource, Object)] = [(.secrets, objects.secret(data: [:]))]
         if !record.accepted.spec.paused {
             wanted.append((.services, objects.peerService))
-            // Until then, the Service's name may be the original release's, and the policy would
-            // shut the original members out.
+            // Until an adoption is complete, the Service's name may be the original release's, and
+            // the policy would block the original members.
             let isOwn = record.adoption.map { $0.stage == .complete } ?? true
             if isOwn { wanted.append((.services, objects.clientService)) }
             if isOwn, record.accepted.spec.networkPolicy.isEnabled {

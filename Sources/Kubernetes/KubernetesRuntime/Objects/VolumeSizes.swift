@@ -58,7 +58,8 @@ package struct VolumeSizes: Hashable, Sendable {
 }
 
 extension ClusterRecord {
-    /// Its Pods have requests, its volumes start small, and the cluster autoscaler may evict.
+    /// Whether the cluster uses the newer defaults: Pods have requests, volumes start small, and
+    /// Cluster Autoscaler may evict.
     var hasCurrentDefaults: Bool { objectDefaults != nil }
 
     var isEphemeral: Bool { accepted.spec.storage.isEphemeral }

@@ -34,9 +34,9 @@ struct WorkObjects: Sendable {
         current.members = []
         current.incarnation = 1
         current.applied = record.accepted
-        // Its etcd is the members', so that a wrong image in the spec does not stop backups.
+        // Use the members' etcd, so that a wrong image in the spec does not stop backups.
         current.applied.spec.engine = record.applied.spec.engine
-        // So is its `spec.pod`, once there are members to prove that it can be scheduled.
+        // Use the members' `spec.pod` too, once they have shown that it can be scheduled.
         if record.phase == .bootstrapped, !hasLatestSettings {
             current.applied.spec.pod = record.applied.spec.pod
         }
@@ -48,11 +48,11 @@ struct WorkObjects: Sendable {
         template = PodTemplate(of: unlaunched, in: current, defaultImage: defaults.memberImage)
     }
 
-    /// What a work Pod should be while the members have not proven an edit of `spec.pod`.
+    /// The work Pod's objects while an edit of `spec.pod` has not been rolled out to the members.
     ///
-    /// It keeps the proven settings, so that a bad edit stops no backup. But the edit may be the
-    /// fix for a Pod that cannot start, and a restore or rollout may be waiting for that Pod. So a
-    /// Pod that does not start alternates between the two.
+    /// The Pod keeps the members' settings, so that a bad edit stops no backup. But the edit may be
+    /// the fix for a Pod that cannot start, and a restore or rollout may be waiting for that Pod.
+    /// So a Pod that does not start alternates between the old and the new settings.
     init(
         _ record: ClusterRecord,
         defaults: PodDefaults,
@@ -130,7 +130,8 @@ struct WorkObjects: Sendable {
         return String(sha256(of: parts.joined(separator: "\n")).prefix(16))
     }
 
-    /// A member's Pod, without what makes it a member or keeps members apart.
+    /// The work Pod: a member's Pod without the member labels and the rules that keep members
+    /// apart.
     func pod(on claim: ClaimView) -> Object {
         var pod = objects.pod(of: name, template: template, pullPolicy: pullPolicy)
         for key in [MetadataKey.member, MetadataKey.incarnation, MetadataKey.voter] {
@@ -167,7 +168,8 @@ struct WorkObjects: Sendable {
             var source: Object = ["claimName": .string(store.name)]
             var mount: Object = ["name": volume, "mountPath": .string(store.mountPath)]
             if store.isReadOnly {
-                // Without the first, the kubelet would change the group of the source's files.
+                // Without `readOnly` on the volume, the kubelet would change the group of the
+                // source's files.
                 source["readOnly"] = true
                 mount["readOnly"] = true
             }

@@ -93,7 +93,8 @@ private struct CertificateSecrets: CertificateStore {
         let record = try runtime.currentRecord()
         guard let secret = try await runtime.secrets.own(name, of: record) else {
             guard record.tlsSpec?.mode == .auto, record.hasMembersWithTLS else { return nil }
-            // New CAs would lock out every client at once, while the members serve them well.
+            // Do not create new CAs: they would lock out every client at once, while the members
+            // still work.
             throw OperatorError(
                 .notFound,
                 "Secret \(name), which holds the CAs in use, does not exist",
@@ -128,7 +129,7 @@ private struct AgentDelivery: CertificateDelivery {
         let name = ClusterSecret.client.name(in: runtime.context.name)
         let record = try runtime.currentRecord()
         let aliases = record.tlsSpec?.secretKeyAliases ?? [:]
-        // Keys that others have added stay.
+        // Remove only our former aliases; keys that others have added stay.
         let former = try await runtime.secrets.own(name, of: record)?.annotations[
             MetadataKey.aliases
         ]
@@ -147,7 +148,7 @@ private struct AgentDelivery: CertificateDelivery {
         )
     }
 
-    /// Goes by the agent's last report, which shows files that were lost or changed.
+    /// Compares with the agent's last report, so that lost or changed files are sent again.
     func deliver(
         _ files: [CertificateFile],
         to member: ClusterRecord.Member
@@ -161,7 +162,7 @@ private struct AgentDelivery: CertificateDelivery {
         do throws(OperatorError) {
             try await runtime.send(.replaceCertificates(files: files), to: name)
         } catch {
-            // The Pod has gone since its report, or another order overtook this one.
+            // The Pod was deleted since its report, or another command overtook this one.
             if error.code == .control || error.code == .refused { return error.description }
             throw error
         }

@@ -79,7 +79,7 @@ struct PasswordSecrets: PasswordStore {
     }
 
     func publishRoot(of users: RootUsers, in record: ClusterRecord) async throws(OperatorError) {
-        // That Secret is then the source.
+        // That Secret is the source of the password, and must not be overwritten.
         if record.accepted.spec.auth.rootPassword.secretKeyRef?.name == rootName { return }
         let values: [String: String?] = [
             "username": users.root.name, "password": users.root.password,

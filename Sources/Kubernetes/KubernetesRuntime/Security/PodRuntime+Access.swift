@@ -8,8 +8,8 @@ import Planning
 import Synchronization
 import TLS
 
-/// What the operator and its jobs connect to members with, as last read from the Secrets. A value
-/// stays while its Secret is missing or damaged.
+/// The credentials with which the operator and its jobs connect to members, as last read from the
+/// Secrets. A value is kept while its Secret is missing or damaged.
 struct OperatorIdentity: Sendable {
     var certificates: ClientCertificates?
     /// From `spec.tls.provided`, for an adoption that has no `certificates` yet.
@@ -85,7 +85,7 @@ extension PodRuntime {
         return settings
     }
 
-    /// Reads what the operator needs to reach a cluster that has no record yet.
+    /// Reads the credentials that the operator needs to reach a cluster that has no record yet.
     func loadIdentity(toAdopt spec: ClusterSpec) async throws(OperatorError) {
         let user = try await namedUser(spec.auth, fallsBackToRoot: true)
         identity.withLock { $0.named = user }
@@ -109,7 +109,7 @@ extension PodRuntime {
         return etcdUser(inFile: Array("root:\(try await store.read(auth.rootPassword))".utf8))
     }
 
-    /// Follows the Secrets with passwords. A cluster that uses none causes no request.
+    /// Reloads the Secrets with passwords. A cluster that uses none causes no request.
     func maintainPasswords(_ record: ClusterRecord) async {
         let auth = record.accepted.spec.auth
         let store = PasswordSecrets(runtime: self)

@@ -90,7 +90,8 @@ final class SecretCache: Sendable {
         }
     }
 
-    /// For content that does not depend on what the Secret has now.
+    /// Reads the Secret and then sets these keys. For values that do not depend on its current
+    /// content.
     func ensure(
         _ name: String,
         has values: [String: String?],

@@ -35,7 +35,7 @@ package final class UserSecrets: UserStore {
         let isInPlace = secret != nil
         if secret == nil { secret = try await formerSecret(of: user) }
         guard let secret else {
-            // A deleted Secret returns with the password that applications still have.
+            // Recreate a deleted Secret with the password that applications still have.
             var last = lastCredentials(of: user)
             last?.needsSaving = true
             return last
@@ -96,7 +96,7 @@ package final class UserSecrets: UserStore {
             } else {
                 try await runtime.context.api.update(.secrets, secret)
             }
-            // It would keep a password and certificates that no longer follow the user's.
+            // Delete the former Secret, whose password and certificates would go stale.
             guard let former else { return }
             try await runtime.context.api.delete(
                 .secrets,
@@ -125,7 +125,7 @@ package final class UserSecrets: UserStore {
         }
     }
 
-    /// Throws if the Secret is someone else's.
+    /// Throws if the Secret does not belong to this EtcdUser.
     private func read(_ name: String, of user: UserResource) async throws(OperatorError) -> Object?
     {
         guard
