@@ -15,10 +15,10 @@ import Planning
 import Synchronization
 import SystemClock
 
-/// The operator on one machine: keeps what the spec files declare running, until it is told to
-/// end. Its end leaves the members serving, unless `stopOnExit` is set.
+/// The operator on one machine. It keeps the clusters that the spec files declare running. When it
+/// exits, the members keep serving unless `stopOnExit` is set.
 package final class LocalOperator: Sendable {
-    /// What happens, for a terminal; elements are dropped, oldest first, when nobody reads them.
+    /// Progress reports for a terminal. The oldest are dropped if nothing reads them.
     package let progress: AsyncStream<Progress>
     package let directory: StateDirectory
 
@@ -37,7 +37,8 @@ package final class LocalOperator: Sendable {
     private let workers = Mutex<[ClusterName: LocalWorker]>([:])
     private let specsChanged = Bell()
 
-    /// Takes the state directory and looks around; nothing is changed before `run`.
+    /// Locks the state directory, loads its records and reattaches running members. No cluster is
+    /// changed before `run`.
     package init(_ configuration: OperatorConfiguration, logger: Logger) throws(OperatorError) {
         self.configuration = configuration
         self.logger = logger
@@ -70,10 +71,11 @@ package final class LocalOperator: Sendable {
         )
     }
 
-    /// At a first start a path that is not there is mistyped. Later it may be that of a spec that
-    /// was removed: known clusters go on without it (safety rule 10).
+    /// Rejects a missing spec path only if there are no clusters yet, when it must be a typo.
+    /// Later, the spec may have been removed, and existing clusters keep running without it (safety
+    /// rule 10, no implicit deletion).
     private static func check(_ configuration: OperatorConfiguration) throws(OperatorError) {
-        // What cannot be opened holds no cluster that could go on.
+        // A state directory that cannot be opened counts as having no clusters.
         let known = try? StateDirectory(existing: configuration.stateDirectory).clusters()
         guard known?.isEmpty ?? true else { return }
         guard !configuration.specPaths.isEmpty else {
@@ -154,7 +156,7 @@ package final class LocalOperator: Sendable {
         }
     }
 
-    /// Ends the members when that was asked for, and says how many go on.
+    /// Stops the members if `stopOnExit` is set, and reports how many keep running.
     private func leave() async {
         let data = runtime.directoriesInUse(below: directory.root + "/clusters")
         guard configuration.stopOnExit else {
@@ -162,7 +164,7 @@ package final class LocalOperator: Sendable {
             return
         }
         do {
-            // This task may be cancelled by now; what it has to wait for must not be.
+            // Use a new task, because this one may be canceled and must still wait for the members.
             let runtime = runtime
             try await Task { try await runtime.stopAll(data, patience: .seconds(10)) }.value
         } catch {
@@ -172,7 +174,7 @@ package final class LocalOperator: Sendable {
         report.yield(.leaving(running: left, stopped: data.count - left))
     }
 
-    /// The end of a process wakes the worker of its cluster.
+    /// Triggers a cluster's worker when one of its processes exits.
     private func routeExits() async {
         for await data in runtime.exits {
             let all = workers.withLock { $0 }
@@ -182,10 +184,10 @@ package final class LocalOperator: Sendable {
         }
     }
 
-    /// Has a worker for each cluster that is declared or ever was.
+    /// Runs a worker for each cluster that is declared or has a record.
     private func supervise(_ group: MultiThreadedEventLoopGroup) async {
-        // Two looks accept every file that has not just changed, so that a cluster is not first
-        // taken for one whose spec is gone. Where that hangs it goes on with what was accepted.
+        // Two scans accept every file that has not just changed, so that no cluster's spec looks
+        // missing at startup. If they hang, continue with the specs that were accepted earlier.
         let hasLooked = Latch()
         Task {
             await OwnThread.run { for _ in 0..<2 { _ = self.specs.look() } }
@@ -207,14 +209,15 @@ package final class LocalOperator: Sendable {
         }
     }
 
-    /// Who waits for a disk that hangs cannot say so.
+    /// Reports stuck workers, since a worker that is blocked on a hung disk cannot report that
+    /// itself.
     private func watchWorkers() async {
         while !Task.isCancelled {
             // Cancellation only ends the sleep early.
             try? await Task.sleep(for: .seconds(10))
             let all = workers.withLock { Array($0.values) }
             for worker in all.map(\.worker) where worker.isStuck {
-                // The status may be on that disk.
+                // Use a separate thread, because the status may be on the hung disk.
                 Task { await OwnThread.run { await worker.reportIfStuck() } }
             }
         }
@@ -276,13 +279,15 @@ package final class LocalOperator: Sendable {
             tasks.addTask { [self] in
                 await LocalOperator.runToEnd { await local.worker.run() }
                 workers.withLock { _ = $0.removeValue(forKey: name) }
-                // Cancelled: the operator ends. Else the cluster was discarded.
+                // A canceled task means that the operator is exiting. Otherwise the cluster was
+                // deleted.
                 if !Task.isCancelled { specs.forget(name) }
             }
         }
     }
 
-    /// Where a disk hangs the operator does not wait for the end of that: the next one has to come.
+    /// Runs `body` on its own thread. After a cancellation, waits at most 10 s for it, so that a
+    /// hung disk cannot keep the operator from exiting and the next one from starting.
     private static func runToEnd(_ body: @escaping @Sendable () async -> Void) async {
         let ended = Latch()
         let work = Task {
@@ -333,7 +338,7 @@ package final class LocalOperator: Sendable {
         guard let worker = workers.withLock({ $0[name]?.worker }) else {
             throw OperatorError(.notFound, "cluster \(name) not found")
         }
-        // One that hangs answers nobody, and whoever ends the operator must not wait for that.
+        // A hung worker never responds, and must not delay the operator's shutdown.
         let answered = Latch()
         let answer = Task { () -> Result<Void, OperatorError> in
             defer { answered.open() }
@@ -349,13 +354,14 @@ package final class LocalOperator: Sendable {
         return command == .down || command == .delete ? await worker.stopWarning : nil
     }
 
-    /// Others see by the time of a file that the operator is at work.
+    /// Rewrites the heartbeat file, whose modification time shows other processes that the operator
+    /// is alive.
     private func writeHeartbeat() async {
         while !Task.isCancelled {
             do throws(OperatorError) {
                 try directory.writeHeartbeat()
             } catch {
-                // Then it looks as if it hung, which is not far from the truth.
+                // The operator then looks hung, which is nearly true if it cannot write its state.
                 logger.debug("cannot write the heartbeat", metadata: ["error": "\(error)"])
             }
             // Cancellation only ends the sleep early.

@@ -3,17 +3,17 @@ import Libc
 import Machine
 package import OperatorMetrics
 
-/// What a local operator is started with.
+/// The startup options of a local operator.
 package struct OperatorConfiguration: Hashable, Sendable {
-    /// Where everything is kept; made when it is absent.
+    /// The directory for all persistent state. It is created if it does not exist.
     package var stateDirectory: String
     /// Files and directories with specs. Relative paths are resolved against the working directory.
     package var specPaths: [String]
-    /// The embedded member's program; nil: `etcd-member` beside the operator's own.
+    /// The embedded member's binary; nil for the `etcd-member` next to this executable.
     package var memberBinary: String?
-    /// Stop all members when the operator is told to end, instead of leaving them serving.
+    /// Stop all members when the operator exits, instead of leaving them serving.
     package var stopOnExit: Bool
-    /// Where Prometheus may ask; nil: nowhere.
+    /// The address on which to serve Prometheus metrics; nil to serve none.
     package var metricsAddress: MetricsAddress?
     /// Also serve the status page at `metricsAddress`.
     package var servesStatusPage = false
@@ -30,8 +30,8 @@ package struct OperatorConfiguration: Hashable, Sendable {
         self.stopOnExit = stopOnExit
     }
 
-    /// For root `/var/lib/etcd-operator`; for others `$XDG_STATE_HOME/etcd-operator`, or the same
-    /// below the home directory.
+    /// `/var/lib/etcd-operator` for root. For other users, `etcd-operator` in `$XDG_STATE_HOME` or
+    /// else in `~/.local/state`.
     package static var defaultStateDirectory: String {
         if effectiveUser() == 0 { return StateDirectory.servicePath }
         if let state = environment("XDG_STATE_HOME"), state.hasPrefix("/") {

@@ -5,8 +5,8 @@ package import Machine
 package import Planning
 
 extension StateDirectory {
-    /// Every cluster with its status, in the order of their names. One that cannot be read hides no
-    /// other, and is shown as such.
+    /// Every cluster with its status, sorted by name. An unreadable cluster is reported to the
+    /// callback, and listed with the phase `Unreadable`.
     package func resources(
         telling trouble: (ClusterName, OperatorError) -> Void
     ) throws(OperatorError) -> [EtcdCluster] {
@@ -25,7 +25,7 @@ extension StateDirectory {
         return found
     }
 
-    /// What an operator that begins knows of all clusters: specs accepted last, and records.
+    /// The last accepted specs and the records of all clusters, for an operator that is starting.
     package func remembered(
         at now: Duration
     ) throws(OperatorError) -> (SpecCatalog, [ClusterRecord]) {
@@ -43,7 +43,8 @@ extension StateDirectory {
                     at: now
                 )
             } catch {
-                // Its worker reports it; the name must not get lost for that, nor its ports.
+                // The cluster's worker reports the error. Keep its name and ports reserved
+                // meanwhile.
                 records += cluster.lastKnownRecords()
                 let metadata = Metadata(name: name.name, namespace: name.namespace)
                 let unknown = EtcdCluster(metadata: metadata)

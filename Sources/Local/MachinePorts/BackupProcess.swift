@@ -99,14 +99,14 @@ package struct BackupProcess: BackupWork {
 }
 
 extension ClusterSpec.Restore {
-    /// All of it but the URL, for a command line.
+    /// The restore as JSON for a command line, without its URL.
     package var argument: String {
         var shown = self
         shown.url = nil
         return String(decoding: JSON.encode(shown, pretty: false), as: UTF8.self)
     }
 
-    /// Nil for a text that `argument` did not make.
+    /// Parses the format of `argument`.
     package init?(argument: String) {
         guard let restore = try? JSON.decode(Self.self, from: Array(argument.utf8)) else {
             return nil

@@ -61,7 +61,8 @@ extension DirectoryVolumes {
 
     package func walEnd(of member: String) async throws(OperatorError) -> WALEnd {
         let files = directory.member(member)
-        // A process may have opened the data since it was observed (safety rule 12).
+        // A process may have opened the data since it was observed (safety rule 12, proven
+        // stopped).
         try files.claimToMove()?.release()
         return try walEnd(in: files.data)
     }
@@ -116,7 +117,7 @@ extension DirectoryVolumes {
         }
     }
 
-    /// Leaves out what recently failed to be deleted, so that other entries are tried first.
+    /// Omits entries whose deletion failed recently, so that others are tried first.
     private func purgeableTrash(onDiskOf path: String) -> [DiskSpace.Trash] {
         let found = (try? directory.trash(onDiskOf: path)) ?? []
         let failedAt = stuckTrash.withLock { $0 }

@@ -21,11 +21,11 @@ extension DirectoryVolumes {
         let target = try onDisk { () throws(DiskError) in try directory.disk.target(of: files.path)
         }
         guard try clear(files.path) else { return false }
-        // Any other link is a user's.
+        // Any other link was created by a user, and its target stays.
         if let target, target.parent.lastComponent.hasPrefix("etcd-operator-") {
             removeSeed(at: target)
         }
-        // The record is about to forget it, so a power loss must not bring it back.
+        // The record is about to drop the seed, so a power loss must not bring its directory back.
         let (disk, members) = (directory.disk, directory.path + "/members")
         try onDisk { () throws(DiskError) in
             if try disk.status(members) != nil { try disk.syncDirectory(members) }
@@ -33,7 +33,8 @@ extension DirectoryVolumes {
         return true
     }
 
-    /// The seed may be given up because its disk has failed, so a failure only leaves a copy there.
+    /// Only logs a failure, which leaves a copy on the disk: the seed may have been released
+    /// because that disk failed.
     private func removeSeed(at target: String) {
         do throws(DiskError) {
             try directory.disk(at: target.parent.parent).removeAll(target)
@@ -46,10 +47,10 @@ extension DirectoryVolumes {
         try await clearSeed(member)
     }
 
-    /// The seeds take the slots of old members.
+    /// No seed is ever unavailable here, since seeds take the slots of old members.
     package func seedAbsences(of record: ClusterRecord) async -> [String: Absence] { [:] }
 
-    /// A directory can be read without its member.
+    /// Nothing to do: a member's directory can be read without the member.
     package func evacuate(_ members: [String], in record: ClusterRecord) async throws(OperatorError)
     {}
 
@@ -190,7 +191,7 @@ extension DirectoryVolumes {
         _ = try await restores.concurrentMap { [tools] member throws(OperatorError) in
             try await tools.restore(member)
         }
-        // The last scan may have found a tool, which would then pass for a foreign process.
+        // The last scan may have found a tool, which would then look like a foreign process.
         try processes.adopt(ifOlderThan: .zero)
     }
 

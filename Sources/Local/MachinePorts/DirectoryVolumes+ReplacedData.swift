@@ -8,11 +8,11 @@ import StateFiles
 import Synchronization
 
 extension DirectoryVolumes {
-    /// Apart from a recovery's work directory, because another restore may begin meanwhile.
+    /// Separate from a recovery's work directory, because another restore may begin meanwhile.
     private var savingDirectory: String { directory.path + "/saving" }
 
     package func unsavedData() async -> UnsavedData? {
-        // The next observation looks again.
+        // On an error, the next observation tries again.
         guard let restore = (try? directory.restoresAwaitingSafetyBackup())?.first else {
             return nil
         }
@@ -55,7 +55,7 @@ extension DirectoryVolumes {
         }
     }
 
-    /// No member is kept: the trash can be read without it.
+    /// Nothing to do: no member is kept, since the trash can be read without one.
     package func retire(_ released: ReplacedCluster, in record: ClusterRecord) async {}
 
     private func countFailure(_ error: OperatorError, of restore: String) {
@@ -164,7 +164,8 @@ extension DirectoryVolumes {
         }
     }
 
-    /// Such a disk may have become read-only, which must not prevent the safety backup.
+    /// Whether the data is on a separate disk. That disk may have become read-only, which must not
+    /// prevent the safety backup.
     private func isOnOwnDisk(_ place: String) -> Bool {
         let target: String? = try? directory.disk.target(of: place)
         return target != nil

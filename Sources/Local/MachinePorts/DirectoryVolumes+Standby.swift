@@ -44,7 +44,7 @@ extension DirectoryVolumes {
             try await load(file, as: point, at: path, log: log)
             return point
         }
-        // Revisions of another history may continue the data by chance.
+        // The revisions of another timeline could follow on from the data by chance.
         guard try self.point(at: path)?.backup == point.backup else {
             throw OperatorError(.state, "the standby's data has been replaced or lost", at: path)
         }
@@ -98,7 +98,7 @@ extension DirectoryVolumes {
         try finishLoad(at: path)
     }
 
-    /// Puts a complete load in place, or deletes an incomplete one.
+    /// Moves a completely loaded backup into place, or deletes an incomplete one.
     private func finishLoad(at path: String) throws(OperatorError) {
         let (disk, new) = (directory.disk, path + ".new")
         try onDisk { () throws(DiskError) in

@@ -119,7 +119,8 @@ package final class DirectoryVolumes: Volumes {
         let files = directory.member(source)
         let claim = try files.claim()
         defer { claim.release() }
-        // An empty directory has no owner. It moves when its member's data is at this one's place.
+        // An empty directory has no owner. Move it if it has swapped paths with another member's
+        // data.
         let isSwapped =
             files.state(in: record) == .empty
             && directory.member(member).state(in: record) == .misplaced(owner: source)

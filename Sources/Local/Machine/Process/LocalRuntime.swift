@@ -35,7 +35,7 @@ package final class LocalRuntime: ProcessHost {
     private let table: ProcessTable
     private let scanner: ProcessScanner
     private let events: FileEvents
-    /// Of a member's process.
+    /// Returns the environment for a member's process.
     private let environment: @Sendable () -> [String]
     private let state = Mutex(State())
     /// Held from the start of a scan or spawn until the resulting processes are tracked, so that a

@@ -47,7 +47,7 @@ extension ProcessHost {
     package func killedAt(_ data: String) -> Duration? { nil }
 }
 
-/// What is known about a process's exit.
+/// A process's exit.
 package struct EndedProcess: Hashable, Sendable {
     package let status: ExitStatus
     /// On the monotonic clock.

@@ -30,9 +30,9 @@ package struct DatabaseTraits: Hashable, Sendable {
         return (storageVersion.major, storageVersion.minor) > (engine.major, engine.minor)
     }
 
-    /// What a restore does with the data's authentication if embedded members get it; nil if the
-    /// data has none, or no member is embedded. The first restored member runs the engine of an
-    /// existing member, so an edited spec alone does not prevent that.
+    /// How a restore onto embedded members treats the data's authentication; nil if the data has
+    /// none, or no member is embedded. The first restored member runs the engine of an existing
+    /// member, so an edited spec alone does not avoid embedded members.
     package func embeddedAuth(_ spec: ClusterSpec, _ record: ClusterRecord?) -> RestoredAuth? {
         guard isAuthEnabled, spec.isEmbedded || record?.hasEmbeddedMembers == true else {
             return nil
@@ -41,7 +41,8 @@ package struct DatabaseTraits: Hashable, Sendable {
     }
 
     /// Throws if embedded members would get data with authentication, and the spec does not say how
-    /// to treat it. They would lock the operator out or, if they are of an older release, be open.
+    /// to treat it. They would lock the operator out or, if they are of an older release, not
+    /// enforce it.
     package func checkAuthentication(
         of source: String,
         _ spec: ClusterSpec,

@@ -59,7 +59,8 @@ package protocol SnapshotTools: Sendable {
         as output: String
     ) async throws(OperatorError)
 
-    /// Writes the snapshot as a rebuild that revokes leases leaves it, at its first revision.
+    /// Writes the snapshot as it would be at the first revision after a rebuild that revokes
+    /// leases.
     func revokeLeases(
         in base: String,
         raisingTo revision: Int64,

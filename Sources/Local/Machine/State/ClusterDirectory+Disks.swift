@@ -1,7 +1,7 @@
 package import DiskIO
 
-/// Members may have disks of their own (`spec.storage.paths`). One that hangs or fails must not
-/// keep the operator from looking after the other members.
+/// Members may have their own disks (`spec.storage.paths`). One that hangs or fails must not keep
+/// the operator from managing the other members.
 extension ClusterDirectory {
     /// Adds timeouts to the calls that follow a link in `members/` or its trash to another disk.
     static func addingTimeouts(to disk: any Disk, cluster: String) -> any Disk {
@@ -17,7 +17,7 @@ extension ClusterDirectory {
         }
     }
 
-    /// For calls about an entry of `spec.storage.paths`.
+    /// The disk for calls on an entry of `spec.storage.paths`, with timeouts if this one has them.
     package func disk(at storagePath: String) -> any Disk {
         disk is TimeoutDisk ? TimeoutDisk(FileDisk()) { _, _ in storagePath } : disk
     }
@@ -41,7 +41,8 @@ extension ClusterDirectory {
 }
 
 extension MemberDirectory {
-    /// Why the disk refuses to let a member write; nil if it does not, or for any other reason.
+    /// The disk error that keeps the member from writing; nil if it can write, or fails for another
+    /// reason.
     package var diskFault: String? {
         do throws(DiskError) {
             try cluster.disk.open(path + "/identity.json", .write).close()

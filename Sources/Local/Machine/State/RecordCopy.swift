@@ -28,7 +28,8 @@ struct RecordCopy {
 final class RecordEncoder: Sendable {
     /// The two latest encodings: one for `cluster.json` and one for the copies.
     private let known = Mutex<[(record: ClusterRecord, bytes: [UInt8])]>([])
-    /// Kept apart from those, because another version may have omitted fields.
+    /// The last record read. Kept apart from `known`, because another version may have omitted
+    /// fields.
     private let read = Mutex<(record: ClusterRecord, bytes: [UInt8])?>(nil)
 
     func noteRead(_ record: ClusterRecord, from bytes: [UInt8]) {

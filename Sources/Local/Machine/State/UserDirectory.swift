@@ -41,7 +41,7 @@ package struct UserDirectory: UserStore {
     }
 
     package func publish(_ users: [UserResource]) throws(OperatorError) {
-        // What cannot be read is written again.
+        // An unreadable file is rewritten.
         if users == (try? resources()) { return }
         try write(StateFile.encode(users), to: path + "/resources.json")
     }
@@ -61,8 +61,8 @@ extension ClusterDirectory {
 }
 
 extension StateDirectory {
-    /// The declared users of all clusters, sorted by name. A cluster whose file cannot be read
-    /// hides no other.
+    /// The declared users of all clusters, sorted by name. A cluster whose file cannot be read is
+    /// reported to the callback and skipped.
     package func users(
         telling trouble: (ClusterName, OperatorError) -> Void
     ) throws(OperatorError) -> [UserResource] {

@@ -1,7 +1,7 @@
 package import ClusterAPI
 package import Planning
 
-/// A fault that is caused on purpose, to see that a cluster gets over it.
+/// A fault that is injected on purpose, to check that a cluster recovers from it.
 package enum ChaosScenario: String, CaseIterable, Sendable, Codable {
     case killFollower = "kill-follower"
     case killLeader = "kill-leader"
@@ -10,7 +10,7 @@ package enum ChaosScenario: String, CaseIterable, Sendable, Codable {
     case killAll = "kill-all"
     case loseMajority = "lose-majority"
 
-    /// For a list.
+    /// A one-line description for the list of scenarios.
     package var summary: String {
         switch self {
         case .killFollower: "kill a follower with SIGKILL"
@@ -23,16 +23,16 @@ package enum ChaosScenario: String, CaseIterable, Sendable, Codable {
         }
     }
 
-    /// Nobody can write for a while.
+    /// Whether the cluster cannot take writes for a while.
     package var interruptsService: Bool { self == .killAll || self == .loseMajority }
 
-    /// A member's data is taken away, so that another has to take its place.
+    /// Whether a member loses its data and must be replaced.
     var losesData: Bool { self == .wipeFollower || self == .loseMajority }
 
-    /// By which the owner of a cluster allows this.
+    /// The annotation with which a cluster's owner allows chaos scenarios.
     package static let consent = (name: "etcd-operator.dev/chaos", value: "allowed")
 
-    /// Why it is not done to a cluster now; nil when it may be.
+    /// Why the scenario must not run on the cluster now; nil if it may.
     package func objection(
         _ record: ClusterRecord,
         _ status: ClusterStatus?,
@@ -65,9 +65,9 @@ package enum ChaosScenario: String, CaseIterable, Sendable, Codable {
             "\(last.member) was replaced at \(last.at); the limit is one replacement per hour"
     }
 
-    /// The members that it happens to.
+    /// The members to inject the fault into.
     ///
-    /// - Parameter members: All that vote.
+    /// - Parameter members: All voters.
     func victims(among members: [MemberStatus]) -> [MemberStatus] {
         let followers = members.filter { $0.role != .leader }
         let leader = members.filter { $0.role == .leader }

@@ -7,10 +7,10 @@ import Planning
 import StateFiles
 import SystemClock
 
-/// Causes faults in one cluster, and measures how its operator gets over them.
+/// Injects faults into one cluster, and measures how its operator recovers from them.
 ///
-/// It does what an accident would do, and leaves the rest to the operator: it starts nothing, and
-/// deletes nothing.
+/// It only simulates the failure, and leaves the rest to the operator: it starts and deletes
+/// nothing.
 package struct GameDay {
     private let directory: StateDirectory
     private let cluster: ClusterDirectory
@@ -22,22 +22,24 @@ package struct GameDay {
         runtime = LocalRuntime(root: directory.root, events: try FileEvents())
     }
 
-    /// What became of one fault.
+    /// The outcome of one injected fault.
     package struct Report: Hashable, Sendable, Codable {
         package let scenario: ChaosScenario
         package let members: [String]
         package let at: Timestamp
-        /// From the fault to the first word or deed of the operator about these members.
+        /// The time from the fault to the operator's first event or journal entry about these
+        /// members.
         package var detected: Duration?
-        /// What that was.
+        /// The text of that event or journal entry.
         package var reaction: String?
-        /// From the fault until all members that are wanted served; nil: not within the time.
+        /// The time from the fault until all desired members served; nil if the time limit passed
+        /// first.
         package var healed: Duration?
     }
 
-    /// Causes a fault, and returns when the cluster is as its spec says again, or the time is over.
+    /// Injects a fault, and returns when the cluster is healthy again or `limit` has passed.
     ///
-    /// - Parameter tell: Is given the victims' names before anything happens to them.
+    /// - Parameter tell: Receives the names of the affected members before the fault is injected.
     package func play(
         _ scenario: ChaosScenario,
         within limit: Duration,
@@ -67,14 +69,15 @@ package struct GameDay {
             report.healed = try recovery(from: report, victims)
         }
         (report.detected, report.reaction) = try reaction(to: report)
-        // Whom nobody has restarted is let go.
+        // Resume a frozen member that the operator has not restarted.
         if scenario == .hangFollower, report.healed == nil {
             for victim in victims { try runtime.signal(cluster.member(victim.name).data, SIGCONT) }
         }
         return report
     }
 
-    /// Data goes first: a member that has ended is started again at once.
+    /// Removes the data before it sends the signal, because the operator restarts an exited member
+    /// at once.
     private func strike(
         _ names: [String],
         _ scenario: ChaosScenario,
@@ -82,7 +85,7 @@ package struct GameDay {
     ) throws(OperatorError) {
         if scenario.losesData {
             for name in names {
-                // On the same disk, whichever that is.
+                // Inside the member's directory, so that the rename stays on its disk.
                 let place = "\(cluster.member(name).path)/lost-\(now.fileName)"
                 try onDisk { () throws(DiskError) in
                     try directory.disk.rename(cluster.member(name).data, to: place)
@@ -93,7 +96,8 @@ package struct GameDay {
         for name in names { try runtime.signal(cluster.member(name).data, signal) }
     }
 
-    /// How long it took until all is well without the processes that were hit; nil while it is not.
+    /// The time from the fault until the cluster was healthy without the affected processes; nil
+    /// until then.
     private func recovery(
         from fault: Report,
         _ victims: [MemberStatus]

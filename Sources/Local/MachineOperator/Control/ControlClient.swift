@@ -9,8 +9,8 @@ package import Planning
 import StateFiles
 import SystemClock
 
-/// Gives commands to the operator of a state directory. With none running it takes the lock and
-/// does itself what can be done without one.
+/// Sends commands to the operator of a state directory. If none is running, takes the lock and
+/// performs the commands that need no operator.
 package struct ControlClient: Sendable {
     private let directory: StateDirectory
     private let limit: Duration
@@ -18,9 +18,9 @@ package struct ControlClient: Sendable {
     private let warn: @Sendable (String) -> Void
 
     /// - Parameters:
-    ///   - limit: After how long to wait no more; the operator goes on with the command.
-    ///   - waiting: Told what the operator waits for, when that takes longer than two seconds.
-    ///   - warn: Told if a stop may have left writes unsaved.
+    ///   - limit: How long to wait. The operator continues with the command after a timeout.
+    ///   - waiting: Receives what the operator is waiting for, once two seconds have passed.
+    ///   - warn: Receives a warning if a stop may have left writes without a backup.
     package init(
         _ directory: StateDirectory,
         limit: Duration = .seconds(120),
@@ -33,7 +33,7 @@ package struct ControlClient: Sendable {
         self.warn = warn
     }
 
-    /// Stops the members; returns when the last process has ended.
+    /// Stops the members, and returns when the last process has exited.
     package func down(_ name: ClusterName) async throws(OperatorError) {
         try await perform(.down, name)
     }
@@ -43,12 +43,12 @@ package struct ControlClient: Sendable {
         try await perform(.up, name)
     }
 
-    /// Stops the members and moves everything to the trash.
+    /// Stops the members and moves the cluster's directory to the trash.
     package func delete(_ name: ClusterName) async throws(OperatorError) {
         try await perform(.delete, name)
     }
 
-    /// Asks the operator to replace a member; returns when that is off the member list.
+    /// Asks the operator to replace a member, and returns when it is off the member list.
     package func replace(_ id: EtcdMemberID, in name: ClusterName) async throws(OperatorError) {
         try await perform(.replace(id), name)
     }
@@ -66,7 +66,7 @@ package struct ControlClient: Sendable {
             do throws(OperatorError) {
                 lock = try directory.lock()
             } catch {
-                // An operator that begins or ends holds the lock and does not listen.
+                // An operator that is starting or stopping holds the lock but does not listen.
                 attempts += 1
                 guard error.code == .locked, attempts < 25, !Task.isCancelled else { throw error }
                 // Cancellation only ends the wait early.
@@ -80,7 +80,7 @@ package struct ControlClient: Sendable {
 
     private typealias Connection = NIOAsyncChannel<ByteBuffer, ByteBuffer>
 
-    /// Nil when nobody listens.
+    /// Nil if no operator listens on the socket.
     private func send(
         _ request: ControlRequest,
         _ name: ClusterName
@@ -124,7 +124,8 @@ package struct ControlClient: Sendable {
     ) async throws -> ControlReply {
         let line = JSON.encode(request, pretty: false) + [UInt8(ascii: "\n")]
         let answer = try await connection.executeThenClose { inbound, outbound in
-            // Whoever answers "done" must be one who may have done it.
+            // Trust only a server that runs as root, as this user, or as the state directory's
+            // owner.
             let user = try await peerUser(of: connection.channel)
             let owner = owner(of: directory.root + "/clusters")
             guard user == 0 || user == effectiveUser() || (user != nil && user == owner) else {
@@ -145,13 +146,13 @@ package struct ControlClient: Sendable {
         return try JSON.decode(ControlReply.self, from: answer)
     }
 
-    /// Ends only by an error: that it has taken too long.
+    /// Reports what the operator is waiting for. Never returns; throws once `limit` has passed.
     private func tellProgress(of name: ClusterName) async throws -> ControlReply? {
         let start = ContinuousClock.now
         var told = ""
         while true {
             try await Task.sleep(for: .milliseconds(500))
-            // What cannot be read now may be later.
+            // An unreadable status is read again in the next iteration.
             let plan = (try? directory.cluster(name).status())?.plan
             let doing = plan.map { $0.waitingFor ?? $0.next ?? $0.reason } ?? "the operator"
             guard ContinuousClock.now - start < limit else {
@@ -169,7 +170,7 @@ package struct ControlClient: Sendable {
         }
     }
 
-    /// What `down` and `up` are without an operator. The caller holds the lock.
+    /// Performs `down` or `up` without an operator. The caller holds the lock.
     private func performAlone(
         _ command: ClusterCommand,
         _ name: ClusterName
@@ -198,7 +199,7 @@ package struct ControlClient: Sendable {
         let before = record.desired
         try record.order(command)
         try cluster.save(record)
-        // What goes wrong beside it is told in the end, and keeps nobody from being stopped.
+        // Errors in the copies and the journal are thrown last, so that they do not prevent a stop.
         var problems = cluster.renewCopies(record)
         do throws(OperatorError) {
             try cluster.append(
@@ -223,11 +224,11 @@ package struct ControlClient: Sendable {
                     + "start one with `etcd-operator run`"
             )
         }
-        // It is down, but would not stay so if the record were lost.
+        // The command took effect, but might not survive the loss of the record.
         if let problem = problems.first { throw problem }
     }
 
-    /// Stops all members that can be stopped, then tells of others.
+    /// Stops all managed members, and then throws if a foreign process still uses a member's data.
     private func stop(
         _ record: ClusterRecord,
         _ cluster: ClusterDirectory

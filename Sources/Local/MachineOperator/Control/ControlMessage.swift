@@ -22,7 +22,7 @@ struct ReportRequest: Hashable, Sendable, Codable {
     }
 }
 
-/// Without an error it is done.
+/// The response to a `ControlRequest`. The command succeeded unless `failure` is set.
 struct ControlReply: Hashable, Sendable, Codable {
     struct Failure: Hashable, Sendable, Codable {
         var code: String
@@ -34,7 +34,7 @@ struct ControlReply: Hashable, Sendable, Codable {
     var failure: Failure?
     var warning: String?
 
-    /// The error that the operator answered, as if it had happened here.
+    /// Throws the operator's error, if there is one.
     func check() throws(OperatorError) {
         guard let failure else { return }
         throw OperatorError(

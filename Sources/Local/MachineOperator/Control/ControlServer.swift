@@ -9,7 +9,7 @@ import NIOPosix
 import OperatorMetrics
 import StateFiles
 
-/// Takes commands of this user on a Unix socket.
+/// Accepts commands from this user and from root on a Unix socket.
 struct ControlServer {
     /// Returns a warning for the user.
     typealias Perform =
@@ -21,13 +21,13 @@ struct ControlServer {
     let report: @Sendable (_ reconciling: ClusterName?) async -> OperatorReport
     let logger: Logger
 
-    /// A command is short; who sends more is cut off.
+    /// Commands are short. A client that sends more bytes than this is disconnected.
     private static let maxLine = 64 << 10
 
     func run() async throws {
         let server = try await listen()
         try await server.executeThenClose { connections in
-            // A failing connection must not end the others.
+            // One connection's failure must not close the others.
             await withDiscardingTaskGroup { tasks in
                 do {
                     for try await connection in connections {
@@ -36,7 +36,7 @@ struct ControlServer {
                 } catch is CancellationError {
                     // The operator is stopping.
                 } catch {
-                    // The operator works on without commands.
+                    // The operator keeps running without the control socket.
                     logger.error(
                         "the control socket failed; commands are no longer accepted",
                         metadata: ["path": "\(path)", "error": "\(error)"]
@@ -50,7 +50,7 @@ struct ControlServer {
 
     private func listen() async throws -> NIOAsyncChannel<Connection, Never> {
         do {
-            // The lock on the state directory is ours, so a socket that is there is a leftover.
+            // This process holds the state directory's lock, so an existing socket is stale.
             try FileDisk().createDirectory(path.parent)
             try checkFolder()
             let server = try await ServerBootstrap(group: group).bind(
@@ -70,8 +70,8 @@ struct ControlServer {
         }
     }
 
-    /// A folder of another user, such as anybody could have made in /tmp, is no place for a socket
-    /// that gives orders.
+    /// Rejects a socket directory that another user owns, since any user could have created it in
+    /// /tmp.
     private func checkFolder() throws(OperatorError) {
         guard owner(of: path.parent) != effectiveUser() else { return }
         throw OperatorError(
@@ -102,7 +102,7 @@ struct ControlServer {
                 }
             }
         } catch {
-            // The client is gone; there is nobody to tell.
+            // The client has disconnected, so the error cannot be reported.
             return
         }
     }
@@ -137,7 +137,7 @@ struct ControlServer {
     }
 }
 
-/// The user at the other end, as the kernel says.
+/// The user ID of a Unix socket's peer, according to the kernel.
 func peerUser(of channel: any Channel) async throws -> UInt32? {
     guard let provider = channel as? any SocketOptionProvider else { return nil }
     let credentials: clinux_credentials = try await provider.unsafeGetSocketOption(

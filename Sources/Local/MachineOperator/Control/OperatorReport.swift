@@ -1,7 +1,7 @@
 package import ClusterAPI
 package import Controller
 
-/// What a running operator holds in memory and its state directory may lack.
+/// The state that a running operator holds in memory, and that its state directory may lack.
 package struct OperatorReport: Hashable, Sendable, Codable {
     package let unsaved: [UnsavedStatus]
     package let rejections: [SpecRejection]
@@ -27,7 +27,7 @@ package struct OperatorReport: Hashable, Sendable, Codable {
 
 /// Where a running operator reads specs, and the clusters that it has found there.
 package struct WatchedSpecs: Hashable, Sendable, Codable {
-    /// Files and directories, absolute.
+    /// The absolute paths of files and directories.
     package let paths: [String]
     /// `namespace/name`.
     private let declared: [String]

@@ -36,7 +36,7 @@ extension ClusterStatus {
         if VoterSet.isMajority(readyReplicas, of: voters) { return }
         set(.quorumHealthy, .false, reason: .noQuorum, message: message, at: now)
         set(.available, .false, reason: .notServing, message: message, at: now)
-        // Any other phase says why it would not run under an operator either.
+        // Keep any other phase: it says why the cluster would not run under an operator either.
         let active: [Plan.Phase] = [.bootstrapping, .running, .recovering, .scaling, .rollingOut]
         guard active.map(\.rawValue).contains(phase), members.allSatisfy({ $0.health == .stopped })
         else { return }

@@ -8,7 +8,7 @@ import SystemClock
 
 /// Only warnings, because a spec may be meant for another machine than the one that checks it.
 extension Declaration {
-    /// What would fail later if the cluster ran on this machine.
+    /// The problems that the cluster would have if it ran on this machine.
     package func machineWarnings() -> [SpecProblem] {
         let spec = cluster.spec
         var found: [SpecProblem] = []

@@ -2,15 +2,15 @@ package import ClusterAPI
 import Machine
 package import Planning
 
-/// What a file says of one cluster.
+/// A spec file's declaration of one cluster.
 package struct Declaration: Hashable, Sendable {
-    /// With the defaults of this version where the file says nothing.
+    /// The cluster, with this version's defaults for omitted fields.
     package let cluster: EtcdCluster
-    /// Nil: the file is gone, and `cluster` is what was accepted of it.
+    /// The parsed document. Nil if the file is gone; `cluster` is then the last accepted spec.
     let text: FieldTree?
-    /// Where relative paths begin.
+    /// The base directory for relative paths.
     private let folder: String
-    /// What `validate` warns about; empty once the file is gone.
+    /// The warnings that `validate` prints; empty once the file is gone.
     let warnings: [SpecProblem]
 
     init(_ cluster: EtcdCluster, text: FieldTree? = nil, in folder: String = "/") {
@@ -22,10 +22,10 @@ package struct Declaration: Hashable, Sendable {
 
     package var name: ClusterName { cluster.name }
 
-    /// What it asks of a cluster that is there. Where it says nothing, what held by default when
-    /// the cluster was accepted first holds still (safety rule 35).
+    /// The declared spec for an existing cluster. Omitted fields keep the defaults from when the
+    /// cluster was first accepted (safety rule 35, inert upgrades).
     ///
-    /// Throws what is wrong with the two together, which this version's defaults may hide.
+    /// Throws if the spec is invalid with those defaults, even if it is valid with this version's.
     package func cluster(for record: ClusterRecord) throws(SpecProblem) -> EtcdCluster {
         let engine = record.accepted.spec.engine
         return try withDefaults(of: record).searchingPath(text: text, in: folder, accepted: engine)

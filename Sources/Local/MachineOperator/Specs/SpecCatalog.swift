@@ -4,16 +4,17 @@ import Machine
 package import Planning
 import YAML
 
-/// What is declared now, from all that was read until now. Pure: files and time come in.
+/// The current declarations, derived from all scans of the spec files so far. It does no I/O: the
+/// caller passes in file contents and times.
 ///
-/// The rule behind every case is that nothing but a complete, stable and correct text changes
-/// what is accepted (safety rules 10 and 37).
+/// Only a complete, stable and valid file changes what is accepted (safety rule 10, no implicit
+/// deletion; safety rule 37, stable inputs).
 package struct SpecCatalog: Sendable {
-    /// A file as one look at the disk found it.
+    /// The result of reading one file in a scan.
     package enum Reading: Hashable, Sendable {
-        /// `age`: since the file's last change, by the machine's clock.
+        /// `age` is the time since the file's last change, by the wall clock.
         case content([UInt8], age: Duration)
-        /// It exists and cannot be read.
+        /// The file exists but cannot be read.
         case unreadable(String)
     }
 
@@ -21,18 +22,18 @@ package struct SpecCatalog: Sendable {
     package struct Declared: Hashable, Sendable {
         package let declaration: Declaration
         package let file: String
-        /// The folder of the file when it was read last.
+        /// The file's directory when it was last read.
         package let folder: FileIdentity?
 
         package var cluster: EtcdCluster { declaration.cluster }
     }
 
-    /// How long a text must have been as it is.
+    /// How long a file must stay unchanged before it is accepted.
     package static let settling = Duration.milliseconds(500)
-    /// Vanishings within this time count as one event.
+    /// Declarations that disappear within this time count as one event.
     private static let together = Duration.seconds(600)
-    /// What was looked at less often than this was not watched: the machine slept, or a file system
-    /// hung.
+    /// A longer gap between two scans does not count as watched time: the machine slept, or a file
+    /// system hung.
     private static let longestGap = Duration.seconds(60)
 
     private struct Candidate {
@@ -45,28 +46,30 @@ package struct SpecCatalog: Sendable {
     private var texts: [String: [UInt8]] = [:]
     /// By path: the users of the file's last text that was neither invalid nor empty.
     private var acceptedUsers: [String: [UserResource]] = [:]
-    /// Those that a file has stopped declaring.
+    /// The users that a file has stopped declaring.
     private var formerUsers: Set<UserResource> = []
     private var declared: [ClusterName: Declared] = [:]
     private var vanishedAt: [ClusterName: Duration] = [:]
-    /// The last look, and the first of those that have followed each other since.
+    /// The times of the last scan, and of the first scan since the last long gap.
     private var looked: (last: Duration, first: Duration)?
     private var unreadable: [String: String] = [:]
-    /// Files that are there and cannot be read.
+    /// Files that exist but cannot be read.
     private var closed: Set<String> = []
-    /// What is watched: the file, or the folder for all files in it.
+    /// The identity of the directory that was scanned, by watched path: a file, or a directory of
+    /// files.
     private var folders: [String: FileIdentity] = [:]
-    /// Names with more than one declaration, and what is wrong with that.
+    /// The error for each cluster name that has more than one declaration.
     private var doubled: [ClusterName: String] = [:]
-    /// Mistakes as they stand, one text each, in the order of the files.
+    /// The current errors and warnings, one message each, in the order of the files.
     package private(set) var problems: [String] = []
-    /// The files and objects that are skipped, one text each.
+    /// One message for each file or object that is skipped.
     package private(set) var notes: [String] = []
     /// The files that are not accepted: unreadable, invalid, or in conflict with another file.
     package private(set) var rejections: [SpecRejection] = []
-    /// True while some text has not settled, so that it should be looked at again soon.
+    /// True while some file has changed too recently to be accepted, and should be scanned again
+    /// soon.
     package private(set) var isSettling = false
-    /// True until a look has found all texts settled.
+    /// True until a scan has found all files stable.
     private var isLoading = true
 
     package init() {}
@@ -75,7 +78,7 @@ package struct SpecCatalog: Sendable {
         declared.keys.sorted().compactMap { declared[$0] }
     }
 
-    /// All that somebody may have to be told of when it changes.
+    /// The parts of the catalog whose changes must be reported to its readers.
     struct Declarations: Hashable {
         let clusters: [Declared]
         let backups: Set<EtcdBackup>
@@ -110,7 +113,7 @@ package struct SpecCatalog: Sendable {
         acceptedUsers.sorted { $0.key < $1.key }.flatMap(\.value)
     }
 
-    /// The files that are invalid or empty, and so may mean to declare anything.
+    /// The files that are invalid or empty, whose intended declarations are therefore unknown.
     private var brokenFiles: [String] {
         files.values.filter { file in
             (!file.errors.isEmpty || texts[file.path] == [])
@@ -165,12 +168,12 @@ package struct SpecCatalog: Sendable {
         return users
     }
 
-    /// Takes one look at all files. A folder that could not be listed is named in `unreadable`;
-    /// what was read from it before stays.
+    /// Updates the catalog from one scan of all files. A directory that could not be listed is
+    /// named in `unreadable`, and its earlier declarations stay.
     ///
     /// - Parameters:
-    ///   - folders: For each folder that was listed, and each file that was looked for by its name,
-    ///     the folder in which that was done.
+    ///   - folders: The identity of each listed directory, and of the parent directory of each file
+    ///     that is watched by name.
     ///   - skipped: Notes on the directory entries that were not read.
     package mutating func look(
         _ readings: [String: Reading],
@@ -213,7 +216,7 @@ package struct SpecCatalog: Sendable {
         )
     }
 
-    /// Parses a text once it has been the same for long enough.
+    /// Parses a file once its content has been unchanged for long enough.
     private mutating func settle(_ path: String, _ bytes: [UInt8], _ age: Duration, _ now: Duration)
     {
         if texts[path] == bytes {
@@ -221,8 +224,8 @@ package struct SpecCatalog: Sendable {
             return
         }
         guard let candidate = candidates[path], candidate.bytes == bytes else {
-            // The file's own time counts for what was there before we came, but never on its own:
-            // a text is taken only when a second look finds it the same.
+            // The file's age counts toward the settling time, but is never enough by itself: a
+            // second scan must find the same content.
             let since = max(.zero, now - max(.zero, min(age, SpecCatalog.settling)))
             candidates[path] = Candidate(bytes: bytes, since: since)
             isSettling = true
@@ -239,7 +242,7 @@ package struct SpecCatalog: Sendable {
         if file.errors.isEmpty, !bytes.isEmpty { accept(file.users, in: path) }
     }
 
-    /// Who is declared, by which file, and what is wrong.
+    /// Works out which file declares each cluster, and collects the problems.
     private mutating func decide(_ now: Duration, _ broken: [String]) {
         problems = broken
         doubled = [:]
@@ -297,7 +300,8 @@ package struct SpecCatalog: Sendable {
         for (name, old) in declared where claims[name] == nil {
             let isKnown = vanishedAt[name] != nil
             if isUncertain(old.file), !isKnown { continue }
-            // Only an absence that was seen without a break counts.
+            // Restart the timer unless the declaration has been seen to be absent without
+            // interruption.
             if !isKnown || !isSeenToBeAbsent(old) { vanishedAt[name] = now }
         }
     }
@@ -363,14 +367,15 @@ package struct SpecCatalog: Sendable {
         )
     }
 
-    /// A file that is broken, unsettled or out of reach may still mean to declare what it did.
+    /// Whether a file is invalid, still changing or unreadable, and so may still declare its
+    /// clusters.
     private func isUncertain(_ file: String) -> Bool {
         files[file]?.errors.isEmpty == false || candidates[file] != nil || closed.contains(file)
             || isOutOfReach(file)
     }
 
-    /// The place of the declaration is watched, is the folder that it was, and does not declare it.
-    /// A file without a byte is what a full disk leaves of one that is copied there.
+    /// Whether the declaration's directory is watched, is still the same directory, and no longer
+    /// declares the cluster. An empty file proves nothing: a copy onto a full disk leaves one.
     private func isSeenToBeAbsent(_ old: Declared) -> Bool {
         guard !isUncertain(old.file), texts[old.file] != [], let folder = folder(of: old.file)
         else { return false }
@@ -406,7 +411,7 @@ package struct SpecCatalog: Sendable {
         accept(nil, in: file)
     }
 
-    /// What is wrong with the text that would change a declared cluster; nil when nothing is.
+    /// The error in the file that declares a cluster; nil if there is none.
     package func rejection(_ name: ClusterName) -> String? {
         guard let file = declared[name]?.file else { return nil }
         let errors = files[file]?.errors ?? []
@@ -414,7 +419,7 @@ package struct SpecCatalog: Sendable {
         return doubled[name]
     }
 
-    /// Why nobody can tell whether the cluster is still declared; nil when its file's place can be
+    /// Why it is unknown whether the cluster is still declared; nil if its file's location can be
     /// read.
     package func outOfReach(_ name: ClusterName) -> String? {
         guard vanishedAt[name] == nil, let file = declared[name]?.file else { return nil }
@@ -429,7 +434,7 @@ package struct SpecCatalog: Sendable {
     /// Set while no file declares the cluster.
     package func missing(_ name: ClusterName, at now: Duration) -> SpecMissing? {
         guard let since = vanishedAt[name], let old = declared[name] else { return nil }
-        // Only what was watched all the time counts (safety rule 10).
+        // Only continuously watched time counts (safety rule 10, no implicit deletion).
         let watchedSince = looked?.first ?? now
         let near = vanishedAt.values.filter { other in
             (other > since ? other - since : since - other) < SpecCatalog.together

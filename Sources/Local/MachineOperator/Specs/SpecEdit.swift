@@ -5,9 +5,10 @@ import Machine
 package import Planning
 import YAML
 
-/// Other values for a few fields of one cluster in the text of a spec file, all else left as it is.
+/// An edit of a few fields of one cluster in a spec file's text, which leaves all other bytes
+/// unchanged.
 package struct SpecEdit: Hashable, Sendable {
-    /// What commands set. Printed, it says how it is afterwards: `spec.replicas is 5`.
+    /// A change that a command makes. Its description states the result: `spec.replicas is 5`.
     package enum Change: Hashable, Sendable, CustomStringConvertible {
         case replicas(Int)
         case restartedAt(Timestamp)
@@ -29,8 +30,8 @@ package struct SpecEdit: Hashable, Sendable {
             }
         }
 
-        /// What is written, by the keys below `spec`, where each new one comes to stand on top; nil
-        /// where a key must not stay.
+        /// The values to write, by key path below `spec`; nil removes a key. Each new key is
+        /// inserted at the top of its mapping.
         fileprivate var values: [(path: [String], value: ScalarValue?)] {
             switch self {
             case .replicas(let count): [([field], .integer(Int64(count)))]
@@ -66,17 +67,17 @@ package struct SpecEdit: Hashable, Sendable {
         }
     }
 
-    /// The new text; the old one when it says that already.
+    /// The edited text; the original if it already has these values.
     package let bytes: [UInt8]
-    /// What the file says now, be it by the default.
+    /// The spec before the edit, including defaults.
     package let before: ClusterSpec
     /// `file:line:column` of the value.
     package let place: String
-    /// What the new text is warned of and the old one is not.
+    /// The warnings that the edit introduces.
     package let warnings: [String]
 
-    /// - Parameter record: The cluster's, if it is there: what the file does not say may hold by
-    ///   other defaults than this version's.
+    /// - Parameter record: The cluster's record, if it exists. Its defaults for omitted fields may
+    ///   differ from this version's.
     package init(
         file path: String,
         text: [UInt8],
@@ -98,7 +99,7 @@ package struct SpecEdit: Hashable, Sendable {
         var mark = Mark(line: 1, column: 1)
         do throws(YAMLError) {
             let (document, object) = try SpecEdit.location(of: name, in: text, path)
-            // The last value stays last, because its place is reported.
+            // The last value stays last, because its position is reported.
             var values = change.values
             values.insert(contentsOf: change.emptied, at: values.count - 1)
             for (path, value) in values {
@@ -138,8 +139,8 @@ package struct SpecEdit: Hashable, Sendable {
         warnings = new.warnings.filter { !old.warnings.contains($0) && !new.skipped.contains($0) }
     }
 
-    /// The document that declares the cluster, and the path to it there. The text is known to
-    /// declare it once.
+    /// The index of the document that declares the cluster, and the key path to the cluster in it.
+    /// The text must declare the cluster exactly once.
     private static func location(
         of name: ClusterName,
         in text: [UInt8],

@@ -1,4 +1,4 @@
-/// Which files of a directory are read as specs.
+/// Decides which files of a directory are read as specs.
 extension SpecFile {
     /// The names that `isSpec` accepts, for messages.
     package static let patterns = "*.yaml, *.yml or *.json"

@@ -6,18 +6,18 @@ package import Planning
 import SystemClock
 import YAML
 
-/// What one file of specs says: its clusters, backups and users, or why it is not accepted.
+/// The content of one spec file: its clusters, backups and users, or its errors.
 package struct SpecFile: Hashable, Sendable {
     package let path: String
     /// Empty when there is any error: a file is accepted as a whole or not at all.
     package let declarations: [Declaration]
-    /// The same.
+    /// Empty when there is any error, as is `users`.
     package let backups: [EtcdBackup]
     package let users: [UserResource]
-    /// With file, line and column, one for each mistake.
+    /// One message for each error, with file, line and column.
     package let errors: [String]
     package let warnings: [String]
-    /// Those of the warnings that report a skipped object of another kind.
+    /// The warnings that report a skipped object of another kind.
     package let skipped: [String]
     /// True for a file such as `package.json` that does not claim to be a manifest. Its errors
     /// count only if the user named it, not if it was found in a directory.
@@ -25,7 +25,7 @@ package struct SpecFile: Hashable, Sendable {
     /// The clusters that the file names, including those in invalid documents.
     let names: [ClusterName]
 
-    /// Reads every document of a file. Relative paths in it start at its folder.
+    /// Reads every document of a file. Relative paths in it are resolved against its directory.
     package init(path: String, bytes: [UInt8], runtime: RuntimeKind = .machine) {
         self.path = path
         let folder = absolutePath(path).parent
@@ -106,11 +106,11 @@ package struct SpecFile: Hashable, Sendable {
         return label("name").map { ClusterName(namespace: namespace, name: $0) }
     }
 
-    /// With the defaults of this version.
+    /// The declared clusters, with this version's defaults.
     package var clusters: [EtcdCluster] { declarations.map(\.cluster) }
 
-    /// What it asks of a cluster that is there; nil where it does not declare that one, or what it
-    /// says cannot be.
+    /// The declared spec for an existing cluster; nil if the file does not declare it, or the spec
+    /// is invalid with the cluster's defaults.
     package func cluster(for record: ClusterRecord) -> EtcdCluster? {
         let declaration = declarations.first { $0.name == record.cluster }
         return declaration.flatMap { try? $0.cluster(for: record) }

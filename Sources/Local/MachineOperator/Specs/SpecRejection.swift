@@ -15,7 +15,7 @@ package struct SpecRejection: Hashable, Sendable, Codable {
     package let isInClusterStatus: Bool
     private let namespace: String?
     private let name: String?
-    /// The contents that were rejected, by path; empty if the file could not be read.
+    /// Checksums of the rejected contents, by path; empty if the file could not be read.
     private let checksums: [String: UInt32]
 
     init(
@@ -121,7 +121,8 @@ extension StateDirectory {
         LineFile(path: root + "/events.jsonl", disk: disk, maxBytes: 256 << 10)
     }
 
-    /// The file is a cache of what the operator finds again, so a damaged one counts as empty.
+    /// The file only caches rejections that the operator finds again, so a damaged one counts as
+    /// empty.
     fileprivate var storedRejections: [SpecRejection] {
         (try? StateFile.load([SpecRejection].self, at: rejectionPath, on: disk)) ?? []
     }

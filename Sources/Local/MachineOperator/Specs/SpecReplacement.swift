@@ -4,13 +4,13 @@ import Libc
 import Machine
 import StateFiles
 
-/// The replacement of a user's file by a new text, in one step: whoever reads it finds the old text
-/// or the new one, whole. A symbolic link is followed, so that it stays one; mode and owner stay.
+/// Atomically replaces the content of a user's file, keeping its mode and owner. A symbolic link is
+/// followed rather than replaced.
 package struct SpecReplacement {
-    /// Where the links lead.
+    /// The file's path, with symbolic links resolved.
     private let target: String
     private let info: stat
-    /// What the new text was made from.
+    /// The file's content when it was read.
     package let text: [UInt8]
 
     /// Reads the file that is to be replaced.
@@ -42,9 +42,9 @@ package struct SpecReplacement {
         text = try SpecReplacement.read(target)
     }
 
-    /// Puts the new text there, durably; refused when somebody has changed the file meanwhile.
+    /// Durably writes the new content. Throws if the file has changed since it was read.
     package func write(_ bytes: [UInt8]) throws(OperatorError) {
-        // No spec has a name with a dot in front, so nobody takes it for one.
+        // The leading dot keeps the operator from reading the temporary file as a spec.
         let name = "\(target.parent)/.\(target.lastComponent).XXXXXX"
         var template = Array(name.utf8CString)
         let descriptor = unsafe mkstemp(&template)
@@ -78,7 +78,7 @@ package struct SpecReplacement {
         }
     }
 
-    /// Owner first: a change of it takes bits of the mode away.
+    /// Sets the owner before the mode, because `chown` clears some mode bits.
     private func fill(_ descriptor: Int32, _ bytes: [UInt8]) throws(OperatorError) {
         var own = stat()
         guard unsafe fstat(descriptor, &own) == 0 else {

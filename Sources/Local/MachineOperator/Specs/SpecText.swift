@@ -85,7 +85,7 @@ struct SpecText {
         return line.starts(with: "---".utf8) && next <= UInt8(ascii: " ")
     }
 
-    /// With their line breaks.
+    /// Splits the text into lines, keeping the line breaks.
     private static func lines(of bytes: [UInt8]) -> [ArraySlice<UInt8>] {
         var lines: [ArraySlice<UInt8>] = []
         var rest = bytes[...]

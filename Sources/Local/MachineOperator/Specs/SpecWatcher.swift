@@ -9,17 +9,17 @@ import SystemClock
 
 /// Keeps the catalog of specs up to date with files and directories.
 package final class SpecWatcher: Sendable {
-    /// Absolute; a directory stands for the specs in it.
+    /// Absolute paths. A directory stands for the spec files in it.
     private let paths: [String]
     private let disk: any Disk
     private let watch: DirectoryWatch
     private let catalog: Mutex<SpecCatalog>
-    /// An element after each look that changed something.
+    /// Yields after each scan that changed the catalog.
     let changes: AsyncStream<Void>
     private let changed: AsyncStream<Void>.Continuation
 
-    /// How often everything is looked at although no change was reported: not every file system
-    /// reports the changes that others make.
+    /// How often all files are scanned without a notification. Some file systems do not report
+    /// changes made by other hosts.
     private static let interval = Duration.seconds(5)
     private static let pause = Duration.milliseconds(100)
 
@@ -36,25 +36,24 @@ package final class SpecWatcher: Sendable {
         (changes, changed) = AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1))
     }
 
-    /// The catalog as it is now.
     package var current: SpecCatalog { catalog.withLock { $0 } }
 
     func forget(_ name: ClusterName) {
         catalog.withLock { $0.forget(name) }
     }
 
-    /// Looks, and looks again whenever something changed, until cancelled.
+    /// Scans the files whenever they may have changed, until the task is canceled.
     package func run() async {
         while !Task.isCancelled {
             let wait = look()
             await watch.bell.wait(atMost: wait)
-            // A folder in which much goes on, such as /tmp, is not looked at each time.
-            // Cancellation only ends the pause early.
+            // Limits the scan rate for a busy directory, such as /tmp. Cancellation only ends the
+            // pause early.
             try? await Task.sleep(for: SpecWatcher.pause)
         }
     }
 
-    /// One look at everything; returns after which time the next must come.
+    /// Scans all files once, and returns the time until the next scan is due.
     @discardableResult
     package func look() -> Duration {
         var readings: [String: SpecCatalog.Reading] = [:]
@@ -80,8 +79,8 @@ package final class SpecWatcher: Sendable {
         return isSettling ? .milliseconds(100) : SpecWatcher.interval
     }
 
-    /// Throws `.notFound` for a place that is out of reach: a folder that vanished, with its files.
-    /// A file that vanished from its folder is a fact.
+    /// Throws `.notFound` if a directory has disappeared, which says nothing about its files. A
+    /// file that is missing from an existing directory counts as removed.
     private func look(
         at path: String,
         _ readings: inout [String: SpecCatalog.Reading],
@@ -100,7 +99,7 @@ package final class SpecWatcher: Sendable {
             return read(path, into: &readings)
         }
         _ = watch.add(path)
-        // One folder may be named in two ways; its files are declared once.
+        // A directory may be watched under two names; read its files only once.
         guard listed.insert(status.identity).inserted else { return }
         let names = try disk.list(path)
         skipped += SpecFile.skipNotes(for: names, in: path)
@@ -112,8 +111,8 @@ package final class SpecWatcher: Sendable {
 
     private func read(_ path: String, into readings: inout [String: SpecCatalog.Reading]) {
         do throws(DiskError) {
-            // A link is followed; one to a directory is none of ours. One that leads nowhere may
-            // lead to a disk that is away.
+            // Follow links, and skip those to directories. A dangling link may point to an
+            // unmounted disk.
             guard let status = try disk.status(path) else {
                 if let target = try disk.target(of: path) {
                     readings[path] = .unreadable("dangling link to \(target)")
@@ -122,11 +121,11 @@ package final class SpecWatcher: Sendable {
             }
             if status.isDirectory { return }
             let bytes = try disk.read(path, maxSize: 1 << 20)
-            // A time in the far future, or past, is as good as none.
+            // A modification time so far off that it overflows counts as just now.
             let (age, overflow) = wallNanoseconds().subtractingReportingOverflow(status.modified)
             readings[path] = .content(bytes, age: overflow ? .zero : .nanoseconds(age))
         } catch {
-            // It vanished between two calls: the next look knows.
+            // A file that disappeared between the two calls is left to the next scan.
             if error.kind != .notFound { readings[path] = .unreadable(error.description) }
         }
     }
