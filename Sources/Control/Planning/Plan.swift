@@ -81,11 +81,11 @@ package struct Note: Hashable, Sendable {
     package var message: String
     /// Empty if the note is about the cluster as a whole.
     package var member: String
-    /// It will not end by itself, so the cluster is `Stalled`, as with any `unmet` note.
+    /// The problem needs a user's action, so the cluster is `Stalled`, as with any `unmet` note.
     var needsUser = false
-    /// Although it is `unmet`, healing or the platform may yet end it.
+    /// Although the note is `unmet`, healing or the platform may still resolve it.
     var mayPass = false
-    /// Nil for the usual one of its reason.
+    /// Nil for the reason's default remedy.
     var remedy: Remedy?
 
     package init(_ weight: Weight, _ reason: Reason, _ message: String, member: String = "") {

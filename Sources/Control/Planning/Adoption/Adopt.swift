@@ -8,10 +8,10 @@ import ClusterAPI
 extension ClusterView {
     /// Outlasts the 30 s for which CoreDNS caches a name by default.
     private static let switchDelay = Duration.seconds(35)
-    /// For every node to follow a Service's endpoints.
+    /// Time for every node to pick up a change of a Service's endpoints.
     private static let switchBackDelay = Duration.seconds(5)
 
-    /// After a cancellation, the cluster is not the operator's to change.
+    /// After a cancellation, the operator must not change the cluster.
     func leaveCanceledAdoption(_ findings: inout Findings) -> [Proposal] {
         guard record.adoption?.stage == .canceled else { return [] }
         if adoptionAction == .proceed || adoptionAction == .hold && spec.adopt != nil {
@@ -75,7 +75,7 @@ extension ClusterView {
         return member.isRetired(by: source)
     }
 
-    /// Removing `spec.adopt` says neither to go on nor to go back.
+    /// Removing `spec.adopt` neither continues nor cancels the adoption, so it means Hold.
     private var adoptionAction: ClusterSpec.Adoption.Action {
         spec.adopt == nil ? .hold : spec.adoption.action
     }
@@ -134,7 +134,7 @@ extension ClusterView {
         }
         guard let member = newcomers.first(where: { $0.health != .healthy }) ?? newcomers.last
         else {
-            // One that is stuck may be left.
+            // A managed member whose removal is stuck may remain.
             if members.contains(where: { $0.owner == .managed }) { return [] }
             return [enter(.canceled, because: "all new members have left")]
         }
@@ -152,7 +152,7 @@ extension ClusterView {
         .act(.setAdoptionStage(stage), because: reason, .rollingOut)
     }
 
-    /// Later rules still run.
+    /// Records a wait that does not keep later rules from running.
     private func wait(for what: String, _ findings: inout Findings) -> [Proposal] {
         findings.waitIfIdle(
             .wait(for: what, because: rolloutProgress, .rollingOut, recheckAfter: .seconds(1))
@@ -179,7 +179,8 @@ extension ClusterView {
         return .act(.moveLeader(to: successor.name), because: why, .rollingOut)
     }
 
-    /// The proposal, once the new members were seen to hold the same data as the original ones.
+    /// Delays `proposal` until a hash comparison shows that new and original members have the same
+    /// data.
     private func compareFirst(_ proposal: Proposal, _ findings: Findings) -> Proposal {
         let since = newcomers.compactMap(\.observed.servingSince).max() ?? .zero
         let down = originals.filter { $0.health != .healthy }.map(\.name)

@@ -1,7 +1,7 @@
 package import ClusterAPI
 
 /// The takeover of a cluster that a StatefulSet runs. It stays in the record afterwards, because
-/// the StatefulSet's Services go on leading to the members.
+/// the StatefulSet's Services continue to route to the members.
 package struct Adoption: Hashable, Sendable, Codable {
     package typealias Stage = AdoptionStatus.Stage
 
@@ -21,7 +21,7 @@ package struct Adoption: Hashable, Sendable, Codable {
     /// The port on which the Pods serve clients.
     package var clientPort = 2379
     package var stage = Stage.joining
-    /// As they were found, by ordinal. Each has the name of its Pod.
+    /// The original members at the start of the adoption, by ordinal. Each is named after its Pod.
     package fileprivate(set) var members: [ClusterRecord.Member] = []
 
     package init(
@@ -61,7 +61,8 @@ package struct Adoption: Hashable, Sendable, Codable {
         return "\(url.scheme)://\(url.host).\(namespace).svc:\(url.port)"
     }
 
-    /// What completes a Pod's short name: the endpoint's own suffix, if that names a Pod in full.
+    /// The domain that completes a Pod's short name: the endpoint's suffix, if it is a full Pod
+    /// name.
     private func domain(of endpoint: String, in namespace: String) -> String {
         let labels = (MemberURL(endpoint)?.host ?? "").split(separator: ".").map(String.init)
         guard labels.dropFirst().starts(with: [headlessService, namespace]) else {
@@ -142,7 +143,7 @@ package struct AdoptionObservation: Hashable, Sendable {
     /// Since when the Services and DNS names have been as the stage needs them, on the monotonic
     /// clock; nil while they are not.
     package var routedSince: Duration?
-    /// Why the rest is unknown, or the Services cannot be changed.
+    /// Why the other fields are unknown, or why the Services cannot be changed.
     package var problem: String?
 
     package init() {}

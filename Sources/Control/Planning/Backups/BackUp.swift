@@ -10,7 +10,8 @@ extension ClusterView {
             }
         }
         if endsService || seen.backupsAbsence != nil { return [] }
-        // The first backup after a restore uploads the safety backup, so it waits for that.
+        // The first backup after a restore uploads the safety backup, so it waits until that is
+        // saved.
         let isSaving =
             seen.runningStep?.savesReplacedData == true || steps.contains { $0.savesReplacedData }
         let backup: BackupOrder? = isSaving ? nil : dueBackup
@@ -45,7 +46,7 @@ extension ClusterView {
         }
         let isContinuous = spec.backup.continuous.isEnabled
         guard let last = backups.last, last.incarnation == record.incarnation else {
-            // It would slow the new members down, and could not upload the safety backup.
+            // A backup now would slow the new members down, and could not upload the safety backup.
             if awaitsFirstSave { return nil }
             // After a recovery or restore, earlier backups no longer describe the cluster.
             let isRebuilt = backups.last.map { $0.incarnation < record.incarnation } ?? false
@@ -99,7 +100,7 @@ extension ClusterView {
         return backups.logNeeds == nil && voters.hasQuorum
     }
 
-    /// A loss in the store must be known before a restore needs what is lost.
+    /// Regular checks find lost objects in the store before a restore needs them.
     package var isStoreCheckDue: Bool {
         guard let backups = seen.backups, backups.underWay == nil, !spec.paused,
             record.phase == .bootstrapped, record.desired != .deleted
@@ -126,7 +127,7 @@ extension ClusterView {
             return true
         }
         if backups.unusable != nil { return age >= .seconds(60) }
-        // BackupHealthy rests on this, and a lost segment makes all later ones useless.
+        // BackupHealthy depends on this check, and a lost segment makes all later ones useless.
         if record.desired == .up { return age >= .seconds(900) }
         return age >= .seconds(backups.failure == nil ? 86_400 : 3600)
     }

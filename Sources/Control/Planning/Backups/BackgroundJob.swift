@@ -4,19 +4,18 @@ package import ClusterAPI
 package indirect enum BackgroundJob: Hashable, Sendable, Codable {
     /// Take a full backup.
     case take(BackupOrder)
-    /// Check what the store holds.
     case checkStore
-    /// Write the delta log, until something ends it.
+    /// Write the delta log until stopped.
     case writeDeltaLog
     /// Fetch and verify the snapshot of a restore.
     case fetch(ClusterSpec.Restore)
     /// Restore the latest backup into a scratch member.
     case drill
-    /// Put one user's keys back.
+    /// Restore one user's keys to an earlier state.
     case rewind(RewindOrder)
     /// Fetch what a standby lacks from its source's store.
     case follow(StandbyOrder)
-    /// Store the last writes of a planned stop and its heartbeat, or withdraw that.
+    /// Store the final writes and the heartbeat of a planned stop, or withdraw the stop.
     case announce(StopOrder)
 
     /// A cluster runs one job of each kind at a time.

@@ -2,16 +2,15 @@ package import ClusterAPI
 
 /// What is known of a cluster's backups without asking their store.
 package struct BackupObservation: Hashable, Sendable, Codable {
-    /// A backup, in short.
     package struct Summary: Hashable, Sendable, Codable {
         package var name: String
         package var time: Timestamp
         package var revision: Int64
-        /// Bytes that it takes in the store.
+        /// In bytes, as stored.
         package var size: Int64
-        /// The cluster's when it was taken.
+        /// The cluster's timeline number when the backup was taken.
         package var incarnation: Int
-        /// The same of the spec that was accepted then.
+        /// The generation of the accepted spec when the backup was taken.
         package var generation: Int64
 
         package init(
@@ -31,31 +30,31 @@ package struct BackupObservation: Hashable, Sendable, Codable {
         }
     }
 
-    /// Where they are, for people.
+    /// The store's location, for display.
     package var store: String
     /// With a secondary store, both stores, the primary first. The other fields describe what can
     /// be restored from either.
     package var stores: [StoreObservation]?
     package var count = 0
-    /// The newest that the store had whole.
+    /// The newest complete backup in the store.
     package var last: Summary?
-    /// The oldest of the same timeline that the delta log continues without a gap.
+    /// The oldest backup of the same timeline that the delta log continues without a gap.
     package var oldest: Summary?
-    /// Those that an `EtcdBackup` asked for, by its name; also when they are gone by now.
+    /// Backups requested by an `EtcdBackup`, by its name, including those deleted since.
     package var requested: [String: Summary] = [:]
     /// Each user's last attempt at a rewind, by the user's name.
     package var rewinds: [String: RewindStatus]?
-    /// The first time after the last one that the schedule names; nil where there is none.
+    /// The first scheduled time after the latest backup; nil if there is none.
     package var next: Timestamp?
-    /// The time after that.
+    /// The scheduled time after `next`.
     package var afterNext: Timestamp?
-    /// When the last try was begun.
+    /// When the last backup attempt began.
     package var tried: Timestamp?
-    /// When all of the store was last looked at.
+    /// When the whole store was last checked.
     package var looked: Timestamp?
-    /// How many tries in a row have failed.
+    /// The number of consecutive failed attempts.
     package var failures = 0
-    /// Why the last try or look failed.
+    /// Why the last backup attempt or store check failed.
     package var failure: String?
     /// True if the last backup failed for lack of space on the disk that stages it.
     package var lacksSpace: Bool?
@@ -68,35 +67,35 @@ package struct BackupObservation: Hashable, Sendable, Codable {
     package var succession: SuccessionObservation?
     /// The `ClusterRecord.ledgerVersion` that was last stored; nil if the jobs are too old.
     package var ledgerVersion: Int?
-    /// What the store has lost or changed.
+    /// Objects in the store that are missing or modified.
     package var problems: [String] = []
     /// Conditions of the store that need attention but do not affect new backups.
     package var warnings: [String] = []
-    /// What a restore replaced is still waiting to be stored.
+    /// A restore's safety backup has yet to be uploaded.
     package var hasUnsaved = false
-    /// Nothing keeps two operators from writing to the store at once.
+    /// The store cannot prevent concurrent writes by two operators.
     package var isUnguarded = false
-    /// What is being done, while something is.
+    /// Describes the job in progress, if any.
     package var underWay: String?
-    /// How far the delta log is; nil where none was ever written.
+    /// The delta log's progress; nil if none was ever written.
     package var log: LogObservation?
-    /// What the store has lost of the log since the last full backup.
+    /// Describes delta log segments since the last full backup that the store has lost.
     package var logLoss: String?
     /// A gap in the delta log that a full backup closed within the last day.
     package var closedGap: String?
-    /// The need of the log (`LogObservation.need`) that the last full backup has met.
+    /// The `LogObservation.need` that the last full backup satisfied.
     package var answered: UInt32?
     /// A job is writing the delta log.
     package var isFollowed = false
     /// The last attempt to tell the stores of a stop or a start.
     package var stop: StopResult?
-    /// The last restore that was only made to see whether there could be one.
+    /// The last restore drill.
     package var drill: DrillObservation?
-    /// The first time after it that the schedule of those names.
+    /// The first scheduled drill time after the last drill.
     package var nextDrill: Timestamp?
-    /// What the present one does, while there is one.
+    /// The progress of the running drill, if any.
     package var drilling: String?
-    /// `spec.backup.timeZone`, where this machine does not know it.
+    /// `spec.backup.timeZone`, if this host does not know that zone.
     package var unknownZone: String?
 
     package init(store: String) {
@@ -110,11 +109,11 @@ package struct BackupObservation: Hashable, Sendable, Codable {
     }
 }
 
-/// A backup that is to be taken now.
+/// A request to take a full backup now.
 package struct BackupOrder: Hashable, Sendable, Codable {
-    /// Why, for people.
+    /// For display.
     package var reason: String
-    /// The `EtcdBackup` that asks for it; nil: the schedule does, or the operator.
+    /// The name of the requesting `EtcdBackup`; nil if the schedule or the operator requested it.
     package var request: String?
     /// `spec.backup.schedule` calls for it.
     package var isScheduled = false
@@ -126,11 +125,11 @@ package struct BackupOrder: Hashable, Sendable, Codable {
 }
 
 extension BackupObservation {
-    /// The last revision that the log of one of the cluster's lives brings back with all that there
-    /// was at it; nil if that is unknown.
+    /// The last revision to which a timeline's delta log can restore the complete state; nil if
+    /// unknown.
     func logEnd(of incarnation: Int) -> Int64? {
-        // The log may have a hole, and of users and roles it does not tell (safety rule 25). What
-        // the store has lost does no harm: what is fetched is compared with the survivor.
+        // The log may have a gap, and it does not cover users and roles (safety rule 25). Segments
+        // that the store lost do no harm, because the fetched data is compared with the survivor's.
         guard let log, log.incarnation == incarnation, log.isAstray != true,
             logNeeds == nil || logNeeds == logLoss
         else { return nil }

@@ -1,31 +1,29 @@
 package import ClusterAPI
 
-/// How the last restore went that was made only to see whether there could be one, as whoever made
-/// it has written it down.
+/// The result of the last restore drill, as the drill job recorded it.
 package struct DrillObservation: Hashable, Sendable, Codable {
-    /// When it was begun.
+    /// When the drill began.
     package var time: Timestamp
-    /// What was restored, for people.
+    /// The restored backup, for display.
     package var source = ""
-    /// From the first byte that was fetched until a member had served all of it, in whole seconds.
+    /// From the first fetched byte until a member had served all data, in whole seconds.
     package var took = Duration.zero
-    /// Why it failed; nil: it passed.
+    /// Nil if the drill passed.
     package var failure: String?
-    /// What the store has is not what was saved.
+    /// The stored data differs from what was backed up.
     package var hasFoundDamage = false
-    /// How many have failed in a row.
+    /// The number of consecutive failed drills.
     package var failures = 0
 
     package init(time: Timestamp) {
         self.time = time
     }
 
-    /// What one that has passed has shown.
+    /// Describes a drill that passed.
     package var summary: String { "\(source): restored and verified in \(took.approximateText)" }
 }
 
 extension Observation {
-    /// What the status says of the last drill; nil where there was none.
     var drillStatus: BackupStatus.Drill? {
         guard let drill = backups?.drill else { return nil }
         return BackupStatus.Drill(
@@ -35,7 +33,7 @@ extension Observation {
         )
     }
 
-    /// Whether what can be gone back to was proven to be so; nil where nobody has asked for that.
+    /// The condition that reports the last drill's result; nil if no drill was run or scheduled.
     var drillHealth: ConditionValue? {
         guard let drill = backups?.drill else {
             guard backups != nil, spec.backup.drillSchedule != nil else { return nil }

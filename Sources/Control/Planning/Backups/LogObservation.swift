@@ -1,44 +1,42 @@
 package import ClusterAPI
 
-/// How far a cluster's delta log is, as whoever writes it has last written down.
+/// The progress of a cluster's delta log, as its writer last recorded it.
 package struct LogObservation: Hashable, Sendable, Codable {
-    /// The cluster's, when the log began.
+    /// The cluster's timeline number when the log began.
     package var incarnation: Int
-    /// From this revision on every one can be reached.
+    /// Every revision from this one on can be restored.
     package var first: Int64
-    /// The last one that the store has.
+    /// The last revision in the store.
     package var revision: Int64
-    /// That store, for people; nil in files of before it was kept.
+    /// The store's location, for display; nil in files from earlier releases.
     package var store: String?
-    /// The last revision that is saved, in the store or waiting for it on this machine.
+    /// The last saved revision, whether in the store or spooled on this host.
     package var saved: Int64?
-    /// The cluster went back to an earlier state by itself, so that the log tells of a history that
-    /// it does not have.
+    /// The cluster reverted to an earlier state without a restore, so the log has diverged from it.
     package var isAstray: Bool?
-    /// All that the cluster held at this time is in the store.
+    /// Everything that the cluster held at this time is in the store.
     package var time: Timestamp?
-    /// The read of the cluster that this is known by; nil in files of before it was kept.
+    /// The read that established `time`; nil in files from earlier releases.
     package var read: Read?
     /// Nil before the writer's first read, and if the writer is of an earlier release.
     package var sampled: SampledSpan?
-    /// Why the store does not have what is waiting for it.
+    /// Why the spooled segments are not uploaded.
     package var failure: String?
-    /// etcd's count of changes of users and roles.
     package var authRevision: UInt64?
-    /// The last check that found users and roles which a store has.
+    /// The last check that found the cluster's users and roles equal to a stored copy.
     package var users: UsersCheck?
     /// True while the writer copies users and roles that have changed.
     package var isSavingUsers: Bool?
     /// Why a full backup is needed.
     package var needsFull: String?
-    /// Tells that need from others: clocks may be set back.
+    /// Identifies this occurrence of `needsFull`. A time would not do, as clocks can be set back.
     package var need: UInt32?
     /// `PlannedStop.began` of the last stop that the log was flushed for.
     package var flushedFor: Timestamp?
-    /// Why revisions are missing between what was saved and the full backup that the log has gone
-    /// on with.
+    /// Why revisions are missing between the saved ones and the full backup from which the log
+    /// resumed.
     package var gap: String?
-    /// When that was found.
+    /// When the gap was found.
     package var gapTime: Timestamp?
     /// With two stores, the state of each, the primary first. The other fields then count a segment
     /// as stored once either store has it.
@@ -71,8 +69,8 @@ package struct LogObservation: Hashable, Sendable, Codable {
         }
     }
 
-    /// A linearizable read. Whoever has this revision has all that was committed before this term
-    /// of Raft's began.
+    /// A linearizable read. A member that has this revision has everything committed before this
+    /// Raft term began.
     package struct Read: Hashable, Sendable, Codable {
         package var revision: Int64
         package var term: UInt64
@@ -89,7 +87,7 @@ package struct LogObservation: Hashable, Sendable, Codable {
         self.revision = revision
     }
 
-    /// The gap, as long as it is news.
+    /// The gap, if it was found within the last day.
     func gap(at now: Timestamp) -> String? {
         guard let gapTime, now.since(gapTime) < .seconds(86_400) else { return nil }
         return gap

@@ -1,7 +1,7 @@
 package import ClusterAPI
 
 extension Observation {
-    /// What became of the backups that were asked for by an `EtcdBackup`, by its name.
+    /// The status of the `EtcdBackup` named `request`.
     package func backupRequestStatus(_ request: String) -> EtcdBackup.Status {
         func pending(_ message: String?, hasFailed: Bool) -> EtcdBackup.Status {
             var status = EtcdBackup.Status(.pending, message: message)
@@ -31,14 +31,14 @@ extension Observation {
         return absence.message
     }
 
-    /// Why none can be taken now; nil when one can.
+    /// Why no backup can be taken now; nil if one can.
     private var backupObstacle: String? {
         if let obstacle = obstacle(to: .backups) { return obstacle.message }
         if spec.replicas == 0 { return "the cluster is down" }
         return VoterSet(self).hasQuorum ? nil : "the cluster has no quorum"
     }
 
-    /// What the status says of backups; nil where the spec names no store.
+    /// Nil if the spec names no store.
     var backupStatus: BackupStatus? {
         guard let backups else { return nil }
         var status = BackupStatus(store: backups.store)
@@ -70,7 +70,7 @@ extension Observation {
         return status
     }
 
-    /// Whether there is a backup that is young enough, and if not, why.
+    /// The BackupHealthy condition: whether a recent enough backup exists, and if not, why.
     func backupHealth(
         _ backups: BackupObservation
     ) -> ConditionValue {
@@ -106,7 +106,7 @@ extension Observation {
             return (.false, .backupFailing, "\(what); put the key back, or take a new backup")
         }
         let objectives = spec.backup.objectives
-        // What was saved since counts as well.
+        // Changes saved in the delta log count too.
         let log = spec.backup.continuous.isEnabled ? backups.log : nil
         if let log, isOld(log), log.failure != nil || hasHadTime(for: log) {
             let since = log.time.map { " since \($0)" } ?? ""
@@ -114,7 +114,7 @@ extension Observation {
             return (.false, .logFailing, "changes\(since) are not backed up: \(failure)")
         }
         if spec.backup.continuous.isEnabled, backups.failures > 0, let need = backups.logNeeds {
-            // What is saved meanwhile leads nowhere without it.
+            // Segments saved in the meantime cannot be restored without that full backup.
             return (
                 .false, .logFailing, "the delta log needs a new full backup: \(need)\(trouble)"
             )
@@ -158,7 +158,7 @@ extension Observation {
             + "that one"
     }
 
-    /// More than a minute and a few flushes are not in the store.
+    /// The store lags by more than a minute plus three flush intervals.
     private func isOld(_ log: LogObservation) -> Bool {
         guard let time = log.time else { return true }
         return now.wall.since(time) > mostAge
@@ -166,7 +166,7 @@ extension Observation {
 
     private var mostAge: Duration { spec.backup.continuous.flushInterval * 3 + .seconds(60) }
 
-    /// The cluster has served for so long that its log should be younger.
+    /// The cluster has had a quorum for long enough that its log should have caught up.
     private func hasHadTime(for log: LogObservation) -> Bool {
         guard log.time != nil, let quorumSince, VoterSet(self).hasQuorum,
             backups?.isFollowed == true || ClusterView(self)?.isDeltaLogDue == true
@@ -174,7 +174,7 @@ extension Observation {
         return now.monotonic - quorumSince > mostAge
     }
 
-    /// Also one that was only made to see how it goes.
+    /// The latest timed restore or restore drill.
     private var lastRestore: (what: String, took: Duration, begun: Timestamp)? {
         var known: [(what: String, took: Duration, begun: Timestamp)] = []
         if case .read(let record) = record {

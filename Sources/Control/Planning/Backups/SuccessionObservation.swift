@@ -1,14 +1,14 @@
 import ClusterAPI
 
-/// How a cluster stood among the others with its name at the last check of its stores.
+/// How the cluster related to other clusters of the same name at the last store check.
 package struct SuccessionObservation: Hashable, Sendable, Codable {
-    /// What has taken its place; nil if nothing has.
+    /// Describes the cluster or timeline that superseded this one; nil if none has.
     package var replacement: String?
-    /// That is a timeline of its own, which it has forgotten.
+    /// The replacement is a later timeline of this same cluster, which its record no longer has.
     package var isReverted = false
     /// Why a new cluster could not restore `latest`, although nothing has replaced this one.
     package var conflict: String?
-    /// The highest of this cluster's incarnations in the stores.
+    /// This cluster's highest timeline number in the stores.
     package var lastIncarnation = 0
     /// The `LogObservation.timelinesChange` that the check began with.
     package var change: UInt32?
@@ -21,7 +21,7 @@ extension Observation {
         "`etcd-operator backup create \(name.argument) --take-over`"
     }
 
-    /// A replaced cluster goes on serving and saving, because the promotion may have been a drill.
+    /// A replaced cluster keeps serving and backing up: the promotion may have been a drill.
     var supersession: String? {
         backups?.succession?.replacement.map { what in
             "\(what); standbys and new clusters do not take this cluster's data; if it is the "
@@ -52,7 +52,7 @@ extension ClusterView {
 
     /// Another cluster may have replaced this one since the last store check.
     ///
-    /// - Parameter age: That of the check.
+    /// - Parameter age: The time since that check.
     func mayHaveSuccessor(_ backups: BackupObservation, age: Duration) -> Bool {
         guard age >= .seconds(backups.failure == nil ? 5 : 60) else { return false }
         if let change = backups.log?.timelinesChange, change != backups.succession?.change {

@@ -1,6 +1,6 @@
 package import ClusterAPI
 
-/// What the status says about clients' certificates, and what the next survey asks.
+/// Status information about clients' certificates, and the parameters of the next query for them.
 package struct ClientAdvice: Hashable, Sendable {
     package var outdated: [OutdatedClient] = []
     package var warnings: [String] = []

@@ -10,7 +10,7 @@ package struct ClientImpact: Sendable {
     private(set) var outdated: [(use: ClientSurvey.Use, reason: OutdatedClient.Reason)] = []
     /// A member cannot report its clients, so they only get a deadline.
     private(set) var hasUnseenClients = false
-    /// Why the survey may have missed a client for now.
+    /// Why the members' reports may be missing a client for now.
     private(set) var doubt: String?
 
     /// Long enough to remember a daily job.
@@ -74,7 +74,7 @@ package struct ClientImpact: Sendable {
         return doubt == nil && !hasClientsOfOldCA
     }
 
-    /// Leaves out each client that might not get its connection back.
+    /// The clients to ask to reconnect, excluding any that might fail to connect again.
     var reconnect: ClientSurvey.Reconnect {
         var reconnect = ClientSurvey.Reconnect()
         if let rotation = changes.rotation, rotation.concernsClients, !rotation.isCrossSigned {
@@ -86,7 +86,7 @@ package struct ClientImpact: Sendable {
         return reconnect
     }
 
-    /// How long a survey is used before the members are asked again.
+    /// How long the members' reports are used before they are queried again.
     var surveyInterval: Duration {
         .seconds(changes.rotation?.stage == .reissuing || !outdated.isEmpty ? 5 : 60)
     }

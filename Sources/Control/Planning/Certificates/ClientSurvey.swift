@@ -1,6 +1,6 @@
 package import ClusterAPI
 
-/// What the members know of their clients' certificates.
+/// The members' reports on their clients' certificates.
 package struct ClientSurvey: Hashable, Sendable {
     /// One certificate that clients at one address have presented to one member.
     package struct Use: Hashable, Sendable {
@@ -69,7 +69,7 @@ package struct ClientSurvey: Hashable, Sendable {
             let hasReconnected = others.contains { $0.lastAge <= use.lastAge }
             if use.state == .draining, !hasReconnected { return true }
             guard use.lastAge < memory else { return false }
-            // A certificate that was there before is that of another process at the address.
+            // A certificate that was already in use belongs to another process at the same address.
             let isReplaced = Dictionary(grouping: others, by: \.serialNumber).values.contains {
                 $0.allSatisfy { $0.firstAge <= use.lastAge }
             }

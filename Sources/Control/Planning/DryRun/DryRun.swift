@@ -1,12 +1,12 @@
 package import ClusterAPI
 
-/// A cluster without processes in which every step succeeds at once: it shows what the rules do
-/// about it, from the first step to the last, without doing it.
+/// Simulates a cluster in which every step succeeds at once, to show which steps the rules would
+/// plan.
 package struct DryRun {
     package var seen: Observation
-    /// What keeps a member from running; nil for one that comes up.
+    /// Returns the error with which a member of this configuration fails to start, or nil.
     package var flaw: (LaunchRecord) -> String? = { _ in nil }
-    /// The most voters that did not serve at once.
+    /// The highest number of voters that were down at the same time.
     package private(set) var mostAway = 0
     /// At some point the healthy voters were not a quorum.
     package private(set) var losesQuorum = false
@@ -15,9 +15,9 @@ package struct DryRun {
     /// What members run, apart from a rollout in progress.
     private var program: LaunchRecord
 
-    /// Something that was done.
+    /// A step that was simulated.
     package struct Act: Hashable, Sendable {
-        /// Since the beginning.
+        /// The time since the dry run began.
         package let after: Duration
         package let step: Step
         package let reason: String
@@ -32,11 +32,11 @@ package struct DryRun {
             ?? LaunchRecord(program: "old", sha256: "old", arguments: [])
     }
 
-    /// A cluster that has served, as it is when all of its members do.
+    /// Starts from a bootstrapped cluster whose members are all healthy.
     ///
-    /// - Parameter leader: The name of who leads; nil: the first member.
+    /// - Parameter leader: The leader's name; nil for the first member.
     package init(of record: ClusterRecord, ledBy leader: String? = nil, at wall: Timestamp) {
-        // So late that nothing has happened lately.
+        // Late enough that no earlier event counts as recent.
         let now = Instant(monotonic: .seconds(1_000_000), wall: wall)
         let leaderID = (leader.flatMap(record.member) ?? record.members.first)?.id
         var seen = Observation(name: record.cluster, spec: record.accepted.spec, now: now)
@@ -70,7 +70,7 @@ package struct DryRun {
         return record
     }
 
-    /// What a changed spec makes of it.
+    /// Applies an edit of the spec.
     package mutating func accept(_ spec: ClusterSpec) {
         // Another source of certificates brings other CAs.
         if spec.tls.isEnabled, spec.tls.mode != record.tlsSpec?.mode {
@@ -89,7 +89,7 @@ package struct DryRun {
         change { $0.accept(edited) }
     }
 
-    /// Goes on until there is nothing to do for a minute, and returns what was done.
+    /// Runs until the rules are idle for a minute, and returns the steps taken.
     package mutating func run() -> [Act] {
         let beginning = seen.now.monotonic
         var done: [Act] = []
@@ -105,7 +105,7 @@ package struct DryRun {
         return done
     }
 
-    /// One pass, and the time until the next.
+    /// Simulates one reconcile and the delay until the next.
     @discardableResult
     package mutating func turn() -> Plan {
         let plan = plan(seen)
@@ -142,7 +142,7 @@ package struct DryRun {
             if let member = record.member(name) {
                 change { $0.reconfigure(member, keepsEngine: keepsEngine) }
             }
-            // What it did with the one before says nothing about this.
+            // Exits under the previous configuration do not count against the new one.
             if let index = seen.members.firstIndex(where: { $0.name == name }) {
                 seen.members[index].exits = ExitHistory()
             }
@@ -257,7 +257,7 @@ package struct DryRun {
             let index = seen.members.firstIndex(where: { $0.name == name })
         else { return }
         if let words = flaw(launch) {
-            // It did not get as far as to write anything.
+            // The process failed before it wrote anything.
             if seen.members[index].directory == .gone { seen.members[index].directory = .empty }
             return end(name, .configuration(words))
         }

@@ -1,15 +1,14 @@
 package import ClusterAPI
 
-/// What an edit of a cluster's spec would bring about: the rules that the operator goes by,
-/// simulated.
+/// The predicted effect of a spec edit, from a dry run of the planning rules.
 package struct Forecast: Hashable, Sendable {
-    /// Every field that would be another, in the schema's order.
+    /// The fields that would change, in schema order.
     package let changes: [SpecDifference]
-    /// Why the edit is refused, so that nothing would change; empty when it is not.
+    /// Why the edit would be rejected; empty if it is valid.
     package let problems: [SpecProblem]
-    /// What the operator would do, in this order, while all members are well.
+    /// The steps that the operator would take, in order, if all members are healthy.
     package let acts: [DryRun.Act]
-    /// Why it would not begin at once, or why nobody can tell what it would do; nil when it would.
+    /// Why the change would be delayed or cannot be predicted; nil otherwise.
     package let reservation: String?
     /// The client URLs afterwards; nil if they stay the same.
     package private(set) var newEndpoints: [String]?
@@ -17,9 +16,9 @@ package struct Forecast: Hashable, Sendable {
     package private(set) var interruptsService = false
 
     /// - Parameters:
-    ///   - wanted: The edited resource, complete with its defaults.
-    ///   - status: What was seen of the cluster last.
-    ///   - problems: What `Schema.problems(of:)` says of the edit.
+    ///   - wanted: The edited resource, with defaults applied.
+    ///   - status: The cluster's last reported status.
+    ///   - problems: The result of `Schema.problems(of:)` for the edit.
     package init(
         of wanted: EtcdCluster,
         for record: ClusterRecord,
@@ -59,7 +58,7 @@ package struct Forecast: Hashable, Sendable {
             }
     }
 
-    /// From the first step to the last. Members take longer where they have much data to copy.
+    /// From the first step to the last. Members with much data to copy take longer.
     package var duration: Duration { acts.last?.after ?? .zero }
 }
 

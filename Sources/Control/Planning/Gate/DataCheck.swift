@@ -7,7 +7,7 @@ import ClusterAPI
 /// leader holds, and the two could outvote the last sound member.
 struct DataCheck {
     private let cluster: ClusterView
-    /// What the check precedes, such as `promoting orders-3`.
+    /// The guarded action, such as `promoting orders-3`.
     private let action: String
     private let member: String
     /// The leader's data is being copied, so the leader must be among the confirmed voters.
@@ -24,7 +24,7 @@ struct DataCheck {
         case .addLearner(let name):
             (action, member, copies, notBefore) = ("adding \(name)", name, true, recent)
         case .promote(let name):
-            // A long comparison is itself a period without observations, and must not void itself.
+            // No probes run during a long comparison, and that gap must not invalidate it.
             let learner = seen.member(name)
             let copied: Duration = learner?.firstServingAt ?? learner?.servingSince ?? recent
             (action, member, copies) = ("promoting \(name)", name, true)
@@ -100,7 +100,7 @@ extension HashComparison {
 }
 
 extension MemberList {
-    /// Names as a comparison has them: an unmanaged voter goes by its ID.
+    /// The voters' names as used in a hash comparison. An unmanaged voter is named by its ID.
     func voterNames(in record: ClusterRecord) -> [String] {
         entries.filter { !$0.isLearner }.map { entry in
             record.members.first { $0.id == entry.id }?.name ?? entry.id.description

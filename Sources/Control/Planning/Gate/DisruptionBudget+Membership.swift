@@ -147,7 +147,8 @@ extension DisruptionBudget {
         if cause == .unhealthy, let suspicion = fleet.suspicion {
             return (.observerSuspect, "not replacing it: \(suspicion)")
         }
-        // With ephemeral storage, every deleted Pod takes its data along. That implicates nothing.
+        // With ephemeral storage, deleting a Pod deletes its data, so that is not a sign of a
+        // fault.
         let isRoutine = cluster.spec.storage.isEphemeral && member.directory == .gone
         if !isRoutine, let last = cluster.record.recentVoterReplacement(at: cluster.seen.now.wall) {
             let name = cluster.record.cluster

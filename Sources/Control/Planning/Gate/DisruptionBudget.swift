@@ -82,7 +82,7 @@ struct DisruptionBudget {
         return refusal(member)
     }
 
-    /// Some voter is stopping, was stopped a moment ago, or is starting.
+    /// Whether another voter is stopping, was stopped recently, or is starting.
     func isVoterReturning(besides member: MemberView? = nil) -> Bool {
         cluster.members.contains { voter in
             guard voter.votes, voter.name != member?.name else { return false }

@@ -1,6 +1,6 @@
 package import ClusterAPI
 
-/// Work that some activities must keep out.
+/// Kinds of work that are not permitted during some activities.
 package enum Operation: Hashable, Sendable, CaseIterable {
     /// Full backups, the delta log, drills and rewinds.
     case backups
@@ -27,7 +27,7 @@ extension Activity {
             case .bootstrapping: [.restore, .reconfiguration, .shutdown]
             case .serving, .rebuilding(.preparing): Operation.allCases
             case .adopting(nil): [.backups, .users, .reconfiguration]
-            // It can be canceled, and must then leave the users as they were.
+            // A StatefulSet's adoption can be canceled, and must then leave etcd's users unchanged.
             case .adopting: [.backups, .reconfiguration]
             case .rebuilding(.standby), .rebuilding(.cloning), .rebuilding(.switching): [.shutdown]
             }
@@ -45,7 +45,7 @@ extension Activity {
 }
 
 extension ClusterRecord {
-    /// What keeps an operation out: a pause, the activity, or a command. Nil if nothing does.
+    /// What blocks an operation: a pause, the current activity, or `down`. Nil if nothing does.
     package func obstacle(to operation: Operation, under spec: ClusterSpec) -> Obstacle? {
         if spec.paused { return (.paused, "the cluster is paused") }
         guard activity.permits(operation) else { return activity.obstacle }
@@ -68,7 +68,7 @@ extension Observation {
 }
 
 extension Step {
-    /// The gate refuses the step unless the activity permits this.
+    /// The operation that the activity must permit for `DisruptionBudget` to allow this step.
     var operation: Operation? {
         switch self {
         case .enableAuthentication, .updateRootUsers, .disableAuthentication: .users

@@ -1,6 +1,6 @@
 import ClusterAPI
 
-/// How long a comparison counts as evidence.
+/// How long a hash comparison counts as evidence.
 private let validity = Duration.seconds(60)
 
 /// The least time between two comparisons that confirm each other.

@@ -104,7 +104,7 @@ extension ClusterView {
             others.contains(where: \.hasUsers), let own = learner.probe.appliedIndex,
             let newest = others.compactMap(\.appliedIndex).max()
         else { return false }
-        // Below that, the snapshot has not arrived yet.
+        // At a lower applied index, the snapshot has not arrived yet.
         return own > 0 && own >= newest / 2
     }
 

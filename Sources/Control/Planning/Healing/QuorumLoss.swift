@@ -33,7 +33,7 @@ extension ClusterView {
         if !unstarted.isEmpty {
             causes.append("unmanaged voters never started (\(unstarted.joined(separator: ", ")))")
         }
-        // The unmanaged voters may be unreachable only from here.
+        // The unmanaged voters may be unreachable only from the operator.
         if causes.isEmpty, !isLeaderless { return [] }
         let what =
             causes.isEmpty

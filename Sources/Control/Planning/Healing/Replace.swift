@@ -106,7 +106,8 @@ extension ClusterView {
         return awaited == .volume ? max(usual, timeout) : usual
     }
 
-    /// Its files have stayed away, and every other voter has its own, and so all of its data.
+    /// The member's files have been missing for `unhealthyAfter`, and every other voter's are
+    /// intact, so they hold all of its data.
     private func hasLostItsFilesAlone(_ member: MemberView) -> Bool {
         guard member.runsOnDeletedFiles, let since = member.observed.withoutFilesSince,
             elapsed(since: since) >= spec.healing.unhealthyAfter

@@ -22,7 +22,8 @@ import ClusterAPI
 enum StartDecision: Hashable {
     case start(InitialState)
     case withdraw
-    /// It must first be added to the member list, or its directory be moved back or reachable.
+    /// The member must first be added to the member list, or its directory must be moved back or
+    /// become reachable.
     case notYet
     /// Its data is gone for good, and it must be replaced.
     case lost(Departure.Cause, message: String)

@@ -52,7 +52,7 @@ private func allocate(_ spec: ClusterSpec, because reason: String) -> Proposal {
 }
 
 extension ClusterView {
-    /// From a record to a cluster that has served once. Until then no later rule runs.
+    /// Takes a new cluster from its record to its first quorum. Until then no later rule runs.
     func bootstrap(_ findings: inout Findings) -> [Proposal] {
         switch record.phase {
         case .planned: startFirstMembers(&findings)

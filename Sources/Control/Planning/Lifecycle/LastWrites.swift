@@ -1,6 +1,6 @@
 package import ClusterAPI
 
-/// Where the database of a stopped member ends.
+/// The last revisions and applied index in a stopped member's database.
 package struct DatabaseEnd: Hashable, Sendable, Codable {
     package var revision: Int64
     package var authRevision: UInt64
@@ -36,11 +36,11 @@ package struct LastWrites: Hashable, Sendable, Codable {
     package static let receivedPath = "recovery/received.db"
 
     package var time: Timestamp
-    /// Of the most advanced member; nil if none could be read.
+    /// The most advanced member's database; nil if none could be read.
     package var end: DatabaseEnd?
     /// The changes that the delta log lacks; nil if there are none, or they could not be read.
     package var file: File?
-    /// Why an acknowledged write may be missing from these; nil if it is proven that none is.
+    /// Why an acknowledged write may be missing; nil if it is proven that none is.
     package var doubt: String?
 
     package init(at time: Timestamp) {
@@ -85,8 +85,8 @@ package struct StopEvidence {
         guard let running = record.plannedStop?.lastRunning else {
             return "no quorum was serving when the operator began the stop"
         }
-        // A linearizable read has shown that these had all earlier writes, and a member applies a
-        // write before it acknowledges it.
+        // A linearizable read has shown that the running members had all earlier writes, and a
+        // member applies a write before it acknowledges it.
         let unclean = running.first { databases[$0]?.wasClosed != true }
         return unclean.map { "\($0) is not known to have shut down cleanly" }
     }

@@ -1,6 +1,6 @@
 package import ClusterAPI
 
-/// How far `replicas: 0`, `down` or a deletion has got with saving the cluster's last writes.
+/// The progress of saving the cluster's last writes for `replicas: 0`, `down` or a deletion.
 ///
 /// Nothing keeps clients from writing until the members exit. So the last writes are read from a
 /// stopped member's database, and appended to the delta log.
@@ -18,7 +18,7 @@ package struct PlannedStop: Hashable, Sendable, Codable {
     }
 
     package var stage = Stage.flushing
-    /// Tells this stop from others. No time limit depends on it.
+    /// Identifies this stop. No time limit depends on it.
     package var began: Timestamp
     package var incarnation: Int
     package var isDeletion = false
@@ -39,7 +39,7 @@ package struct PlannedStop: Hashable, Sendable, Codable {
     /// On Kubernetes, the members' Pods must stay.
     package var readsMembers: Bool { stage == .flushing || stage == .stopping }
 
-    /// What the stores have yet to be told.
+    /// The state that has yet to be written to the stores.
     package var order: StopOrder? {
         switch stage {
         case .saving: StopOrder(isDeletion ? .deleted : .stopped, began: began, lastWrites)
@@ -65,14 +65,14 @@ package struct PlannedStop: Hashable, Sendable, Codable {
     }
 }
 
-/// Has a job tell the stores about a stop, or about the start after one.
+/// A request for a job to record a stop, or the start after one, in the backup stores.
 package struct StopOrder: Hashable, Sendable, Codable {
     package enum State: String, Hashable, Sendable, Codable {
         case stopped, deleted, starting
     }
 
     package var state: State
-    /// That of the `PlannedStop`; nil for a deletion on Kubernetes, which the record does not show.
+    /// `PlannedStop.began`; nil for a deletion on Kubernetes, which the record does not show.
     package var began: Timestamp?
     @Shared package var lastWrites: LastWrites?
 
@@ -82,10 +82,9 @@ package struct StopOrder: Hashable, Sendable, Codable {
     }
 }
 
-/// What became of a `StopOrder`.
 package struct StopResult: Hashable, Sendable, Codable {
     package var order: StopOrder
-    /// Nil if every store has all that the order asks for.
+    /// Nil if the request succeeded in every store.
     package var problem: String?
     /// Another attempt would change nothing.
     package var isFinal: Bool
@@ -101,8 +100,8 @@ extension ClusterRecord {
         desired != .up || accepted.spec.replicas == 0 && activity.permits(.shutdown)
     }
 
-    /// For an EtcdCluster that Kubernetes has deleted, whose Pods terminate without a planned stop.
-    /// Nil if an earlier stop has saved everything, or nothing is saved unasked.
+    /// A warning for an EtcdCluster that Kubernetes has deleted, whose Pods terminate without a
+    /// planned stop. Nil if an earlier stop has saved everything, or backups are not automatic.
     package var deletionWarning: String? {
         guard phase == .bootstrapped, accepted.spec.backup.isAutomatic else { return nil }
         if let stop = plannedStop, stop.incarnation == incarnation, stop.stage == .ended,
@@ -116,6 +115,6 @@ extension ClusterRecord {
 }
 
 extension ClusterSpec.Backup {
-    /// The operator saves writes without being asked.
+    /// A backup schedule or the delta log is enabled.
     package var isAutomatic: Bool { store.isThere && (continuous.isEnabled || schedule != nil) }
 }

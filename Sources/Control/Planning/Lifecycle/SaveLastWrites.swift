@@ -4,12 +4,13 @@ import ClusterAPI
 extension ClusterView {
     private static let flushLimit = Duration.seconds(5)
     private static let backupLimit = Duration.seconds(30)
-    /// For a member that cannot be reached, before the others are read without it.
+    /// How long to wait for an unreachable member before the others are read without it.
     private static let exitLimit = Duration.seconds(15)
     private static let withdrawalLimit = Duration.seconds(5)
     private static let comparedRevisions: Int64 = 8
 
-    /// The job goes on after it.
+    /// How long the stop waits for the job that saves the last writes. The job continues
+    /// afterwards.
     private var saveLimit: Duration {
         .seconds(seen.backups?.unusable == nil && seen.backupsBlocker == nil ? 15 : 3)
     }
@@ -79,7 +80,7 @@ extension ClusterView {
         return next
     }
 
-    /// What the members must go on serving for.
+    /// The backup work for which the members must keep serving; nil if there is none.
     private func awaitedFlush(_ stop: PlannedStop, _ backups: BackupObservation) -> String? {
         guard voters.hasQuorum, seen.backupsAbsence == nil else { return nil }
         if seen.stopStageAge < Self.backupLimit, lacksFullBackup(backups),
@@ -88,7 +89,7 @@ extension ClusterView {
             return "a last full backup"
         }
         let isPending = backups.isFollowed || isFlushDue(stop, backups)
-        // Upstream etcd gives its users only with a whole snapshot.
+        // Upstream etcd exposes its users only through a full snapshot.
         let limit = backups.log?.isSavingUsers == true ? Self.backupLimit : Self.flushLimit
         return isPending && seen.stopStageAge < limit ? "the delta log's flush" : nil
     }
@@ -180,7 +181,7 @@ extension ClusterView {
         return isFlushDue(stop, backups) ? jobs + [.writeDeltaLog] : jobs
     }
 
-    /// What a stop, or the start after it, has not achieved.
+    /// A warning that a stop, or the start after it, could not be recorded in the backup stores.
     fileprivate var stopNote: Note? {
         guard let stop = record.plannedStop, spec.backup.isAutomatic else { return nil }
         let silence: String = seen.backupsAbsence?.message ?? "the store has not responded"

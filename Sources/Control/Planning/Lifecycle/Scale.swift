@@ -25,7 +25,7 @@ extension ClusterView {
 
     /// The order in which members are removed.
     private enum Value: Comparable {
-        /// It is stopped, unresponsive, without a vote, or has wrong data.
+        /// Stopped, unresponsive, not a voter, or has wrong data.
         case failed
         /// It failed its last probe, as any member does during an election.
         case doubtful

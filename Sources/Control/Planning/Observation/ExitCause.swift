@@ -1,8 +1,8 @@
-/// Why a process ended (safety rule 15). Only `corruption` says anything about the data.
+/// Why a process exited (safety rule 15). Only `corruption` says anything about the data.
 package enum ExitCause: Hashable, Sendable, Codable {
-    /// It ended by itself and without complaint.
+    /// It exited by itself with code 0.
     case clean
-    /// The operator had asked it to.
+    /// The operator stopped it.
     case stopped
     case configuration(String)
     case binaryMissing(String)
@@ -11,36 +11,36 @@ package enum ExitCause: Hashable, Sendable, Codable {
     case outOfMemory(String)
     case noSpace(String)
     case corruption(String)
-    /// The disk failed, or the directory may not be used.
+    /// A disk error, or no permission to use the directory.
     case diskFailure(String)
-    /// The data is another's, or the cluster will not have the member.
+    /// The data belongs to another member, or the cluster rejects this member.
     case refused(String)
     case signal(Int32)
-    /// It failed with this code, and its last words name no known cause; below zero: no process
-    /// was made.
+    /// It exited with this code, and its log names no known cause. A negative code means that the
+    /// process could not be spawned.
     case failed(code: Int32, lastWords: String)
-    /// It was not our child: that it ended is known, how is not, but for what it said last.
+    /// It was not this operator's child process, so only its last log line is known.
     case unseen(lastWords: String)
 }
 
-/// How a process ended, as the kernel tells its parent.
+/// A process's exit status, as reported to its parent.
 package enum ExitStatus: Hashable, Sendable {
     case code(Int32)
     case signal(Int32)
-    /// Only the parent is told, and that was another operator.
+    /// Unknown, because the parent was an earlier operator process.
     case unseen
 }
 
 extension ExitCause {
-    /// Reads the cause from the status and from the end of the member's log.
+    /// Derives the cause from the exit status and the end of the member's log.
     ///
-    /// Only a process that gave up by itself is judged by its last words: one that was killed may
-    /// have written anything before.
+    /// The log decides the cause only if the process exited by itself: the last lines of a killed
+    /// process may be unrelated.
     package init(_ status: ExitStatus, log: some StringProtocol) {
         switch status {
         case .code(0): self = .clean
         case .signal(let number):
-            // SIGILL and SIGTRAP are how a program in Swift gives up. The code is the shell's.
+            // A Swift trap raises SIGILL or SIGTRAP. The code follows the shell's convention.
             let trap = log.split(whereSeparator: \.isNewline).last { $0.contains("Fatal error: ") }
             if let trap, [4, 5].contains(number) {
                 self = .failed(code: 128 + number, lastWords: ExitCause.words(of: trap))
@@ -48,7 +48,7 @@ extension ExitCause {
                 self = .signal(number)
             }
         case .unseen:
-            // Perhaps it was killed: its last words are told, and nothing follows from them.
+            // It may have been killed, so its last line is reported but not interpreted.
             let last = log.split(whereSeparator: \.isNewline).last.map { String($0) } ?? ""
             self = .unseen(lastWords: ExitCause.isRoutine(last) ? "" : ExitCause.words(of: last))
         case .code(let code):
@@ -67,7 +67,7 @@ extension ExitCause {
                 if let known = ExitCause.marks.first(where: { $0.0.contains(where: text.contains) })
                 {
                     let cause = known.1(ExitCause.words(of: line))
-                    // A key of a client's may have any name, and is told in lines of everyday work.
+                    // Routine log lines can quote clients' keys, which may contain any text.
                     if cause.saysDataIsLost, ExitCause.isRoutine(line) { continue }
                     self = cause
                     return
@@ -77,23 +77,23 @@ extension ExitCause {
         }
     }
 
-    /// A line that a member writes when nothing has made it give up, as JSON or as text.
+    /// Whether a JSON or text log line is below the error level.
     private static func isRoutine(_ line: some StringProtocol) -> Bool {
         let levels = ["debug", "info", "warn"].map { "\"level\":\"\($0)\"" }
         let ours = ["Z debug ", "Z info ", "Z warn "]
         return (levels + ours + [" D | ", " I | ", " N | ", " W | "]).contains { line.contains($0) }
     }
 
-    /// The words with which a program in Go gave up: the stacks of all its threads follow them.
+    /// The panic messages of a Go program. The stacks of all goroutines follow them in the log.
     private static func panics<Log: StringProtocol>(in log: Log) -> [Log.SubSequence] {
-        // From 3.5 on only the line of etcd's own logger has the cause.
+        // From 3.5 on, only the line from etcd's own logger has the cause.
         let beginnings = [#"{"level":"panic""#, "panic: ", "fatal error: "]
         return log.split(whereSeparator: \.isNewline)
             .filter { line in beginnings.contains { line.hasPrefix($0) } }
     }
 
-    /// What a line of a log says, without the time at which it does: the same cause gives the same
-    /// words. Of etcd's JSON that is the message, and the error or the panic.
+    /// A log line without its timestamp, so that the same cause gives the same text. For etcd's
+    /// JSON format, that is the `msg`, `error` and `panic` fields.
     static func words(of line: some StringProtocol) -> String {
         if line.hasPrefix("{") {
             let fields = ["msg", "error", "panic"].compactMap { field(named: $0, in: line) }
@@ -108,7 +108,7 @@ extension ExitCause {
 
     private static func field(named name: String, in json: some StringProtocol) -> String? {
         let mark = "\"\(name)\":\""
-        // Without Foundation a text is looked for as the first place where the rest begins with it.
+        // Substring search without Foundation.
         guard let start = json.indices.first(where: { json[$0...].hasPrefix(mark) }) else {
             return nil
         }
@@ -129,7 +129,7 @@ extension ExitCause {
         return text
     }
 
-    /// The codes with which `etcd-member` ends (`ExitCode` in Server).
+    /// The exit codes of `etcd-member` (`ExitCode` in Server).
     private static let codes: [Int32: @Sendable (String) -> ExitCause] = [
         64: { .configuration($0) }, 65: { .corruption($0) }, 66: { .refused($0) },
         67: { .refused($0) }, 68: { .refused($0) }, 69: { .portInUse($0) },
@@ -137,13 +137,13 @@ extension ExitCause {
         76: { .noSpace($0) }, 77: { .refused($0) },
     ]
 
-    /// What etcd writes before it gives up. The first that fits counts.
+    /// Substrings of etcd's fatal log messages. The first match wins.
     private static let marks: [([String], @Sendable (String) -> ExitCause)] = [
         (["address already in use", "cannot assign requested address"], { .portInUse($0) }),
         (["no space left on device"], { .noSpace($0) }),
         (["cannot allocate memory", "out of memory"], { .outOfMemory($0) }),
         (["is corrupt", "corrupted"], { .corruption($0) }),
-        // Records of the log that cannot be read. Those of protobuf do not say what was read.
+        // Unreadable WAL records. Protobuf errors do not say which file was read.
         (
             [
                 "crc mismatch", "wal: slice bounds", "wal: max entry size limit exceeded",
@@ -156,17 +156,17 @@ extension ExitCause {
             ],
             { .corruption($0) }
         ),
-        // A log without its first record, which has the member's id, or without one of its files.
+        // A WAL that lacks a segment, or its first record, which holds the member ID.
         (
             ["cannot use none as id", "wal: file not found", "wal: file sequence numbers"],
             { .corruption($0) }
         ),
-        // A database that is none, or has less than the log was cut for.
+        // An invalid database, or one that is older than the WAL's last snapshot.
         (
             ["invalid database", "file size too small", "snap: snapshot file doesn't exist"],
             { .corruption($0) }
         ),
-        // What bbolt says of pages that are not as they were written, and etcd of what is on them.
+        // Errors from bbolt for corrupt pages, and from etcd for corrupt values.
         (
             [
                 "failed to get all reachable pages", "invalid page type", "invalid freelist page",
@@ -194,7 +194,7 @@ extension ExitCause {
         if case .corruption = self { true } else { false }
     }
 
-    /// The disk failed or turned read-only, which a member on another disk would be spared.
+    /// The disk failed or turned read-only, so a member on another disk would not be affected.
     var blamesDisk: Bool {
         let text = words.lowercased()
         return text.contains("input/output error") || text.contains("read-only file system")
@@ -205,7 +205,7 @@ extension ExitCause {
         words.hasPrefix("execute job failed: unmarshal should never fail")
     }
 
-    /// The others have told it that it is no member any more.
+    /// The member's peers reported that it was removed from the cluster.
     package var saysItWasRemoved: Bool { words.contains("removed from the cluster") }
 }
 
@@ -214,7 +214,7 @@ extension ExitCause: CustomStringConvertible {
         words.isEmpty ? summary : "\(summary): \(words)"
     }
 
-    /// Without the process's own words.
+    /// The description without the process's own message.
     package var summary: String {
         switch self {
         case .clean: "exited with code 0"

@@ -1,14 +1,14 @@
-/// The recent exits of a member, and how long its next start has to wait.
+/// The recent exits of a member, and its restart backoff.
 ///
-/// The first restart comes at once, so that a killed member is back within a second; a member
-/// that keeps failing is started ever less often: 0.2 s, 0.4 s, 0.8 s ... 30 s. One whose port is
-/// taken is tried every second: nothing of it runs before the port is free.
+/// The first restart is immediate, so that a killed member is back within a second. Repeated
+/// failures back off: 0.2 s, 0.4 s, 0.8 s ... 30 s. A member whose port is taken is retried every
+/// second, because it does no work before it has the port.
 package struct ExitHistory: Hashable, Sendable {
     package struct Exit: Hashable, Sendable {
         package var cause: ExitCause
         /// On the monotonic clock.
         package var at: Duration
-        /// Seen by the operator that was the process's parent, so that nothing can have run since.
+        /// Observed by the process's parent operator, so that nothing can have run since.
         package var witnessed: Bool
 
         package init(cause: ExitCause, at: Duration, witnessed: Bool) {
@@ -19,9 +19,9 @@ package struct ExitHistory: Hashable, Sendable {
     }
 
     package private(set) var last: Exit?
-    /// The member served in the run that ended last.
+    /// The member served during its last run.
     package private(set) var hadServed: Bool
-    /// Exits in a row of which none followed a good run.
+    /// The number of exits since the last good run began.
     package private(set) var streak: Int
 
     package init() {
@@ -29,8 +29,8 @@ package struct ExitHistory: Hashable, Sendable {
         hadServed = false
     }
 
-    /// A run is good, and ends the streak, when the member served and did so for two seconds, or
-    /// when it was ended on purpose.
+    /// A run is good, and resets the streak, if the member served and ran for at least two seconds,
+    /// or was stopped on purpose.
     package mutating func record(_ exit: Exit, served: Bool, ranFor: Duration) {
         let isGood = served && ranFor >= .seconds(2) || exit.cause == .stopped
         streak = isGood ? 1 : streak + 1
@@ -38,18 +38,17 @@ package struct ExitHistory: Hashable, Sendable {
         hadServed = served
     }
 
-    /// It is started otherwise from now on, so that what was says little about what will be.
+    /// Resets the backoff, because the member's configuration has changed.
     package mutating func pardon() { streak = min(streak, 1) }
 
-    /// How long after the last exit the next start may come.
+    /// The backoff between the last exit and the next start.
     package var delay: Duration {
         guard streak > 1 else { return .zero }
         let bound: Duration = if case .portInUse = last?.cause { .seconds(1) } else { .seconds(30) }
-        // 0.2 s doubled seven times is already near the bound.
         return min(bound, .milliseconds(200) * (1 << min(streak - 2, 8)))
     }
 
-    /// When the next start may come, on the monotonic clock; nil: at once.
+    /// The earliest time for the next start, on the monotonic clock; nil if it may start now.
     package var notBefore: Duration? {
         last.map { $0.at + delay }
     }

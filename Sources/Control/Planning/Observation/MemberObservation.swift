@@ -94,9 +94,9 @@ package struct MemberObservation: Hashable, Sendable {
 /// A member's PVC.
 package struct ClaimFacts: Hashable, Sendable, Codable {
     package let name: String
-    /// The storage class that it has, and the one that it was asked with.
+    /// The PVC's actual and requested storage classes.
     package let classes: [String]
-    /// It exists only for as long as its Pod.
+    /// The PVC was deleted, and remains only as long as its Pod.
     package let isDeleted: Bool
 
     package init(name: String, classes: [String], isDeleted: Bool) {
@@ -131,7 +131,7 @@ package enum DirectoryState: Hashable, Sendable, Codable {
     var isBlank: Bool { self == .empty || self == .gone }
 }
 
-/// Why a member's data is out of reach.
+/// Why a member's data, or a Pod that the operator needs, is unavailable.
 package struct Absence: Hashable, Sendable, Codable {
     /// The causes that change what the planner does.
     package enum Cause: String, Hashable, Sendable, Codable {
@@ -158,15 +158,15 @@ package struct Absence: Hashable, Sendable, Codable {
     package var message: String
     /// It is expected to end by itself, as when a Pod starts.
     package var isTransient: Bool
-    /// True if the member has a place, but its programs cannot be installed there.
+    /// True if the member's Pod is scheduled, but its binaries cannot be installed there.
     package var blamesConfiguration: Bool?
     package var cause: Cause?
     package var awaits: Awaited?
-    /// True if only a person can end it.
+    /// True if it needs a user's action.
     package var needsUser: Bool?
     /// True if its Pod fits a node on which its volume cannot be used.
     package var isTiedToVolume: Bool?
-    /// True if its Pod fits a node that another member's has.
+    /// True if its Pod would fit a node that already runs another member.
     package var needsOwnNode: Bool?
 
     package init(_ message: String, isTransient: Bool, cause: Cause? = nil) {

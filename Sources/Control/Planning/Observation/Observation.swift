@@ -14,7 +14,7 @@ package struct Observation: Hashable, Sendable {
     package var leftovers: [String] = []
     /// Trash that the runtime has kept long enough, oldest first.
     package var expiredTrash: [DiskSpace.Trash] = []
-    /// What a restore moved to the trash and has yet to save.
+    /// The data that a restore moved to the trash and has yet to back up.
     package var unsavedData: UnsavedData?
     /// Processes that use cluster data that belongs to no member, such as trash or a copy, with the
     /// paths.
@@ -74,12 +74,12 @@ package struct Observation: Hashable, Sendable {
     package var fetching: String?
     /// The result of the last fetch for a restore, if any.
     @Shared package var prepared: PreparedRestore?
-    /// Why the first member of a restored cluster has no place to run yet; nil if it has one, or
+    /// Why the first member of a restored cluster has no Pod or volume yet; nil if it has them, or
     /// needs none.
     package var seedAbsence: Absence?
     /// Why one of the other seeds cannot be built; nil if all can, or the first cannot either.
     package var otherSeedsAbsence: Absence?
-    /// Since when they alone have been awaited, on the monotonic clock.
+    /// Since when only those other seeds have been awaited, on the monotonic clock.
     package var otherSeedsAwaitedSince: Duration?
     @Shared package var seedBuild: SeedBuild?
     /// The highest revision in the last status; 0 if that is lost. Observed only during a switch.
@@ -95,7 +95,7 @@ package struct Observation: Hashable, Sendable {
     /// Nil if the cluster uses no TLS.
     package var certificates: CertificateObservation?
     package var users = DeclaredUsers()
-    /// What the spec asks for around the members, such as a Service, and is not in place.
+    /// Problems with the supporting resources that the spec asks for, such as a Service.
     package var upkeepNotes: [Note] = []
     /// Why the API server would refuse the Pod that the rollout gives a member next.
     package var successorRefusal: Absence?
@@ -199,7 +199,7 @@ package struct SpecMissing: Hashable, Sendable {
     package var vanishedTogether: Int
     /// The policy of the last declaration, where that may differ from the accepted one.
     package var lastPolicy: ClusterSpec.DeletionPolicy?
-    /// Why the runtime cannot vouch that a user deleted exactly this cluster.
+    /// Why the runtime cannot confirm that a user deleted exactly this cluster.
     package var doubt: String?
 
     package init(lasting: Duration, sourceReadable: Bool, vanishedTogether: Int) {

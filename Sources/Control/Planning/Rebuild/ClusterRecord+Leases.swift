@@ -1,20 +1,19 @@
 import ClusterAPI
 
-/// A raised revision tells watchers that history has changed. Only the end of its lease tells the
-/// holder of a lock.
+/// A revision bump tells watchers that history has changed, but a lock holder only notices if its
+/// lease is revoked.
 extension ClusterRecord {
-    /// It holds for every rebuild but a promotion after a clean stop, because no other can prove
+    /// Applies to every rebuild except a promotion after a clean stop, because no other can prove
     /// that it has lost no write.
     package var revokesLeases: Bool { (accepted.spec.healing.leases ?? defaultLeases) == .revoke }
 
-    /// For a new cluster. Another image than the operator's may be too old to revoke leases, and a
-    /// default must not block a recovery.
+    /// Sets the default for a new cluster. An image other than the operator's may be too old to
+    /// revoke leases, and a default must not block a recovery.
     package mutating func chooseDefaultLeases(operatorImage: String) {
         defaultLeases = (accepted.spec.image ?? operatorImage) == operatorImage ? .revoke : .keep
     }
 
-    /// Records for the status how many leases the current timeline's first data had, if it began
-    /// without them.
+    /// Records, for the status, how many leases were revoked when the current timeline began.
     package mutating func noteRevoked(leases count: Int64?) {
         guard let origin, origin.revokesLeases == true else { return }
         if lastDataLoss?.incarnation == incarnation { lastDataLoss?.revokedLeases = count }

@@ -2,10 +2,10 @@ package import ClusterAPI
 
 /// The origin of each timeline, which is recorded before its first member starts.
 extension ClusterRecord {
-    /// A timeline without a backup is restored through its origin, and that perhaps through the
-    /// one before. The stores may have none of them, if they were down.
+    /// A timeline without a backup is restored through its origin, which may depend on the previous
+    /// origin. The stores may have none of them, if they were down.
     private static let keptOrigins = 8
-    /// A stray name in the store must not fill the record.
+    /// Limits how far a stray timeline number in the store can grow the record.
     private static let maxSkipped = 1000
 
     package var timeline: TimelineID { TimelineID(uid: uid, incarnation: incarnation) }
@@ -19,9 +19,9 @@ extension ClusterRecord {
         (0..<incarnation).last { skippedIncarnations?.contains($0) != true } ?? 0
     }
 
-    /// The incarnations in the backup store that this record has forgotten, and would use again.
+    /// The timeline numbers in the backup store that this record does not know, and would reuse.
     func forgottenIncarnations(_ seen: Observation) -> [Int] {
-        // The Pods of new members already have the next incarnation as a label.
+        // The Pods of new members already have the next timeline number as a label.
         if isOnKubernetes, !seedNames.isEmpty { return [] }
         let listed = (seen.prepared?.past?.replaces ?? []).filter { $0.uid == uid }
         let all = listed.map(\.incarnation) + [seen.backups?.succession?.lastIncarnation ?? 0]
@@ -36,9 +36,9 @@ extension ClusterRecord {
         add(origin)
     }
 
-    /// For the record that has just succeeded the old cluster's.
+    /// Begins the timeline of a restored or recovered cluster, in its new record.
     ///
-    /// - Parameter revision: The one that the seed starts at.
+    /// - Parameter revision: The revision at which the seed starts.
     package mutating func beginTimeline(startingAt revision: Int64, at now: Timestamp) {
         var origin = newOrigin(.recovery, at: now)
         origin.firstRevision = revision
@@ -50,7 +50,7 @@ extension ClusterRecord {
             origin.dataRevision = restore.revision
             origin.ancestors += restore.ancestors ?? []
             inherit(restore.sourceUsers)
-            // Only a new cluster takes the place of others.
+            // Only a new cluster supersedes others.
             if origins == nil, let past = restore.past, past.replacedAt != nil {
                 (origin.replaces, origin.replacedAt) = (past.replaces ?? [], past.replacedAt)
             }

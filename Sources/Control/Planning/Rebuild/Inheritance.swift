@@ -1,6 +1,6 @@
 package import ClusterAPI
 
-/// What a new cluster takes over from those whose backups it starts from, besides the data.
+/// The metadata that a new cluster inherits from the clusters whose backups it starts from.
 package struct Inheritance: Hashable, Sendable, Codable {
     /// The UIDs of the earlier clusters with this name.
     package var uids: [String]
@@ -12,9 +12,9 @@ package struct Inheritance: Hashable, Sendable, Codable {
     package var users: [String]?
     /// The ledger of a standby's source; nil if its store has none.
     package var ledger: UserLedger?
-    /// The timelines whose place the new cluster takes.
+    /// The timelines that the new cluster supersedes.
     package var replaces: [TimelineID]?
-    /// How far those are saved.
+    /// How far those timelines are backed up.
     package var replacedAt: [TimelineEnd]?
     /// The timelines of other clusters that a standby's source has its data from.
     package var ancestors: [TimelineID]?
@@ -50,7 +50,7 @@ extension ClusterRecord {
         }
     }
 
-    /// The operator of a standby's source manages this user, so it is not an administrator's.
+    /// Whether the operator of a standby's source, rather than an administrator, manages this user.
     package func sourceManages(user: String) -> Bool {
         inheritance?.users?.contains(user) == true || inheritance?.ledger?.users[user] != nil
     }

@@ -6,9 +6,9 @@
 ///   from a lost quorum is a switch without preparation.
 /// - `Standby/` keeps a seed's data current until its promotion, with no old members to stop.
 package enum Rebuild: Hashable, Sendable {
-    /// The reserved seeds keep copies of the data of its only member.
+    /// The reserved seeds keep copies of the data of the standby's only member.
     case standby(ReservedSeed?)
-    /// A new cluster gets its first data from a backup. There is nothing to go back to.
+    /// A new cluster gets its first data from a backup. There is no old cluster to return to.
     case cloning(Recovery, ReservedSeed?)
     /// The old members serve while the seeds are built, or released.
     case preparing(ReservedSeed)

@@ -1,24 +1,24 @@
 package enum RebuildStep: Hashable, Sendable {
     // Before the switch.
 
-    /// Set names aside for the restored cluster's first members.
+    /// Reserve names for the restored cluster's first members.
     case reserveSeed
-    /// Give up all seeds but the first, or a standby's copies. The other members will join.
+    /// Release all seeds but the first, or a standby's copies. The other members will join later.
     case keepOneSeed
-    /// Build the seeds' data while the cluster serves, with the configuration of another.
+    /// Build the seeds' data while the cluster serves, with the named member's configuration.
     case prepareSeed(PreparedRestore, like: String)
-    /// Delete that data, which no rebuild needs any more.
+    /// Delete the seeds' data, which no rebuild needs any more.
     case releaseSeed
 
     // The switch.
     case beginRestore(PreparedRestore)
     case beginRecovery
     case cancelRecovery
-    /// Record whose data is salvaged; nil if no member has any.
+    /// Record the surviving member to take a snapshot of; nil if no member has data.
     case chooseSurvivor(member: String?)
-    /// Leave both the choice and the snapshot until the new cluster serves.
+    /// Postpone selecting the survivor and its snapshot until the new cluster serves.
     case deferSalvage
-    /// Make a snapshot of all that the survivor holds.
+    /// Take a snapshot of the survivor's data.
     case salvage
     /// Return to selecting a survivor, after marking this one as damaged if a reason is given.
     case abandonSurvivor(damage: String?)
@@ -26,7 +26,7 @@ package enum RebuildStep: Hashable, Sendable {
     case skipSalvage
     /// Continue a recovery from the survivor instead of the newer backup.
     case dropRestore
-    /// Give up the Pods of stopped members, so that the seed's fits.
+    /// Delete the Pods of stopped members, so that the seed's Pod can be scheduled.
     case makeRoom(members: [String])
     /// Give the seeds the spec's image and Pod settings.
     case correctSeeds
@@ -42,17 +42,17 @@ package enum RebuildStep: Hashable, Sendable {
     case saveReplacedData(restore: String)
     /// Leave a finished restore without a safety backup.
     case skipReplacedData(restore: String)
-    /// Give up the Pods that were kept for a restore's safety backup.
+    /// Delete the Pods that were kept for a restore's safety backup.
     case releaseReplacedMembers(restore: String)
 
     // Standby.
 
     /// Apply what was fetched to a standby's data; with nil, check that data.
     case stageStandby(PreparedRestore?)
-    /// Set names aside for the other members, which keep copies of that data.
+    /// Reserve names for the standby's other members, which keep copies of its data.
     case reserveStandbyCopies
     case copyStandby
-    /// Make that data the members'. The caveat says what it may lack.
+    /// Turn the standby's data into members' data. The caveat says what it may lack.
     case promoteStandby(caveat: String?)
 
     var label: Step.Label {

@@ -1,7 +1,7 @@
-/// The ports of new members on one machine.
+/// Port assignment for new members on one machine.
 ///
-/// Peer ports take turns, because a lagging member may still associate one with a removed member.
-/// Client ports are handed on, so that the URLs that clients were given keep serving.
+/// Peer ports rotate, because a lagging member may still associate one with a removed member.
+/// Client ports are reused, so that the URLs that clients were given keep working.
 ///
 /// The first new member of a surge joins while all of those are in use. It is temporary: once the
 /// others are up to date, it is replaced by a member that takes the last vacated port.

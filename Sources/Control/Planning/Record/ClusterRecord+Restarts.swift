@@ -1,12 +1,12 @@
 import ClusterAPI
 
-/// The plugin restarts a cluster by setting `spec.restartedAt` to the time. The user's manifest
-/// knows nothing of that, and applying it again must not start another rollout.
+/// The plugin restarts a cluster by setting `spec.restartedAt` to the current time. The user's
+/// manifest lacks that value, and applying it again must not start another rollout.
 extension ClusterRecord {
     private static let restartsKept = 32
 
-    /// The value to accept: the present one if the field is removed, or set back to a value that a
-    /// time has replaced.
+    /// The value to accept. The current one is kept if the field is removed, or set back to a value
+    /// that a timestamp has replaced.
     package func restartedAt(declared: String?) -> String? {
         // Reverting a restart that has failed is an edit like any other.
         if rollout?.halted != nil, declared == applied.spec.restartedAt,
@@ -25,7 +25,7 @@ extension ClusterRecord {
             Timestamp(new) != nil
         else { return }
         var former = (formerRestarts ?? []).filter { $0 != old && $0 != new } + [old]
-        // The first is the most likely to be the manifest's.
+        // Keep the first value, which is the most likely to be the manifest's.
         if former.count > Self.restartsKept { former.remove(at: 1) }
         formerRestarts = former
     }

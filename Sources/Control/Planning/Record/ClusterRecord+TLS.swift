@@ -17,7 +17,7 @@ package struct RolloutTLS: Hashable, Sendable, Codable {
 /// URL exists only while every configuration that a member may start with has certificates (safety
 /// rule 23, reachable peers).
 extension ClusterRecord {
-    /// The accepted spec needs certificates, or some configuration that a member may start with.
+    /// The accepted spec, or some configuration that a member may start with, needs certificates.
     package var usesTLS: Bool {
         enabledTLS != nil || members.contains { $0.launches.contains { $0.tls != nil } }
     }

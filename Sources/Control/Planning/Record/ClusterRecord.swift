@@ -61,7 +61,7 @@ package struct ClusterRecord: Hashable, Sendable {
 
     /// Oldest first; nil if there are none.
     package var replaced: [ReplacedCluster]?
-    /// The last seeds that were given up but could not be deleted; nil if there are none.
+    /// The last seeds that were released but could not be deleted; nil if there are none.
     package private(set) var unusedSeeds: [String]?
     /// Every restore ever started, oldest first; nil if there are none.
     package var restores: [RestoreRecord]?
@@ -186,7 +186,7 @@ package struct ClusterRecord: Hashable, Sendable {
 extension ClusterRecord {
     package var cluster: ClusterName { ClusterName(namespace: namespace, name: name) }
 
-    /// The name of this incarnation's directory in a backup store.
+    /// The name of this timeline's directory in a backup store.
     package var lineage: String { "\(uid)-\(incarnation)" }
 
     package func member(_ name: String) -> Member? {
@@ -284,9 +284,9 @@ extension ClusterRecord {
 
     private static let departedKept = 64
 
-    /// Gives up all seeds but the first, or a standby's copies.
+    /// Releases all seeds but the first, or a standby's copies.
     ///
-    /// - Parameter undeleted: Those whose data could not be deleted.
+    /// - Parameter undeleted: The seeds whose data could not be deleted.
     package mutating func keepOneSeed(leaving undeleted: [String]) {
         if isStandby { reservedSeed = nil } else { reservedSeed?.count = nil }
         if undeleted.isEmpty { return }
@@ -298,7 +298,7 @@ extension ClusterRecord {
         change(&members[index])
     }
 
-    /// Why the operator cannot have written this record; nil if it is valid.
+    /// Why the record is invalid; nil if it is valid.
     package var flaw: String? {
         if members.isEmpty { return "it lists no members" }
         if Set(members.map(\.name)).count != members.count {

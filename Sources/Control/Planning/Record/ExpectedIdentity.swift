@@ -1,10 +1,10 @@
 import Cryptography
 
-/// The ids that a cluster and its first members will give themselves.
+/// The IDs that etcd will assign to a cluster and its first members.
 ///
-/// etcd derives them, so they are known before anything has run: a member's id is the first eight
-/// bytes of SHA-1 over its peer URLs and the token, the cluster's id the same over the members'
-/// ids in ascending order, eight bytes each, most significant first.
+/// They can be computed in advance. A member's ID is the first eight bytes of the SHA-1 of its peer
+/// URLs and the token. The cluster's ID is the same hash of the members' IDs in ascending order,
+/// each as eight big-endian bytes.
 package struct ExpectedIdentity: Hashable, Sendable {
     /// In the order of the URLs given.
     package let memberIDs: [EtcdMemberID]

@@ -1,4 +1,4 @@
-/// Tells a file or directory from every other that has or will have its path.
+/// Distinguishes a file or directory from any other that has or will have its path.
 package struct FileIdentity: Hashable, Sendable, Codable {
     package let device: UInt64
     package let inode: UInt64

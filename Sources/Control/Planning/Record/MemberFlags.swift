@@ -1,6 +1,6 @@
 package import ClusterAPI
 
-/// The command line of a member: etcd's flags, and for our own member how new it may claim to be.
+/// A member's command line: etcd's flags, and `--compatibility` for the embedded engine.
 package struct MemberFlags {
     let record: ClusterRecord
     let spec: ClusterSpec
@@ -10,10 +10,10 @@ package struct MemberFlags {
         self.spec = spec
     }
 
-    /// Everything that stays the same from one start to the next (see `LaunchRecord`).
+    /// The arguments that stay the same from one start to the next (see `LaunchRecord`).
     ///
-    /// - Parameter list: The members of the running cluster that it joins; nil: it is one of the
-    ///   first.
+    /// - Parameter list: The members of the running cluster that it joins; nil for an initial
+    ///   member.
     package func arguments(
         _ member: ClusterRecord.Member,
         joining list: MemberList? = nil
@@ -24,14 +24,13 @@ package struct MemberFlags {
         return arguments(member, initialCluster: cluster.joined(separator: ","))
     }
 
-    /// The same for one that has its data, and by that knows who is in the cluster: what it was
-    /// told at first stays as it is.
+    /// The arguments for a member that already has data, and so knows its peers.
+    /// `--initial-cluster` is kept from `launch`.
     func arguments(_ member: ClusterRecord.Member, insteadOf launch: LaunchRecord) -> [String] {
         arguments(member, initialCluster: launch.value(of: "initial-cluster") ?? "")
     }
 
-    /// What another member was launched with, under this one's name and addresses, as the first of
-    /// a cluster.
+    /// Another member's arguments with this member's name and addresses, for an initial member.
     package func arguments(
         _ member: ClusterRecord.Member,
         like launch: LaunchRecord
@@ -51,7 +50,7 @@ package struct MemberFlags {
         }
     }
 
-    /// Flags that say who a member is and where.
+    /// The flags that identify a member and its addresses.
     private static let identity: Set<String> = [
         "name", "listen-client-urls", "advertise-client-urls", "listen-peer-urls",
         "initial-advertise-peer-urls", "initial-cluster", "initial-cluster-token",
@@ -77,7 +76,7 @@ package struct MemberFlags {
         ]
         let compaction = settings.autoCompaction
         switch compaction.mode {
-        // Nothing is etcd's default, and a flag that is not needed is one that cannot be wrong.
+        // etcd does not compact by default, so no flag is needed.
         case .disabled: break
         case .periodic:
             own.append(("auto-compaction-mode", "periodic"))
@@ -114,7 +113,7 @@ package struct MemberFlags {
         return urls.joined(separator: ",")
     }
 
-    /// All but those that name files, which `LaunchTLS` has.
+    /// The TLS flags, except those that name files, which `LaunchTLS` has.
     private func tlsFlags(of slot: ClusterRecord.Slot) -> [(String, String)] {
         guard spec.tls.isEnabled else { return [] }
         var names = ["peer-client-cert-auth"]
@@ -137,8 +136,8 @@ package struct MemberFlags {
         return version < EtcdVersion(3, 6) ? "experimental-" : ""
     }
 
-    /// A member that joins must name all that are listed. Only its own name matters: for one that
-    /// has not told its name yet the id will do.
+    /// A joining member must name all listed members in `--initial-cluster`. Only its own name
+    /// matters, so a member that has not published a name is named by its ID.
     private func others(in list: MemberList, of member: ClusterRecord.Member) -> [String] {
         list.entries.flatMap { entry in
             let name = entry.id == member.id ? member.name : entry.name

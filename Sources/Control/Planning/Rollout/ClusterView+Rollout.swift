@@ -1,6 +1,5 @@
 package import ClusterAPI
 
-/// Where a rollout stands.
 extension ClusterView {
     /// Staying members that need a new configuration or a replacement.
     var outdated: [MemberView] { staying.filter(isOutdated) }
@@ -25,8 +24,9 @@ extension ClusterView {
         return staying.count == spec.replicas && isSurging
     }
 
-    /// A new member gets the rollout's configuration: it joins for a surge, or a healthy voter has
-    /// proven that configuration, or the learner already has it, or the last one's version is gone.
+    /// Whether a new member gets the rollout's configuration. It does if it joins for a surge, a
+    /// healthy voter has proven that configuration, the learner already has it, or the previous
+    /// version can no longer be used.
     package var joinsWithRollout: Bool {
         guard let rollout = record.rollout, rollout.halted == nil else { return false }
         return isSurging || hasUpgradedAllVoters || record.rollsOutImage

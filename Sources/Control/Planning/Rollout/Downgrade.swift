@@ -1,8 +1,8 @@
 import ClusterAPI
 
 /// A rollout to the previous minor version first has etcd lower the cluster version (safety rule
-/// 21, version order). The members report how far that has come, so the record holds nothing of it.
-/// etcd ends the downgrade by itself once every member runs the target version.
+/// 21, version order). The members report the progress, so the record does not store it. etcd ends
+/// the downgrade by itself once every member runs the target version.
 extension ClusterView {
     /// Enables the downgrade that the rollout needs, or cancels one that is in the way.
     func steerDowngrade(_ findings: inout Findings) -> [Proposal] {
@@ -69,7 +69,7 @@ extension ClusterView {
         voterProbes.compactMap { $0.downgradeTarget.flatMap { EtcdVersion($0) } }.first
     }
 
-    /// Otherwise the cluster version is no higher than `target`, and cannot rise.
+    /// If false, the cluster version is no higher than `target`, and cannot rise.
     private func allVotersAreNewer(than target: EtcdVersion) -> Bool {
         let probes = voterProbes
         return !probes.isEmpty && probes.allSatisfy { isNewer($0.version, than: target) }

@@ -59,7 +59,7 @@ package struct FleetUpgrade: Sendable {
         stages[name] = .restarting(since: now)
     }
 
-    /// Takes in the state of a cluster that is new, pending or restarting.
+    /// Records the state of a cluster that is new, pending or restarting.
     ///
     /// - Returns: Its stage, if that has changed.
     @discardableResult

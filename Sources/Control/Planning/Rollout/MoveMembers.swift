@@ -12,8 +12,8 @@ extension ClusterView {
             && member.hasOtherStorageClass(than: spec)
     }
 
-    /// Returns the member to its old nodes, and has the rollout replace members from now on. One
-    /// that was down may have been given the new placement already.
+    /// Returns the member to its old nodes, and has the rollout replace members from now on. A
+    /// member that was down may already have been given the new placement.
     func moveByReplacement(_ member: MemberView) -> Proposal? {
         guard let rollout = record.rollout, rollout.halted == nil, member.record.launched,
             member.record.lastGood == nil, let absence = member.absence,
@@ -26,7 +26,7 @@ extension ClusterView {
         return .act(.moveByReplacement(member: member.name), because: why, .rollingOut)
     }
 
-    /// Where there is a node for each member and no more, an old member has to leave first.
+    /// If there is no spare node for the new member, an old member has to leave first.
     func makeRoomForMove() -> [Proposal] {
         guard staying.count == spec.replicas + 1, leaving.isEmpty, voters.isFullyHealthy,
             VoterSet.toleratesFailure(voters.count),
@@ -68,14 +68,14 @@ extension MemberView {
 }
 
 extension ClaimFacts {
-    /// Which class is the default is unknown, so a spec without one fits all.
+    /// The default storage class is unknown, so a spec without a class matches any.
     fileprivate func lacksClass(of spec: ClusterSpec) -> Bool {
         spec.storage.storageClassName.map { !classes.isEmpty && !classes.contains($0) } ?? false
     }
 }
 
 extension Observation {
-    /// For a class that was changed under a release that moved no members for it.
+    /// A warning for a storage class that was changed under a release that did not move members.
     var storageClassWarning: String? {
         guard case .read(let record) = record, record.movesVolumes != true else { return nil }
         let names = members.compactMap(\.claim).filter { $0.lacksClass(of: spec) }.map(\.name)

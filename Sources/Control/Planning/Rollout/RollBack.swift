@@ -130,7 +130,7 @@ extension ClusterView {
         // The streak includes the planned stop before the update.
         guard let cause = exits.last?.cause else { return nil }
         var limit = cause.failureLimit(isJoining: isJoining)
-        // Another user may not open the files.
+        // A new Pod may run as a user that cannot open the files.
         if case .diskFailure = cause, member.hasNewPod { limit = 2 }
         guard let limit, exits.streak > (timedOut ? 0 : limit) else { return nil }
         let failure = "failed with the new configuration: it \(cause)"
@@ -156,7 +156,7 @@ extension MemberView {
         return why
     }
 
-    /// Its last run ended for that reason, and it has not served since.
+    /// Its last run failed on its flags or a missing binary, and it has not served since.
     fileprivate var hasRejectedConfiguration: Bool {
         switch observed.exits.last?.cause {
         case .configuration, .binaryMissing: !observed.hasServed

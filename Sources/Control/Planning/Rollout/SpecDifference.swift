@@ -1,31 +1,31 @@
 package import ClusterAPI
 
-/// A field that two specs of one cluster have otherwise.
+/// A field that differs between two specs of one cluster.
 package struct SpecDifference: Hashable, Sendable, Codable {
     package let path: String
     package let applied: String
     package let wanted: String
     package let convergence: Convergence
 
-    /// Members may get another version of etcd by it, or get another place on the network.
+    /// The change may give members another etcd version or another network address.
     var isUpgrade: Bool {
         path.hasPrefix("spec.engine.") || path.hasPrefix("spec.network.")
-            // These bring the program that is installed by then.
+            // These pick up whichever binary is installed at that time.
             || path == "spec.restartedAt" || path == "spec.tls.mode" || path == "spec.image"
     }
 
-    /// What members are launched with, in the schema's order: only a roll-out may change it (safety
-    /// rule 35).
+    /// The differences in the members' configuration, in schema order. Only a rollout may apply
+    /// them (safety rule 35).
     ///
     /// - Parameters:
-    ///   - old: Nil: what the record says is applied.
-    ///   - record: Whose cluster it is, for what is left to the operator's choice.
+    ///   - old: Nil for the record's applied spec.
+    ///   - record: Supplies the values that the spec leaves to the operator.
     package static func all(
         from old: ClusterSpec? = nil,
         of record: ClusterRecord,
         to new: ClusterSpec
     ) -> [SpecDifference] {
-        // Most often, and every pass asks.
+        // The common case, checked in every reconcile.
         let old = old ?? record.applied.spec
         if old == new { return [] }
         var applied = EtcdCluster(metadata: Metadata(name: record.name))
@@ -35,9 +35,9 @@ package struct SpecDifference: Hashable, Sendable, Codable {
         return between(applied, wanted, of: record, where: \.isOfLaunch)
     }
 
-    /// All that two declarations of one cluster have otherwise, in the schema's order.
+    /// All differences between two declarations of one cluster, in schema order.
     ///
-    /// - Parameter isMeant: Which ways for an edit to arrive are looked at.
+    /// - Parameter isMeant: Selects the fields to compare by how an edit of them takes effect.
     package static func between(
         _ applied: EtcdCluster,
         _ wanted: EtcdCluster,
@@ -48,7 +48,7 @@ package struct SpecDifference: Hashable, Sendable, Codable {
             guard let convergence = EtcdCluster.schema.convergence(of: field.path),
                 isMeant(convergence)
             else { return nil }
-            // Most are the same, and every pass asks: texts are made of what differs.
+            // This runs in every reconcile, so only values that differ are formatted.
             let (before, after) = (field.read(applied), field.read(wanted))
             if before == after { return nil }
             let texts = [before, after].map { text($0, of: field) }
@@ -59,15 +59,16 @@ package struct SpecDifference: Hashable, Sendable, Codable {
                 wanted: shown(texts[1], of: field),
                 convergence: convergence
             )
-            // Ports that the operator chose may be named, or named ones left to it: they stay.
+            // Setting `basePort` to the block that the operator chose, or back to 0, changes no
+            // port.
             let bases = [applied, wanted].map(\.spec.network.basePort)
             let areSame = Set(bases.map { $0 == 0 ? record.block : $0 }).count == 1
             return difference.path == "spec.network.basePort" && areSame ? nil : difference
         }
     }
 
-    /// What people show to others must not let them in: a URL may hold a password before its host,
-    /// and a key behind its path.
+    /// Redacts secrets, because users share this output: a URL may have a password before its host,
+    /// and a key in its query.
     private static func shown(_ text: String, of field: SchemaField<EtcdCluster>) -> String {
         // These may hold a token.
         if ["env", "sidecars"].contains(field.name), text != "absent" { return "(not shown)" }

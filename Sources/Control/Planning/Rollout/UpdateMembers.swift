@@ -164,7 +164,7 @@ extension MemberView {
             - cluster.elapsed(since: max(since, observed.withoutClientsAt ?? since))
     }
 
-    /// It would refuse its data, whose version only a healthy cluster can lower.
+    /// The member would reject its data, whose version only a healthy cluster can lower.
     fileprivate func wouldBeDowngraded(by launch: LaunchRecord) -> Bool {
         guard record.hasLog, let old = record.launch?.embeddedVersion else { return false }
         return launch.embeddedVersion?.isOfOlderLine(than: old) ?? false

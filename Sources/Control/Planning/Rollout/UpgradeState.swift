@@ -1,6 +1,6 @@
 import ClusterAPI
 
-/// Where one cluster stands in an upgrade of many.
+/// One cluster's state in a fleet upgrade.
 package enum UpgradeState: Hashable, Sendable {
     /// Ready, and every member has the wanted binary.
     case current

@@ -80,7 +80,7 @@ extension ClusterStatus {
         )
         set(.specMissing, seen.specMissing, at: now)
 
-        // What needs a user comes first, and what needs only time last.
+        // Notes that need a user come first, and those that need only time last.
         let blocker =
             plan.notes.first { $0.weight == .unmet } ?? problems.first
             ?? plan.notes.first { $0.weight == .underway }
@@ -95,7 +95,7 @@ extension ClusterStatus {
         }
         let isAtRest = isStopped && !plan.isChanging || plan.phase == .paused
         let isSettled = isAtRest || condition(.ready)?.status == .true
-        // A settled cluster is stalled only by what needs a user.
+        // A cluster that is ready or at rest is stalled only by problems that need a user.
         let urgent = Set(plan.notes.filter(\.isForUser).map(\.reason))
         let overdue = plan.waits(seen, failure: failure).first { wait in
             let reason = wait.cause.reason
@@ -106,7 +106,8 @@ extension ClusterStatus {
         setOutlook(overdue, seen, isAtRest: isAtRest)
     }
 
-    /// Tells a cluster that is not ready yet from one that needs a user.
+    /// Sets `Reconciling` and `Stalled`, which distinguish a cluster that is not ready yet from one
+    /// that needs a user.
     private mutating func setOutlook(_ overdue: Wait?, _ seen: Observation, isAtRest: Bool) {
         guard let ready = condition(.ready) else { return }
         let now = seen.now.wall
@@ -130,7 +131,7 @@ extension ClusterStatus {
 }
 
 extension [Note] {
-    /// Leaves out a message that another one continues.
+    /// Omits any message that is a prefix of another.
     fileprivate var summary: String {
         let messages = map(\.message)
         return messages.filter { message in !messages.contains { $0.hasPrefix("\(message); ") } }

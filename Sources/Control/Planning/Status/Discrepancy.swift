@@ -1,21 +1,21 @@
 package import ClusterAPI
 
-/// Something of a cluster that is not as its spec says.
+/// A difference between a cluster's spec and its actual state.
 package struct Discrepancy: Hashable, Sendable, Codable {
-    /// A member, or the cluster.
+    /// The name of a member or of the cluster.
     package let subject: String
     /// A field of the spec, a flag of the member such as `--snapshot-count`, or `state`.
     package let what: String
     package let wanted: String
     package let found: String
 
-    /// In the order in which they would have to be put right: the spec that counts, the members,
-    /// how these are launched.
+    /// All discrepancies, in the order in which they would be fixed: the accepted spec, the
+    /// members, and their configuration.
     ///
     /// - Parameters:
-    ///   - declared: What the spec's file says now; nil when it says nothing that could be read.
-    ///   - mistake: Why it is not accepted, whatever it says.
-    ///   - status: What was seen of the members last.
+    ///   - declared: The current contents of the spec file; nil if it cannot be read.
+    ///   - mistake: Why the spec file is rejected.
+    ///   - status: The last reported status.
     package static func all(
         in record: ClusterRecord,
         _ status: ClusterStatus?,

@@ -3,7 +3,7 @@ import ClusterAPI
 /// Something that keeps a cluster from its spec. The cluster is `Reconciling` until the deadline,
 /// and `Stalled` after it.
 package struct Wait: Hashable, Sendable {
-    /// Tells one wait from another across reconciles, in which its message may vary.
+    /// Identifies a wait across reconciles, in which its message may vary.
     package struct Cause: Hashable, Sendable {
         package let reason: Reason
         /// Empty if it is about the cluster as a whole.
@@ -12,27 +12,28 @@ package struct Wait: Hashable, Sendable {
 
     package let cause: Cause
     package let message: String
-    /// Zero for what cannot end by itself.
+    /// Zero if the wait cannot end by itself.
     package let deadline: Duration
     package let remedy: Remedy
-    /// It is a part of some work, so its time counts from the last progress.
+    /// The wait is part of work in progress, so its time counts from the last progress.
     let isUnderway: Bool
 }
 
 /// What a user can do to end a wait.
 package enum Remedy: Hashable, Sendable {
-    /// The wait's message says so itself, with names that only its rule knows.
+    /// The wait's message already states the remedy.
     case asStated
     case correctSpec(String)
     /// A node or a volume is lacking.
     case addCapacity
-    /// The member is out of reach, and the cluster cannot go on without knowing of its data.
+    /// The member is unreachable, and the cluster cannot proceed until the state of its data is
+    /// known.
     case declareLost(String)
     case replace(String)
     /// Nothing more is known.
     case investigate
 
-    /// In the words of the cluster's runtime; nil if the message has it.
+    /// The advice, with the commands of the cluster's runtime; nil if the message has it.
     func advice(for cluster: ClusterName, onKubernetes: Bool) -> String? {
         let program = onKubernetes ? "kubectl etcd-operator" : "etcd-operator"
         func argument(_ member: String) -> String {
@@ -54,8 +55,8 @@ package enum Remedy: Hashable, Sendable {
 }
 
 extension Plan {
-    /// All that the cluster waits for, the most telling first. One that is not as specified always
-    /// has a wait, even if no rule has said why.
+    /// Everything that the cluster waits for, the most informative first. A cluster that does not
+    /// match its spec always has a wait, even if no rule has said why.
     ///
     /// - Parameter failure: The error of this reconcile.
     package func waits(_ seen: Observation, failure: String? = nil) -> [Wait] {
@@ -95,7 +96,7 @@ extension Plan {
         all += others.filter { $0.weight == .degraded }.map(converted)
         if let failure { all.append(wait(.stepFailed, failure, limits.healing, .investigate)) }
         let underway = others.filter { $0.weight == .underway }
-        // One about a member says more than that a rollout or a replacement is going on.
+        // A note about a member is more specific than one about a rollout or a replacement.
         all += (underway.filter { $0.member != "" } + underway.filter { $0.member == "" })
             .map(converted)
         let what = waitingFor.map { "waiting for \($0): \(reason)" } ?? reason
@@ -114,7 +115,7 @@ extension Absence {
 }
 
 extension Note {
-    /// The operator can do nothing about it.
+    /// Only a user can resolve it.
     var isForUser: Bool {
         weight == .unmet || needsUser || weight == .degraded && reason == .outOfMemory
     }
@@ -122,15 +123,15 @@ extension Note {
 
 /// The deadline and the remedy of each kind of wait.
 private struct WaitLimits {
-    /// What other controllers supply some time after an installation: Secrets, and a cloud role's
-    /// access to the backup store.
+    /// Reasons that other controllers resolve some time after an installation, by supplying Secrets
+    /// or a cloud role's access to the backup store.
     private static let supplied: Set<Reason> = [
         .certificatesInvalid, .passwordUnusable, .bootstrapBlocked,
     ]
 
     private let seen: Observation
     private let isOnKubernetes: Bool
-    /// By then the operator has waited for a node, and replaced a member that had none.
+    /// Long enough for the operator to wait for a node, and to replace a member that got none.
     let healing: Duration
 
     init(_ seen: Observation) {

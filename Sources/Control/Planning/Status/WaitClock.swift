@@ -1,8 +1,8 @@
 package import ClusterAPI
 
-/// Measures how long each wait has lasted, on the monotonic clock. An edit starts them all anew.
+/// Measures how long each wait has lasted, on the monotonic clock. An edit restarts all timers.
 package struct WaitClock: Sendable {
-    /// What changes while the operator's work is getting on.
+    /// The observed values that change while the operator makes progress.
     private struct Progress: Equatable {
         let record: RecordState
         let texts: [String?]
@@ -28,7 +28,7 @@ package struct WaitClock: Sendable {
     ///
     /// - Parameters:
     ///   - isQueued: The plan's step waits its turn among the operator's clusters.
-    ///   - previous: The last status. What it reports as stalled stays so for a new operator.
+    ///   - previous: The last status. A stall that it reports survives an operator restart.
     package mutating func ages(
         of plan: Plan,
         _ seen: Observation,

@@ -17,11 +17,12 @@ package enum Fact: Hashable, Sendable {
     indirect case ledger(UserLedger)
     /// The cluster serves for the first time since its last restore.
     case restoreServed(at: Timestamp)
-    /// `spec.restore` names a point that is ahead now, and will not be later.
+    /// `spec.restore` names a future point. It must stay refused after that point has passed.
     indirect case restoreRefused(RefusedRestore)
-    /// A standby has read this in its source's backups, which may be gone at the promotion.
+    /// Metadata that a standby has read from its source's backups, which may be gone by the
+    /// promotion.
     indirect case inheritance(Inheritance)
-    /// The backup store has these incarnations, so the next rebuild must not use their numbers.
+    /// The backup store has these timeline numbers, so the next rebuild must not use them.
     case forgottenIncarnations([Int])
     /// The member's data is corrupt. This is kept on its volume, not in the record.
     case damaged(member: String, reason: String)

@@ -1,5 +1,5 @@
 extension Step {
-    /// It ends a member that works, and so can wait until new connections go to the others. A
+    /// The step stops a working member, and can wait until new connections go to the others. A
     /// restore, a rollback and the restart of an unresponsive member do not wait.
     package var divertsClients: Bool {
         switch self {

@@ -1,6 +1,5 @@
 import ClusterAPI
 
-/// How steps are reported.
 extension Step: CustomStringConvertible {
     typealias Label = (kind: String, event: Reason?, text: String)
 

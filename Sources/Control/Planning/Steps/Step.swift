@@ -48,9 +48,7 @@ package enum Step: Hashable, Sendable {
     case promote(member: String)
     /// Record that a member votes.
     case recordVoter(member: String)
-    /// Mark a member for removal.
     case markForRemoval(member: String, Departure)
-    /// Cancel a member's removal.
     case cancelRemoval(member: String)
     /// Take a member off the member list.
     case remove(id: EtcdMemberID)
@@ -74,7 +72,7 @@ package enum Step: Hashable, Sendable {
 
     /// Save the passwords, create or update the managed users, and enable authentication.
     case enableAuthentication
-    /// The same for a cluster that has authentication enabled already.
+    /// Like `enableAuthentication`, for a cluster that already has authentication enabled.
     case updateRootUsers
     case disableAuthentication
 

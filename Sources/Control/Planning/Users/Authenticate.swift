@@ -11,7 +11,7 @@ extension ClusterView {
         return [.act(change.step, because: change.reason, .running)]
     }
 
-    /// What separates the cluster from the spec; nil if nothing does, or that is unknown.
+    /// The step that makes authentication match the spec; nil if it matches, or that is unknown.
     private var authChange: (step: Step, reason: String)? {
         guard let isWanted = spec.auth.enabled, let auth = seen.auth, let isOn = auth.isEnabled
         else { return nil }

@@ -9,7 +9,7 @@ package struct RebuiltUsers: Hashable, Sendable {
         package let grants: [Grant]
         /// `resource` is a valid declaration.
         package let isDeclared: Bool
-        /// The operator has made the name its own, so it is not an administrator's.
+        /// The operator manages this username, so it is not an administrator's.
         package let isManaged: Bool
         /// It was never declared here, so any credentials under its name are another user's.
         package let isInherited: Bool
@@ -45,7 +45,7 @@ package struct RebuiltUsers: Hashable, Sendable {
 }
 
 extension Observation {
-    /// - Parameter inherited: What the new data's source has managed.
+    /// - Parameter inherited: The users that the new data's source has managed.
     package func rebuiltUsers(in record: ClusterRecord, inheriting inherited: UserLedger?)
         -> RebuiltUsers
     {

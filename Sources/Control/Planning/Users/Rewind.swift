@@ -1,11 +1,11 @@
 package import ClusterAPI
 
-/// A job that puts one user's keys back.
+/// A request to restore one user's keys to an earlier state.
 package struct RewindOrder: Hashable, Sendable, Codable {
     package let user: String
     package let restore: ClusterSpec.Restore
     package let spans: [KeySpan]
-    /// It goes back to the safety backup of the user's last rewind, even if that had no keys.
+    /// True if it restores the safety backup of the user's last rewind, even if that had no keys.
     package var isUndo: Bool?
 
     package init(user: String, restore: ClusterSpec.Restore, spans: [KeySpan]) {
@@ -22,14 +22,14 @@ package struct UserRecord: Hashable, Sendable, Codable {
     package private(set) var rewinds: [String] = []
     package private(set) var last: RewindStatus?
 
-    /// The operator has made the user its own, whatever roles etcd now has for it.
+    /// The operator manages the user, whatever roles etcd now has for it.
     package fileprivate(set) var isManaged: Bool?
-    /// When its declaration was first missed.
+    /// When its declaration was first found missing.
     fileprivate var vanished: Timestamp?
 
     /// A file that an editor replaces is absent for a moment.
     package static let deletionDelay = Duration.seconds(3)
-    /// Longer than that.
+    /// How long the entry outlives its declaration. Must exceed `deletionDelay`.
     fileprivate static let lifeAfterVanishing = Duration.seconds(10)
 
     package init() {}
@@ -89,13 +89,13 @@ extension Observation {
         return ledger == record.ledger ?? UserLedger() ? facts : facts + [.ledger(ledger)]
     }
 
-    /// Those that only the record has. Sorted.
+    /// The users that are in the record but not declared, sorted.
     private var undeclaredUsers: [String] {
         guard case .read(let record) = record else { return [] }
         return Set((record.users ?? [:]).keys).subtracting(users.all.map(\.name)).sorted()
     }
 
-    /// Those that are kept, because a declaration that cannot be read may be theirs.
+    /// The undeclared users that are kept, because an unreadable declaration may be theirs.
     var usersInDoubt: [String] { undeclaredUsers.filter { !users.isSurelyUndeclared($0) } }
 
     /// The user's rewind that has yet to end.

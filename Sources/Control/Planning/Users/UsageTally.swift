@@ -14,7 +14,7 @@ package struct UsageTally: Sendable {
         }
     }
 
-    /// What to read.
+    /// The key ranges to read.
     package var spans: [KeySpan] { KeySpan.merging(ranges) }
 
     package mutating func add(key: some Collection<UInt8>, valueSize: Int) {

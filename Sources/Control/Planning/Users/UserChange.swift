@@ -8,9 +8,11 @@ package struct DeclaredUsers: Hashable, Sendable {
     package var isComplete = false
     /// True until a new operator has read the declarations once. It reconciles before that.
     package var isLoading = false
-    /// The usernames whose declarations were seen to go, and are not among the unknown ones.
+    /// The usernames whose declarations were seen to be removed, and are not among the unknown
+    /// ones.
     package var withdrawn: Set<String> = []
-    /// By resource name: why its latest text is not accepted. `all` has the last one that was.
+    /// Why a resource's latest edit is rejected, by resource name. `all` has its last accepted
+    /// version.
     package var invalidEdits: [String: String] = [:]
     /// The usernames that the operator has found free, or taken over, since it started.
     package var claimed: Set<String> = []
@@ -66,9 +68,9 @@ package struct Grant: Hashable, Sendable, Codable {
 package struct UserObservation: Hashable, Sendable {
     package enum Password: Hashable, Sendable {
         case accepted
-        /// It is another one, or that cannot be checked.
+        /// The password differs, or cannot be checked.
         case unconfirmed
-        /// The user was created without one, and etcd lets it have none.
+        /// The user was created with `--no-password`, so etcd does not allow setting one.
         case impossible
     }
 
@@ -77,7 +79,7 @@ package struct UserObservation: Hashable, Sendable {
 
     /// The user's roles; nil if there is no such user.
     package var roles: [String]?
-    /// Those of the operator's role for the user; nil if there is no such role.
+    /// The permissions of the operator's role for the user; nil if there is no such role.
     package var grants: [Grant]?
     package var password = Password.unconfirmed
 
@@ -139,14 +141,15 @@ extension UserObservation {
         return changes + (password == .accepted ? [] : [.setPassword])
     }
 
-    /// Those of the requests that need no password. None for a user that does not exist.
+    /// The changes that need no password. Empty for a user that does not exist.
     package func accessChanges(toward user: UserResource) -> [UserChange] {
         var existing = self
         existing.password = .accepted
         return roles == nil ? [] : existing.changes(toward: user)
     }
 
-    /// The requests for a user that is no longer declared. The role goes last, as it is the mark.
+    /// The requests for a user that is no longer declared. The role is deleted last, because it
+    /// marks the user as managed.
     package func changes(toRemove name: String) -> [UserChange] {
         // A user without roles was being created.
         let isMarked =

@@ -1,6 +1,6 @@
 import ClusterAPI
 
-/// Which data is lost, unknown or in use. These hold without a quorum to ask.
+/// Which data is lost, unknown or in use. None of this needs a quorum.
 extension ClusterView {
     /// The best estimate of the managed voters when no quorum can confirm them. The record can lag:
     /// a promotion may not be recorded yet, or the record was rebuilt from old copies.
@@ -53,7 +53,7 @@ extension ClusterView {
         memberWithUnreadableData ?? members.first { $0.health == .unreachable }
     }
 
-    /// The same, except for members that are only out of reach: a quorum can replace those.
+    /// Like `memberWithUnknownData`, but ignores unreachable members: a quorum can replace those.
     var memberWithUnreadableData: MemberView? {
         members.first { $0.health == .down && $0.directory != .intact }
     }

@@ -39,7 +39,7 @@ extension ClusterView {
         return old != new
     }
 
-    /// The member has turned the operator away ever since it got new TLS settings.
+    /// The member has denied the operator access ever since it got new TLS settings.
     func isLockedOutByUpdate(_ member: MemberView) -> Bool {
         guard member.update == .probation || member.update == .rollingBack,
             member.health == .denied, !member.observed.hasServed,

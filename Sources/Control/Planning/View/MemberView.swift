@@ -91,7 +91,7 @@ package final class MemberView: Sendable {
     /// It responds, and has known no leader for a long time.
     var isLeaderless: Bool { health == .unresponsive && probe.verdict == .noLeader }
 
-    /// It was to join, and has never had a Pod to start in.
+    /// A joining member whose Pod has never been able to run.
     var hasNoPlace: Bool {
         guard let absence, !absence.isTransient, absence.cause != .unconfirmed else { return false }
         return !record.isVoter && !record.launched && health == .unreachable

@@ -47,8 +47,8 @@ extension ClusterView {
             && !record.hasRestored(dataLossRestore.id)
     }
 
-    /// The data that the timeline began with can replace lost data, unless the cluster has served
-    /// for so long without backups that only a user can tell.
+    /// Whether the data that the timeline began with can replace lost data. After a day of serving
+    /// without backups, that decision is left to a user.
     private var mayRepeatOrigin: Bool {
         guard let origin = record.origins?.last(where: { $0.cause != .recovery }),
             origin.isRepeatable
@@ -63,8 +63,8 @@ extension ClusterView {
         .latest(id: RestoreOrigin.dataLossID(incarnation: record.incarnation))
     }
 
-    /// A new cluster may be one that has lost all of its files. Nil once its store is known to hold
-    /// no backups.
+    /// A new cluster may be an earlier one that has lost all of its files. Nil once its store is
+    /// known to hold no backups.
     private var restoreOfEarlierCluster: ClusterSpec.Restore? {
         guard spec.backup.store.isThere, spec.adopt == nil, spec.healing.dataLoss.policy != .never
         else { return nil }

@@ -1,7 +1,7 @@
 /// A restore's decision to make its safety backup from the trash, once the new cluster serves.
 ///
-/// The snapshot would also have told the old cluster's last revision, which the new one must skip
-/// (safety rule 28). A member's last reported position takes its place.
+/// The snapshot would also have given the old cluster's last revision, which the new one must skip
+/// (safety rule 28). A member's last reported position is used instead.
 package struct DeferredSalvage: Hashable, Sendable, Codable {
     /// What a serving member reported when the restore began.
     package var revision: Int64
@@ -13,7 +13,7 @@ package struct DeferredSalvage: Hashable, Sendable, Codable {
 
     /// An entry adds at most one revision, so `Recovery.leap` covers this many later entries.
     fileprivate static let maxLaterEntries: UInt64 = 500_000_000
-    /// No cluster appends that many in this time.
+    /// No cluster appends `maxLaterEntries` entries in this time.
     static let maxDelay = Duration.seconds(600)
 
     package init(revision: Int64, appliedIndex: UInt64) {
@@ -22,7 +22,8 @@ package struct DeferredSalvage: Hashable, Sendable, Codable {
     }
 
     /// Nil if the old data must be read first: its revision is unknown without a quorum, an
-    /// automatic restore compares it with the backup's, and a seed without room displaces it.
+    /// automatic restore compares it with the backup's, and an unschedulable seed displaces the old
+    /// Pods.
     package init?(for restore: PreparedRestore, _ seen: Observation) {
         guard RestoreOrigin(id: restore.id) == .requested, VoterSet(seen).hasQuorum,
             seen.seedAbsence == nil, let probe = seen.serving.first?.probe,
@@ -45,7 +46,8 @@ extension DeferredSalvage {
 }
 
 extension ClusterRecord {
-    /// Moves on to `building` without a survivor. The salvage chooses among all members.
+    /// Advances to `building` without a survivor. The safety backup later chooses among all
+    /// members.
     package mutating func deferSalvage(nonce: String) {
         let (names, launch) = (members.map(\.name), members[0].launch)
         chooseSurvivor(names[0], walEnd: WALEnd(term: 0, index: 0, commit: 0), nonce: nonce)
@@ -54,7 +56,7 @@ extension ClusterRecord {
         recovery?.phase = .building
     }
 
-    /// Moves on from a survivor that was just selected to `building`, if the salvage can wait.
+    /// Advances from a just-selected survivor to `building`, if the safety backup can be deferred.
     package mutating func deferSalvageIfPossible(_ seen: Observation) {
         guard var deferred = recovery?.deferred, let source = recovery?.source,
             let survivor = member(source.survivor)
@@ -84,13 +86,13 @@ extension ClusterRecord {
 package struct UnsavedData: Hashable, Sendable {
     /// The restore's ID.
     package var restore: String
-    /// How many of this operator's attempts failed for a reason that may lie in the data.
+    /// The number of this operator's attempts that failed for a reason that may lie in the data.
     package var failures = 0
     /// `isDamage` if none of the old members has usable data left.
     package var lastFailure: Recovery.Failure?
     /// When the last attempt failed, on the monotonic clock.
     package var failedAt: Duration?
-    /// It has been made, and the `ReplacedCluster` is yet to be released.
+    /// The safety backup is done, and the `ReplacedCluster` has yet to be released.
     package var isSaved = false
 
     package init(restore: String) {

@@ -4,16 +4,16 @@ import ClusterAPI
 /// switch, however large the data is.
 extension ClusterView {
     static let seedProgress = "building the members of the restored cluster"
-    /// How long a lack of room may be due to Pods that are still terminating.
+    /// How long a lack of capacity may be due to Pods that are still terminating.
     private static let roomDelay = Duration.seconds(15)
     /// How long the old members stay stopped for a seed that does not run.
     private static let seedTimeout = Duration.seconds(90)
     /// How much longer than the first seed's Pod the others may take, while the old members serve.
     private static let servingSeedWait = Duration.seconds(120)
-    /// The same while clients wait.
+    /// Like `servingSeedWait`, but while the old members are stopped.
     private static let stoppedSeedWait = Duration.seconds(15)
 
-    /// The seed's Pod can start meanwhile, now that it cannot take the work Pod's room.
+    /// The seed's Pod can start during the fetch, because it can no longer displace the work Pod.
     func reserveSeedDuringFetch(for wanted: ClusterSpec.Restore) -> [Proposal] {
         guard record.reservedSeed == nil, record.isOnKubernetes, seen.fetching != nil,
             RestoreOrigin(id: wanted.id) == .requested, isMeantToRun, voters.hasQuorum
@@ -25,7 +25,7 @@ extension ClusterView {
     func prepareSeed(from prepared: PreparedRestore, _ findings: inout Findings) -> [Proposal]? {
         let running = members.filter { $0.isRunning && $0.record.launch != nil }
         let model = running.first { $0.record.isVoter && $0.health == .healthy } ?? running.first
-        // Otherwise there is no service to keep up.
+        // In the other cases no member serves clients, so preparing gains nothing.
         guard RestoreOrigin(id: prepared.id) == .requested, isMeantToRun, !hasLostQuorum
         else { return nil }
         // After a canceled attempt no member runs yet. Waiting for the seed lets them restart.
@@ -61,7 +61,7 @@ extension ClusterView {
         return []
     }
 
-    /// Nil if the restore is to stop the members first, and give the seed their room.
+    /// Nil if the restore should stop the members first, to free their capacity for the seed.
     private func awaitSeed(
         _ reserved: ReservedSeed,
         _ found: Absence,
@@ -98,7 +98,8 @@ extension ClusterView {
         return .act(.keepOneSeed, because: absence.message, phase)
     }
 
-    /// A rebuild waits for every old member, which may need the room or volume of a seed.
+    /// A rebuild waits for every old member, which may need the capacity or volume that a seed
+    /// holds.
     func giveRoomToMembers() -> [Proposal] {
         guard record.reservedSeed?.count != nil, !isStandby, record.recovery?.phase != .building,
             seen.runningStep == nil
@@ -121,7 +122,7 @@ extension ClusterView {
 
     // MARK: - With the members stopped
 
-    /// The seeds that were built beforehand are what building them now would give.
+    /// Whether the seeds that were built beforehand match what a build would produce now.
     func isSeedPrepared(for recovery: Recovery) -> Bool {
         guard let build = recovery.restore.flatMap(seen.seedBuild(from:)), build.isUsable,
             let built = build.contents, let source = recovery.source,
@@ -132,7 +133,8 @@ extension ClusterView {
             && built.revision >= needed.revision + needed.bump
     }
 
-    /// Takes the room for a seed's Pod from the stopped members, or waits for that Pod.
+    /// Frees capacity for a seed's Pod by deleting the stopped members' Pods, or waits for that
+    /// Pod.
     func placeSeed(_ absence: Absence, in recovery: Recovery) -> Proposal {
         // The survivor's Pod stays for as long as the new cluster may be built from its snapshot.
         let needsSurvivor = recovery.restore == nil || recovery.canFallBackToSurvivor
@@ -146,7 +148,7 @@ extension ClusterView {
         return .wait(for: "the first member's Pod", because: absence.message, recheckAfter: delay)
     }
 
-    /// Waits a little for the seeds after the first, and then goes on without them.
+    /// Waits briefly for the seeds after the first, and then continues without them.
     func placeOtherSeeds(_ absence: Absence) -> Proposal {
         keepOneSeed(after: Self.stoppedSeedWait, .recovering)
             ?? .wait(
@@ -156,7 +158,7 @@ extension ClusterView {
             )
     }
 
-    /// Why a restore gives the old cluster back; nil while its seed runs or may yet run.
+    /// Why to cancel a restore and restart the old members; nil while its seed runs or may yet run.
     func seedFailure(in recovery: Recovery) -> String? {
         guard recovery.phase == .building, isMeantToRun, !hasLostQuorum,
             let restore = recovery.restore, RestoreOrigin(id: restore.id) == .requested,

@@ -1,7 +1,7 @@
 package import ClusterAPI
 
-/// A restore to a point that was still ahead when it was declared. It never runs, because it would
-/// undo writes that were made after the request.
+/// A restore to a point that was in the future when it was declared. It never runs, because it
+/// would undo writes that were made after the request.
 package struct RefusedRestore: Hashable, Sendable, Codable {
     let id: String
     let time: Timestamp?

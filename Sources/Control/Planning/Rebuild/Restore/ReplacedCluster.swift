@@ -7,7 +7,7 @@ package struct ReplacedCluster: Hashable, Sendable, Codable {
     package var restore: String
     package var incarnation: Int
     package var members: [ClusterRecord.Member]
-    /// As it was when the members were retired.
+    /// The recovery's state when the members were retired.
     package var recovery: Recovery
 }
 

@@ -1,14 +1,15 @@
 package import ClusterAPI
 
-/// The names that are set aside for a rebuilt cluster's first members, so that their data can be
-/// built while the old members serve. No other member ever gets them.
+/// The names reserved for a rebuilt cluster's first members, so that their data can be built while
+/// the old members serve. No other member ever gets them.
 package struct ReservedSeed: Hashable, Sendable, Codable {
-    /// The first seed's.
+    /// The first seed's ordinal.
     package var ordinal: Int
     /// The number of seeds; nil for one. It only ever drops, and then to one.
     package var count: Int?
     package var at: Timestamp
-    /// The ID of a restore that was canceled while the seed was absent. It stops the members once.
+    /// The ID of a restore that was canceled because the seed could not run. A restore stops the
+    /// members for its seed only once.
     package var stoppedFor: String?
 
     var ordinals: [Int] { (0..<max(count ?? 1, 1)).map { ordinal + $0 } }
@@ -16,7 +17,7 @@ package struct ReservedSeed: Hashable, Sendable, Codable {
 
 /// The last attempt to build the reserved seeds. A new operator builds them again.
 package struct SeedBuild: Hashable, Sendable {
-    /// The name of the first.
+    /// The first seed's name.
     package var seed: String
     package var restore: PreparedRestore
     /// When it ended, on the monotonic clock.
@@ -74,7 +75,8 @@ extension ClusterRecord {
         return (reservedSeed?.ordinals ?? (isBuilding ? [nextOrdinal] : [])).map { "\(name)-\($0)" }
     }
 
-    /// Sets a name aside for each member that the spec asks for. A standby has the first already.
+    /// Reserves a name for each member that the spec asks for. A standby already has its first
+    /// member.
     package mutating func reserveSeed(at now: Timestamp) {
         guard reservedSeed == nil else { return }
         let count = max(accepted.spec.replicas - (isStandby ? 1 : 0), 1)
@@ -82,7 +84,7 @@ extension ClusterRecord {
         nextOrdinal += count
     }
 
-    /// Gives the cluster that a restore builds the identity that its seed was prepared with.
+    /// Gives the restored cluster the token and model member that its seed was prepared with.
     package mutating func takeIdentity(of build: SeedBuild?) {
         guard let build, let contents = build.contents, build.seed == seedNames.first,
             build.restore == recovery?.restore, member(contents.model) != nil
@@ -91,7 +93,7 @@ extension ClusterRecord {
         recovery?.source?.model = contents.model
     }
 
-    /// - Parameter nonce: Makes it unique.
+    /// - Parameter nonce: Makes the token unique.
     package func successorToken(nonce: String) -> String {
         "\(name)-\(uid)-\(nextIncarnation)-\(nonce)"
     }
@@ -107,7 +109,7 @@ extension ClusterRecord {
 }
 
 extension Observation {
-    /// - Parameter absences: By the seed's name.
+    /// - Parameter absences: By seed name.
     package mutating func noteSeeds(absent absences: [String: Absence], in record: ClusterRecord) {
         let names = record.seedNames
         seedAbsence = names.first.flatMap { absences[$0] }

@@ -38,7 +38,7 @@ extension ClusterView {
         return prepareSeed(from: prepared, &findings) ?? begin
     }
 
-    /// A member that has found no place holds no data, and must not hold up a restore.
+    /// A planned member whose Pod cannot run holds no data, and must not hold up a restore.
     private func dropUnplacedMember(for wanted: ClusterSpec.Restore) -> Proposal? {
         guard voters.hasQuorum, leaving.isEmpty, isRestoreInEarnest,
             let member = staying.first(where: { $0.lifecycle == .planned }),

@@ -18,7 +18,7 @@ package enum RestoreOrigin: Hashable, Sendable {
         }
     }
 
-    /// Each incarnation of a cluster has its own.
+    /// Each timeline has its own ID.
     package static func dataLossID(incarnation: Int) -> String { "\(dataLossPrefix)\(incarnation)" }
 
     /// What happens before the restore begins.

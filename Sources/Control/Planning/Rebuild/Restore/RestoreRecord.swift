@@ -250,6 +250,6 @@ extension Recovery {
 /// The users that have the operator's role in a snapshot.
 private struct SnapshotUsers: Hashable, Sendable, Codable {
     let declared: [String]
-    /// Unused, but agents of that release require it.
+    /// Unused, but agents of earlier releases require it.
     let authRevision: UInt64
 }

@@ -2,7 +2,7 @@ package import ClusterAPI
 
 /// What happens to authentication in the data that a restore or recovery builds a cluster from.
 package enum RestoredAuth: Hashable, Sendable {
-    /// It stays as the data has it.
+    /// Authentication stays as it is in the data.
     case kept
     case disabled
     /// The managed users get their current passwords, and authentication is enabled.

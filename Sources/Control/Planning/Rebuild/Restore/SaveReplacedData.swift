@@ -40,7 +40,7 @@ extension ClusterView {
         return age >= .zero && age < max(.seconds(120), took * 4)
     }
 
-    /// A new member without a Pod may need the room that the save frees.
+    /// A new member without a Pod may need the capacity that the safety backup frees.
     private var isRegainingMembers: Bool {
         awaitsFirstSave && members.count(where: \.record.isVoter) < spec.replicas
             && !members.contains { $0.absence?.isTransient == false }

@@ -54,7 +54,7 @@ extension ClusterRecord {
         return "\(cluster) is a standby; restore its source, or promote it first"
     }
 
-    /// The standby with its copies as members, which changes all IDs.
+    /// The standby's record with its copies as members, which changes all IDs.
     package var withCopies: ClusterRecord {
         guard isStandby, let ordinals = reservedSeed?.ordinals else { return self }
         let first = members[0]
@@ -85,7 +85,8 @@ extension ClusterRecord {
         self = withCopies
         entry.isDone = true
         var earlier = Array((restores ?? []).dropLast())
-        // It may have been copied from the source's spec, and would replace the promoted data.
+        // `spec.restore` may have been copied from the source's spec, and would replace the
+        // promoted data.
         if let id = accepted.spec.restore?.id, !hasRestored(id) {
             let source = "nothing, because it was declared before the promotion"
             var skipped = RestoreRecord(id: id, begun: entry.begun, source: source, revision: 0)

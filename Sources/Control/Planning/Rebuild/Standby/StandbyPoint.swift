@@ -1,6 +1,6 @@
 package import ClusterAPI
 
-/// What a standby's data is: a full backup of the source, and the delta log up to a revision.
+/// Identifies a standby's data: a full backup of the source, and the delta log up to a revision.
 package struct StandbyPoint: Hashable, Sendable, Codable {
     /// The source, as `namespace/name`.
     package var source: String
@@ -8,11 +8,11 @@ package struct StandbyPoint: Hashable, Sendable, Codable {
     package var incarnation: Int
     package var backup: String
     package var backupTime: Timestamp
-    /// The data's count of changes to users and roles; nil if the source has none (etcd 3.4).
+    /// The data's auth revision; nil if the source reports none (etcd 3.4).
     package var authRevision: UInt64?
-    /// The delta log belongs to another history than the backup, and must not be applied to it.
+    /// The delta log has diverged from the backup, and must not be applied to it.
     package var isDetached = false
-    /// The source has changed users or roles since then.
+    /// The source has changed users or roles since this point.
     package var hasOldUsers = false
     package var revision: Int64
     /// When the source saved `revision`.
@@ -40,7 +40,7 @@ package struct StandbyPoint: Hashable, Sendable, Codable {
     package var timeline: TimelineID { TimelineID(uid: uid, incarnation: incarnation) }
 }
 
-/// Asks for what a standby lacks. All times are by the operator's clock.
+/// A request to fetch what a standby lacks. All times are by the operator's clock.
 package struct StandbyOrder: Hashable, Sendable, Codable {
     /// The job's progress while it is not known to have anything to download.
     package static let listing = "listing the source's backups"
@@ -52,7 +52,7 @@ package struct StandbyOrder: Hashable, Sendable, Codable {
     package var asked: Timestamp
     /// Carries the time of the last sync from one result to the next.
     package var synced: Timestamp?
-    /// Carries the last result's, in case the store cannot be read.
+    /// Carries over the last result's source state, in case the store cannot be read.
     package var source: SourceState?
     /// `asked` by the operator's monotonic clock, in milliseconds.
     package var uptime: Int64?
@@ -60,7 +60,7 @@ package struct StandbyOrder: Hashable, Sendable, Codable {
     package var operatorSince: Timestamp?
     /// A promotion waits for the result.
     package var isFinal = false
-    /// A member's agent is of a release that would ignore the users in a segment.
+    /// A member's agent is from a release that would ignore the users in a segment.
     package var needsUsersInSnapshot: Bool?
 
     package init(staged: StandbyPoint?, stagedAt: Timestamp, asked: Timestamp) {
@@ -70,7 +70,7 @@ package struct StandbyOrder: Hashable, Sendable, Codable {
     }
 }
 
-/// What the heartbeats of a standby's source say, or else its backup schedule.
+/// The state of a standby's source, from its heartbeats or else its backup schedule.
 package struct SourceState: Hashable, Sendable, Codable {
     /// The store may lack the source's writes since then; nil if it is current.
     package var behindSince: Timestamp?
@@ -91,7 +91,7 @@ package struct StandbyUpdate: Hashable, Sendable, Codable {
     package var isSnapshot = false
     /// The store had nothing beyond `point`.
     package var isComplete = false
-    /// What the store has that the standby cannot follow.
+    /// Why the standby cannot follow some of the store's data.
     package var warning: String?
     /// What a user should know before a promotion, although the standby follows.
     package var notice: String?
@@ -103,13 +103,13 @@ package struct StandbyUpdate: Hashable, Sendable, Codable {
     }
 }
 
-/// What this operator last found on a standby's volume. A new operator looks again.
+/// What this operator last found on a standby's volume. A new operator checks again.
 package struct StagedData: Hashable, Sendable {
     /// Nil if there is no data.
     package var point: StandbyPoint?
     /// The size of the database file in bytes; nil if unknown.
     package var size: Int64?
-    /// When this operator first looked.
+    /// When this operator first checked the volume.
     package let since: Timestamp
     /// When the last step ended.
     package var at: Timestamp
@@ -117,14 +117,14 @@ package struct StagedData: Hashable, Sendable {
     package var checked: Timestamp?
     /// When an update was last applied.
     package var updated: Timestamp?
-    /// When the order was given that last brought everything in the store.
+    /// When the last complete sync started.
     package var synced: Timestamp?
     /// The last failure and the number in a row, until an update succeeds.
     package var failure: String?
     package var failures = 0
     /// The reserved seeds whose data is the same: it was copied, and has had every update since.
     package var copies: [String] = []
-    /// Why they last fell out of step, and when; nil once they are in step.
+    /// Why and when the copies last fell out of sync; nil once they are in sync.
     package var copyFailure: String?
     package var copyFailedAt: Timestamp?
 

@@ -1,6 +1,6 @@
 import ClusterAPI
 
-/// How far a standby is, from the last step on its data and the last fetch from its source.
+/// A standby's progress, derived from the last step on its data and the last fetch from its source.
 final class StandbyView {
     /// How often the source's store is read.
     static let interval = Duration.seconds(5)
@@ -25,15 +25,15 @@ final class StandbyView {
 
     private var now: Timestamp { seen.now.wall }
 
-    /// True if the clock was set back, so that nothing waits for it.
+    /// Also true if the clock was set back, so that nothing waits for it to catch up.
     private func hasPassed(_ delay: Duration, since time: Timestamp) -> Bool {
         now < time || now.since(time) >= delay
     }
 
-    /// Nil if the volume has no data of this source, or has not been looked at.
+    /// Nil if the volume has no data of this source, or has not been checked.
     var point: StandbyPoint? { seen.staged?.point.flatMap { $0.source == source ? $0 : nil } }
 
-    /// The last fetch, unless the data has been touched since it was ordered.
+    /// The last fetch, unless the data has changed since it was requested.
     private var result: PreparedRestore? {
         guard let order = seen.prepared?.standby?.order, order.stagedAt == seen.staged?.at,
             order.staged == point
@@ -63,7 +63,7 @@ final class StandbyView {
 
     private var sourceState: SourceState? { seen.prepared?.standby?.source }
 
-    /// When the standby last had everything that its source had, as far as that has said.
+    /// When the standby last had all of its source's writes, according to the source's reports.
     private var current: Timestamp? { synced.map { min($0, sourceState?.behindSince ?? $0) } }
 
     var lag: Duration? { current.map { now.since($0) } }
@@ -71,7 +71,7 @@ final class StandbyView {
     /// Why the store may lack the source's writes. A promotion does not wait for those.
     var sourceProblem: String? { point == nil ? nil : sourceState?.problem }
 
-    /// By a fetch since the promotion was asked for, the data has the source's last write.
+    /// A fetch since the promotion request has shown that the data has the source's last write.
     var hasFinalRevision: Bool {
         isCaughtUp && failure == nil && sourceState?.finalRevision != nil
     }
@@ -86,7 +86,7 @@ final class StandbyView {
 
     private var notice: String? { seen.prepared?.standby?.notice }
 
-    /// Why a promoted cluster could not serve the data. The standby follows all the same.
+    /// Why a promoted cluster could not serve the data. The standby keeps following regardless.
     var quotaShortfall: String? {
         point == nil ? nil : seen.spec.quotaShortfall(forDatabaseOf: seen.staged?.size)
     }
@@ -158,7 +158,7 @@ final class StandbyView {
         return all.isEmpty ? nil : all.joined(separator: "; ")
     }
 
-    /// Says that `spec.restore` does nothing, unless it is one that the source has run.
+    /// A warning that `spec.restore` has no effect; nil if the source has already run that restore.
     var refusedRestore: String? {
         guard case .read(let record) = seen.record, let id = seen.spec.restore?.id,
             record.inheritance?.restores.contains(id) != true, let why = record.obstacleToRestore

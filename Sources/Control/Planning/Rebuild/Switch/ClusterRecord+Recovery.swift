@@ -72,8 +72,9 @@ extension ClusterRecord {
         recovery?.salvaged = salvaged
         recovery?.phase = .building
         recovery?.lastFailure = nil
-        // An automatic restore was to replace lost data, but newer data has reappeared. Only now
-        // can it be told from a restore that is begun later because the survivor lacks writes.
+        // An automatic restore was to replace lost data, but newer data has reappeared. Only at
+        // this point can it be distinguished from a restore that begins later because the survivor
+        // lacks writes.
         guard let restore = recovery?.restore, RestoreOrigin(id: restore.id) == .dataLoss,
             salvaged.revision > restore.revision,
             let survivor = recovery?.source?.survivor, member(survivor)?.departure == nil,
@@ -151,7 +152,7 @@ extension Recovery {
 }
 
 extension PreparedRestore {
-    /// - Parameter revision: The highest that the cluster to be replaced may have reached.
+    /// - Parameter revision: The highest revision that the replaced cluster may have reached.
     package func seedSnapshot(beyond revision: Int64) -> Recovery.Salvaged {
         Recovery.Salvaged(
             snapshot: snapshot,

@@ -13,7 +13,7 @@ package func needsWALEnds(_ seen: Observation) -> Bool {
 extension ClusterView {
     /// Failed attempts after which a recovery turns to its next best source.
     static let maxAttempts = 5
-    /// The same where that source may hold fewer writes: half an hour of retries.
+    /// The limit if the next source may hold fewer writes: half an hour of retries.
     private static let maxSalvageAttempts = 60
 
     /// Takes a recovery or restore through its phases. No other rule runs meanwhile.
@@ -39,8 +39,8 @@ extension ClusterView {
         }
     }
 
-    /// A member whose loss the recovery rests on, and which cannot be confirmed at the moment. That
-    /// is no reason to cancel: its data has not returned.
+    /// A member whose data loss the recovery depends on, and which cannot be confirmed at the
+    /// moment. That is no reason to cancel: its data has not returned.
     private func unconfirmedLoss(in recovery: Recovery) -> MemberView? {
         let replacesLoss = recovery.restore.map { RestoreOrigin(id: $0.id) == .dataLoss } ?? true
         guard replacesLoss, recovery.phase != .retiring, isMeantToRun, !hasLostQuorum else {
@@ -71,7 +71,8 @@ extension ClusterView {
         } else if spec.replicas == 0 {
             return "spec.replicas is 0"
         } else if !hasLostQuorum, recovery.room == nil {
-            // Without their Pods, the members that made room cannot show their loss any more.
+            // Members whose Pods were deleted to make room for the seed can no longer show their
+            // data loss.
             let unknown = members.filter { $0.health == .unreachable }
             return unknown.isEmpty
                 ? "a majority of the voters have their data again"
@@ -106,8 +107,8 @@ extension ClusterView {
         return [.act(.chooseSurvivor(member: candidates.max()?.name), because: recovery.why)]
     }
 
-    /// Reading the WALs takes longer the larger they are. A deferred salvage can do it later, if
-    /// any member would do as its source.
+    /// Reading large WALs is slow. A deferred safety backup can do it later, if any member would do
+    /// as its source.
     fileprivate var mayRankMembersLater: Bool {
         guard let recovery = record.recovery, recovery.deferred != nil else { return false }
         let age = seen.now.wall.since(recovery.at)

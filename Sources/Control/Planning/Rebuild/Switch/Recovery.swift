@@ -34,7 +34,7 @@ package struct Recovery: Hashable, Sendable, Codable {
     package var failedBuilds: Int?
     /// The last failure counted in `failedSalvages` or `failedBuilds`.
     package var lastFailure: Failure?
-    /// Set once stopped members have given up their Pods, so that the seed's fits.
+    /// Set once stopped members' Pods have been deleted, so that the seed's Pod can be scheduled.
     package var room: Room?
     /// Set once the seeds could not run with the old members' image or Pod settings.
     @Shared package var correction: SeedCorrection?
