@@ -1,6 +1,6 @@
 import Synchronization
 
-/// Wakes one waiting task. Rings that arrive while no task waits are coalesced into one wake-up.
+/// Wakes one waiting task. Signals that arrive while no task waits are coalesced into one wake-up.
 package final class Bell: Sendable {
     private struct State {
         var hasRung = false
@@ -19,7 +19,7 @@ package final class Bell: Sendable {
         waiter?.finish()
     }
 
-    /// Returns at the next ring, after the limit, or when the task is canceled.
+    /// Returns at the next `ring()`, after the limit, or when the task is canceled.
     package func wait(atMost limit: Duration) async {
         let (stream, continuation) = AsyncStream.makeStream(of: Never.self)
         let hasRung = state.withLock { state in

@@ -185,7 +185,7 @@ package actor ClusterWorker {
             await reportStatus(&observed.seen, plan, spec, failure: failure)
             await runBackupJobs(plan, observed.seen)
             await manageUsers(observed.seen)
-            // Steps may have stopped a member, and the next ones must not wait for a survey.
+            // Steps may have stopped a member, and the next ones must not wait for client reports.
             if plan.steps.isEmpty {
                 clientSurvey = await executor.members.surveyClients(
                     observed.seen,
@@ -334,7 +334,7 @@ package actor ClusterWorker {
 
     package nonisolated var isStuck: Bool { watchdog.stuckSince != nil }
 
-    /// Says in the status that the reconcile is stuck, which the reconcile itself cannot do.
+    /// Reports in the status that the reconcile is stuck, which the reconcile itself cannot do.
     package nonisolated func reportIfStuck() async {
         guard let began = watchdog.stuckSince else { return }
         let metadata: Logger.Metadata = ["cluster": "\(name)"]

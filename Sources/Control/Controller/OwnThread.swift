@@ -1,9 +1,9 @@
 import Dispatch
 
-/// Where tasks run that may block: a disk that hangs holds up whoever looks at it, and nobody else.
-/// Swift's own threads are as few as the machine has processors.
+/// A task executor for work that may block, so that a hung disk stalls only the task that uses it.
+/// Swift's cooperative pool has only one thread for each processor.
 package final class OwnThread: TaskExecutor {
-    /// It gets a thread when there is something to do, however many others are blocked.
+    /// Gets a thread whenever it has work, however many other queues are blocked.
     private let queue = DispatchQueue(label: "etcd-operator")
 
     package func enqueue(_ job: consuming ExecutorJob) {
@@ -13,7 +13,7 @@ package final class OwnThread: TaskExecutor {
         }
     }
 
-    /// Does something there, together with its child tasks.
+    /// Runs `body` and its child tasks on a new executor of this kind.
     package static func run(_ body: @Sendable () async -> Void) async {
         let thread = OwnThread()
         await withTaskExecutorPreference(thread) { await body() }

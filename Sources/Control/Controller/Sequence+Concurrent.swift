@@ -1,6 +1,6 @@
 extension Sequence where Element: Sendable {
-    /// Transforms all elements side by side. Throws only once all have ended, and then the failure
-    /// of the first element that had one.
+    /// Transforms all elements concurrently. Waits for all of them, and then throws the error of
+    /// the first element that failed.
     package func concurrentMap<Value: Sendable>(
         _ transform: @escaping @Sendable (Element) async throws(OperatorError) -> Value
     ) async throws(OperatorError) -> [Value] {

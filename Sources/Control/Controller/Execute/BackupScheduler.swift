@@ -31,7 +31,8 @@ final class BackupScheduler {
     /// The start time of the last fetch that recorded a result.
     private var lastFetch: Timestamp?
     private var fetchesWithoutResult = 0
-    /// The planner dates checks by the job's clock. If that is wrong, one is always due.
+    /// Rate-limits store checks. The planner dates them by the job's clock, and if that is wrong, a
+    /// check is always due.
     private var lastCheck: Duration?
     private var deltaLogStarted = Duration.zero
     private var deltaLogBackoff = Duration.seconds(1)
@@ -89,8 +90,8 @@ final class BackupScheduler {
         return admitted
     }
 
-    /// Whether to cancel the fetch because the spec now names another restore or another store: it
-    /// may be large, or never finish. True once.
+    /// Whether to cancel the fetch because the spec now names another restore or store. The old
+    /// fetch may be large, or never finish. Returns true only once for each fetch.
     func cancelsFetch(_ seen: Observation) -> Bool {
         guard let fetch, !fetch.isCanceled, let wanted = restoreWithSnapshot(seen),
             wanted != fetch.restore || stores(seen) != fetch.stores

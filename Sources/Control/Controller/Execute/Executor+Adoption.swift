@@ -1,7 +1,6 @@
 import ClusterAPI
 import Planning
 
-/// Adoption of a cluster that the operator did not start.
 extension Executor {
     /// Records the cluster as it is, and changes nothing in it. Later steps replace its members
     /// with managed ones, one at a time.

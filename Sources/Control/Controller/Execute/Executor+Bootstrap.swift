@@ -91,7 +91,7 @@ extension StepRun {
         record = started
     }
 
-    /// The record of a planned cluster, with what its members are to be started with.
+    /// The record of a planned cluster, with its members' configurations filled in.
     func configured(confirmsPlacement: Bool = true) async throws(OperatorError) -> ClusterRecord {
         let spec = record.applied.spec
         let pinned = try programs.pin(programs.path(for: spec))

@@ -73,7 +73,7 @@ package struct Executor: Sendable {
         case notYet(String)
         /// There was nothing left to do.
         case unchanged
-        /// The cluster was deleted, and its data is at this place in the trash.
+        /// The cluster was deleted, and its data is at this location in the trash.
         case discarded(to: String)
     }
 

@@ -7,10 +7,10 @@ extension StepRun {
     /// Gives the managed users their passwords and the root role, then enables authentication.
     func enableAuthentication() async throws(OperatorError) -> Outcome {
         let (passwords, url, logins) = try await logIn()
-        // Only now that they can be set: new passwords would hide the loss of the old ones.
+        // Save passwords only once they can be set: new ones would hide the loss of the old ones.
         let accounts = try await passwords.save(for: seen.spec.auth)
         let outdated = accounts.filter(logins.needsUpdate)
-        // Its own password is the wanted one, so no change below ends its session.
+        // This account already has its wanted password, so no change below ends its session.
         let admin = logins.accepted.first
         if !outdated.isEmpty { try await send(.addRootRole, as: admin, to: url) }
         for account in outdated {

@@ -2,7 +2,8 @@ import ClusterAPI
 import Planning
 
 extension StepRun {
-    /// What cannot be read becomes a doubt, because a stop must not wait for it.
+    /// Reads the stopped members' last writes. A read failure is recorded in `LastWrites.doubt`,
+    /// because a stop must not wait for it.
     ///
     /// - Parameter saved: A revision that the delta log has; nil if there is no log.
     func readLastWrites(after saved: Int64?) async throws(OperatorError) -> Outcome {
@@ -33,7 +34,8 @@ extension StepRun {
                 found.doubt = "cannot read the changes after revision \(saved): \(error)"
             }
         }
-        // The reads may have failed only because of that, and the next operator repeats them.
+        // The reads may have failed only because of the cancellation. The next operator repeats
+        // them.
         if Task.isCancelled { return .notYet("the operator is stopping") }
         try await change { record in
             record.plannedStop?.lastWrites = found

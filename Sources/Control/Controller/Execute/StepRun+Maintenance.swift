@@ -1,6 +1,6 @@
 import Planning
 
-/// Requests that leave the membership as it is.
+/// Maintenance requests, which do not change the membership.
 extension StepRun {
     func moveLeader(to name: String) async throws(MemberError) -> Outcome {
         guard let old = record.members.first(where: { $0.id != nil && $0.id == seen.leaderID }),

@@ -1,6 +1,6 @@
 import Planning
 
-/// What the steps that send requests to members have in common.
+/// Helpers for the steps that send requests to members.
 extension StepRun {
     /// A member list that a quorum confirmed, and the URL of the member that returned it.
     struct Confirmed {

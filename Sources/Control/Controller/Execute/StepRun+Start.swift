@@ -1,7 +1,6 @@
 import ClusterAPI
 import Planning
 
-/// Steps that start and stop members.
 extension StepRun {
     func start(_ name: String, _ state: InitialState) async throws(OperatorError) -> Outcome {
         let process = await runtime.observe(name)
@@ -32,7 +31,7 @@ extension StepRun {
             )
         }
         if let pending = try await provide(for: member, launch) {
-            // The runtime prepares the member's place from the saved configuration.
+            // The runtime prepares the member's Pod from the saved configuration.
             if member.launch != recorded { try await changeMembers { _ in } }
             return .notYet(pending)
         }
@@ -65,7 +64,8 @@ extension StepRun {
         return .changed(from: "no process", to: started)
     }
 
-    /// Makes ready what a start needs. Returns what it has to wait for; nil if it can go ahead.
+    /// Prepares everything that a start needs. Returns what it has to wait for; nil if it can
+    /// proceed.
     private func provide(for member: ClusterRecord.Member, _ launch: LaunchRecord)
         async throws(OperatorError) -> String?
     {

@@ -30,7 +30,7 @@ package struct LeaderHistory {
             self.last = current
             return
         }
-        // A deposed leader can go on claiming the leadership, so only a new term is an election.
+        // A deposed leader can keep claiming the leadership, so only a new term is an election.
         guard current.term > last.term else {
             if current.term == last.term, id != last.id { self.last = current }
             return

@@ -2,7 +2,7 @@ import ClusterAPI
 import Planning
 
 extension Members {
-    /// The last survey, or a new one if that is due. Nil if the cluster uses no TLS.
+    /// The last client reports, or new ones if a query is due. Nil if the cluster uses no TLS.
     func surveyClients(_ seen: Observation, last: ClientSurvey?) async -> ClientSurvey? {
         guard let advice = seen.certificates?.clients, case .read(let record) = seen.record else {
             return nil

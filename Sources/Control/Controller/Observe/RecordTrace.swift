@@ -1,15 +1,16 @@
 package import ClusterAPI
 package import Planning
 
-/// What one member's volume says about its cluster. Agents send it, so new fields are optional.
+/// The identity and record copy found on one member's volume. Agents send it, so new fields are
+/// optional.
 package struct RecordTrace: Sendable, Codable {
     /// The member that the volume is named after.
     package var name: String
-    /// The member and the cluster's uid that it is stamped with.
+    /// The member name and cluster UID in the volume's marker file.
     package var stampedMember: String?
     package var stampedUID: String?
     package var copy: ClusterRecord?
-    /// It has data, but no stamp or no copy.
+    /// The volume has data, but no marker file or no record copy.
     package var hasUnidentifiedData = false
 
     package init(name: String) {
@@ -39,7 +40,7 @@ extension ClusterRecord {
             record.flaw == nil, record.cluster == cluster
         else { return nil }
         // `putBack` sorts out swapped directories once there is a record. If it was interrupted,
-        // two may have the same stamp, and their WALs distinguish them.
+        // two may have the same marker file, and their WALs distinguish them.
         var stamped: [String] = []
         var logged: [String] = []
         for trace in traces {
@@ -68,7 +69,7 @@ extension ClusterRecord {
         )
     }
 
-    /// Whether the volume is a member's, or one that a recovery creates, retires or gave up.
+    /// Whether the volume belongs to a member, or a recovery creates, retires or has released it.
     private func accountsFor(_ name: String) -> Bool {
         if member(name) != nil || recovery?.retiring.contains(name) == true { return true }
         return seedNames.contains(name) || unusedSeeds?.contains(name) == true

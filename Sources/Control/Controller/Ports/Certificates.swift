@@ -1,12 +1,12 @@
 package import ClusterAPI
 package import Planning
 
-/// Keeps the TLS certificates of one cluster valid and in its members' hands.
+/// Keeps the TLS certificates of one cluster valid, and delivers them to its members.
 package protocol Certificates: Sendable {
     /// Issues, renews, rotates and delivers to every member. Runs before each observation, needs no
     /// quorum, and is cheap when nothing is due.
     ///
-    /// - Parameter clients: The last survey, without which a rotation does not drop the old CA.
+    /// - Parameter clients: The last client reports, without which a rotation keeps the old CA.
     /// - Returns: Nil if the cluster uses no TLS.
     func reconcile(_ record: ClusterRecord, clients: ClientSurvey?, at now: Timestamp) async
         -> CertificateObservation?

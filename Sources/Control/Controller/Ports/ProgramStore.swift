@@ -9,7 +9,7 @@ package protocol ProgramStore: Sendable {
     /// Where an engine's binary is installed, whether or not it exists.
     func path(of engine: ClusterSpec.Engine) -> String
 
-    /// The same for the members of a spec, which on Kubernetes may also name an image.
+    /// Like `path(of:)`, for the members of a spec, which on Kubernetes may also name an image.
     func path(for spec: ClusterSpec) -> String
 
     /// The etcd version that a binary reports.

@@ -58,7 +58,7 @@ package protocol Runtime: Sendable {
 
     // MARK: - Starting and stopping
 
-    /// Makes ready everything that a start needs, and throws if the member could not run. Called
+    /// Prepares everything that a start needs, and throws if the member could not run. Called
     /// before the start is recorded, so that a failure here leaves the member unlaunched.
     ///
     /// - Returns: What the start has to wait for; nil if it can go ahead.
@@ -98,7 +98,7 @@ package protocol Runtime: Sendable {
     func stop(_ member: String, gracePeriod: Duration) async throws(OperatorError) -> String?
 }
 
-/// What runs for one member.
+/// The observed state of one member's process.
 package struct ProcessObservation: Hashable, Sendable {
     package var state: ProcessState
     /// It was asked to exit and has not done so yet.
@@ -121,7 +121,6 @@ package struct ProcessObservation: Hashable, Sendable {
     }
 }
 
-/// One exit of a member.
 package struct MemberExit: Hashable, Sendable {
     package let cause: ExitCause
     /// On the monotonic clock.

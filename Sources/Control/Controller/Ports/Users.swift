@@ -24,7 +24,7 @@ package protocol UserRequests: Sendable {
 
 /// Everything that an application needs to connect.
 package struct UserCredentials: Hashable, Sendable, Codable, CustomReflectable {
-    /// By the names that they have in the Secret.
+    /// Keyed as in the Secret.
     package var files: [String: String] = [:]
     /// The `spec.rotatePassword` that the password was generated for.
     package var rotation: String?

@@ -19,7 +19,7 @@ package protocol VolumeReader: Sendable {
     /// Trash that has been kept long enough, oldest first. It may still be needed.
     func expiredTrash(of record: ClusterRecord) async -> [DiskSpace.Trash]
 
-    /// Why seeds that are reserved or being built have no place, by name.
+    /// Why seeds that are reserved or being built have no Pod or volume, by name.
     func seedAbsences(of record: ClusterRecord) async -> [String: Absence]
 
     /// What exists of a cluster that has no record.
@@ -127,7 +127,7 @@ package protocol MemberData: Sendable {
     /// Marks the data as corrupt, so that no later operator starts a member on it.
     func markDamaged(_ member: String, because reason: String) async throws(OperatorError)
 
-    /// Moves a member's misplaced data from the place of `source` to the free place of `target`.
+    /// Moves a member's misplaced data from the path of `source` to the free path of `target`.
     ///
     /// - Returns: False if the data is not at `source` any more.
     func move(
@@ -140,7 +140,7 @@ package protocol MemberData: Sendable {
 
 /// Moves data to the trash, and deletes it from there.
 package protocol VolumeTrash: Sendable {
-    /// - Returns: The data's place in the trash; nil if there was no data left.
+    /// - Returns: The data's location in the trash; nil if there was no data left.
     func moveToTrash(
         _ member: String,
         in record: ClusterRecord
@@ -150,7 +150,7 @@ package protocol VolumeTrash: Sendable {
     /// moves it to the trash.
     func retireOldMembers(of record: ClusterRecord) async throws(OperatorError)
 
-    /// Moves the whole cluster to the trash, with its record, and returns its place there.
+    /// Moves the whole cluster to the trash, with its record, and returns its location there.
     func discard(_ record: ClusterRecord) async throws(OperatorError) -> String
 
     /// Deletes data from the trash. What cannot be deleted is left out of `space` for a while.
@@ -177,8 +177,8 @@ package protocol Salvager: Sendable {
     /// Takes what a recovery still needs from the volumes of members that are to lose their Pods.
     func evacuate(_ members: [String], in record: ClusterRecord) async throws(OperatorError)
 
-    /// Hands the snapshot that a restore salvaged, if any, to the next backup, or a deferred
-    /// salvage to `ReplacedData` (safety rule 8).
+    /// Hands a restore's snapshot of the replaced data, if any, to the next backup. A deferred
+    /// safety backup is handed to `ReplacedData` instead (safety rule 8).
     func keepSafetyBackup(of record: ClusterRecord) async throws(OperatorError)
 
     /// Deletes what `salvage` made. If a process still uses it, stops that and returns false.
@@ -205,7 +205,7 @@ package protocol SeedBuilder: Sendable {
     /// Deletes what `seed` made. If a process still uses it, stops that and returns false.
     func clearSeed(_ member: String) async throws(OperatorError) -> Bool
 
-    /// Like `clearSeed`, and gives up the place of a reserved seed for good.
+    /// Like `clearSeed`, and permanently releases the reserved seed's Pod or volume.
     func releaseSeed(_ member: String) async throws(OperatorError) -> Bool
 
 }

@@ -5,7 +5,7 @@ import Synchronization
 /// What this operator knows about a seed's data. A new operator builds the seed again, or checks
 /// the standby's volume, which costs only time.
 final class RebuildMemory: Sendable {
-    /// With the passwords that the data got, which is why it is not stored.
+    /// Includes the passwords that the data got, which is why it is not persisted.
     let seed = Mutex<(build: SeedBuild, accounts: [Account], users: SeedUsers?)?>(nil)
     /// The seeds that could not be built together, and why.
     let failedSeeds = Mutex<(names: [String], failure: String)?>(nil)
@@ -15,7 +15,7 @@ final class RebuildMemory: Sendable {
 
     func forgetSeed() { seed.withLock { $0 = nil } }
 
-    /// - Parameter failure: Why a standby's copies are no longer in step, and since when.
+    /// - Parameter failure: Why and since when a standby's copies are out of sync.
     func forgetCopies(after failure: (error: OperatorError, at: Timestamp)? = nil) {
         // The first member's data is unchanged, so what was fetched for it stays valid.
         staged.withLock { data in

@@ -44,7 +44,7 @@ extension StepRun {
         )
     }
 
-    /// The record comes first: retired data could not be saved again after a crash.
+    /// Save the record first: after a crash, retired data could not be backed up again.
     private func releaseMembers(replacedBy restore: String) async throws(OperatorError) {
         var changed = record
         guard let released = changed.releaseMembers(replacedBy: restore) else { return }

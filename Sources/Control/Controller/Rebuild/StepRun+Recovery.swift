@@ -46,7 +46,8 @@ extension StepRun {
     func cancelRecovery() async throws(OperatorError) -> Outcome {
         let busy = Outcome.notYet("a recovery process has not exited yet")
 
-        // If this step is interrupted, the recovery may go on, and must not count on its survivor.
+        // If this step is interrupted, the recovery may continue, and must not rely on its
+        // survivor.
         if record.recovery?.salvaged != nil || record.recovery?.deferred != nil {
             try await changeMembers { $0.abandonSurvivor() }
         }
@@ -199,7 +200,7 @@ extension StepRun {
     func retireOld() async throws(OperatorError) -> Outcome {
         guard record.recovery != nil else { return .unchanged }
         try await volumeTrash.retireOldMembers(of: record)
-        // The salvaged snapshot is among the recovery's work, which is deleted next.
+        // The survivor's snapshot is among the recovery's work files, which are deleted next.
         try await salvager.keepSafetyBackup(of: record)
         guard try await salvager.clearRecoveryWork() else {
             return .notYet("a recovery process has not exited yet")

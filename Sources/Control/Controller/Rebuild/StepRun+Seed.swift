@@ -79,7 +79,7 @@ extension StepRun {
         return .changed(from: names.joined(separator: ", "), to: outcome)
     }
 
-    /// Nil once they are gone.
+    /// Releases these seeds. Returns nil once they are gone.
     private func release(_ names: [String]) async throws(OperatorError) -> Outcome? {
         memory.forgetSeed()
         memory.forgetCopies()
@@ -211,7 +211,8 @@ extension StepRun {
         }
     }
 
-    /// Lets the planner know if several seeds fail, since one alone may not.
+    /// Records a failure to build several seeds for the planner, since a single seed may still
+    /// work.
     private func notingFailure<Result>(
         of seeds: [ClusterRecord.Member],
         _ work: () async throws(OperatorError) -> Result

@@ -2,7 +2,6 @@ import ClusterAPI
 import Planning
 import Synchronization
 
-/// The steps of a standby.
 extension StepRun {
 
     /// Runs beside reconciles, and changes nothing but the standby's data.
@@ -35,7 +34,8 @@ extension StepRun {
         return .changed(from: fetched.source, to: "\(member), at revision \(fetched.revision)")
     }
 
-    /// Gives the copies what the first member has just had. Their failure is not the standby's.
+    /// Applies the first member's latest update to the copies. If that fails, the standby
+    /// continues.
     private func stageCopies(_ fetched: PreparedRestore?, to point: StandbyPoint?) async {
         let copies = memory.staged.withLock { $0?.copies } ?? []
         guard let point, fetched?.standby?.isSnapshot != true, seen.seedAbsence == nil,
@@ -96,7 +96,7 @@ extension StepRun {
     private func promoteData(at point: StandbyPoint) async throws(OperatorError) -> Int64? {
         let (data, record) = (executor.standbyData, record)
         let users = await seedUsers(for: nil)
-        // They are used up, whatever happens.
+        // The promotion consumes the copies, even if it fails.
         memory.forgetCopies()
         do throws(OperatorError) {
             try await checkAddressesOfCopies()

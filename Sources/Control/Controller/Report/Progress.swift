@@ -11,7 +11,6 @@ package indirect enum Progress: Hashable, Sendable {
     case specNote(String)
     /// A cluster's status after a reconcile that changed it.
     case status(ClusterName, ClusterStatus)
-    /// An event of a cluster.
     case event(Event)
     /// The operator exits: how many members keep running, and how many it stopped.
     case leaving(running: Int, stopped: Int)

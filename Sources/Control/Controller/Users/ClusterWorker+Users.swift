@@ -205,7 +205,7 @@ extension ClusterWorker {
             let result = state.results[name].flatMap {
                 $0.spec == user.spec && !isRebuilt ? $0 : nil
             }
-            // A standby's result says how far the credentials are.
+            // A standby's result reports the state of the credentials.
             let blocker: UserReconciler.Problem? = isStandby && result != nil ? nil : obstacle
             let edit = seen.users.invalidEdits[name].map { error -> UserReconciler.Problem in
                 (.specRejected, "spec rejected, the last accepted spec stays in effect: \(error)")

@@ -27,7 +27,8 @@ struct CredentialsWriter: Sendable {
         } catch {
             return Outcome(failures: ["cannot read the credentials: \(error)"])
         }
-        // After a change of `spec.username`, the old user's files must not open the new one.
+        // After a change of `spec.username`, the old user's credentials must not work for the new
+        // one.
         let isSameUser = (held?.files["username"] ?? user.name) == user.name
         let kept = isSameUser ? held?.files ?? [:] : [:]
         var wanted = UserCredentials(rotation: user.spec.rotatePassword ?? held?.rotation)

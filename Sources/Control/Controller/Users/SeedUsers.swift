@@ -25,8 +25,8 @@ package struct SeedUsers: Hashable, Sendable, Codable, CustomStringConvertible, 
     package var description: String { "\(users.count) users" }
     package var customMirror: Mirror { Mirror(self, children: [:]) }
 
-    /// What an agent that cannot write users has to delete instead, so that old data brings back no
-    /// access. The operator creates the declared ones again once the cluster serves.
+    /// The users that an agent that cannot write users must delete instead, so that old data brings
+    /// back no access. The operator creates the declared ones again once the cluster serves.
     package func usersToLeaveOut(ofOldData isOld: Bool) -> [String] {
         let declared = users.filter {
             $0.isDeclared && !$0.sparesAdministrator && $0.password != nil
@@ -71,7 +71,8 @@ struct SeedUsersReader {
             )
             do throws(OperatorError) {
                 written.password = try await password(of: user)
-                // It has no password now, so the backup's is an earlier holder's of the name.
+                // The user has no password now, so the backup's belongs to an earlier user of that
+                // name.
                 let isOwn = user.isManaged && !user.isInherited && record.phase == .bootstrapped
                 if restore != nil, isOwn, executor.userStore != nil {
                     written.password = written.password ?? ""

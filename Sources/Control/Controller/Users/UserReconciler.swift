@@ -32,7 +32,7 @@ struct UserReconciler: Sendable {
         }
     }
 
-    /// For etcd 3.4, which does not say whether anything has changed.
+    /// The recheck interval for etcd 3.4, which reports no auth revision.
     private static let blindInterval = Duration.seconds(300)
 
     private let ports: UserPorts
@@ -40,7 +40,7 @@ struct UserReconciler: Sendable {
     private let clocks: Clocks
     private var baseline: (value: Baseline, at: Duration)?
     private var checked: [String: Checked] = [:]
-    /// The same for the permissions alone, which are applied first.
+    /// Like `checked`, for the permissions alone, which are applied first.
     private var checkedAccess: [String: [Permission]] = [:]
     /// The passwords that were set while no login could confirm them.
     private var assumed: [String: String] = [:]
@@ -58,7 +58,7 @@ struct UserReconciler: Sendable {
     var messages: [String] = []
     /// One for each user that was changed; the caller empties it.
     var entries: [JournalEntry] = []
-    /// Something is left that needs no new input.
+    /// Work is left that should be retried without new input.
     private(set) var isUnfinished = false
 
     init(_ ports: UserPorts, _ executor: Executor) {
@@ -261,7 +261,8 @@ struct UserReconciler: Sendable {
         return nil
     }
 
-    /// Makes an existing user's rights as declared. Returns why the name is not the operator's.
+    /// Applies an existing user's declared permissions. Returns why the operator may not manage the
+    /// name.
     private mutating func applyAccess(
         of user: UserResource,
         isManaged: Bool,
@@ -300,7 +301,7 @@ struct UserReconciler: Sendable {
     }
 
     /// Sends one user's requests, and lists those that succeeded in one entry. After a refusal, it
-    /// goes on only with those that take access away.
+    /// sends only those that revoke access.
     private mutating func perform(
         _ changes: [UserChange],
         _ operation: Operation,
