@@ -41,7 +41,7 @@ import Testing
             try base.store(file, as: name, progress: progress)
         }
 
-        func create(_ name: String, _ bytes: [UInt8]) throws(StoreError) -> Creation {
+        func create(_ name: String, _ bytes: [UInt8]) throws(StoreError) -> CreateResult {
             try base.create(name, bytes)
         }
 
@@ -77,7 +77,12 @@ import Testing
     private func add(_ number: Int, epoch: Int = 1) throws -> Backup {
         let name = "full-\(number)"
         let local = MemoryDisk()
-        let context = BackupSeries.sealContext(of: orders, uid: "u1", incarnation: 1, name: name)
+        let context = BackupSeries.encryptionContext(
+            of: orders,
+            uid: "u1",
+            incarnation: 1,
+            name: name
+        )
         let object = try local.file("/object", [])
         let snapshot = try local.file("/snapshot", [1, 2, 3])
         let sums = try ObjectFile.encode(snapshot, to: object, .none, context: context)
@@ -96,7 +101,7 @@ import Testing
 
     private func pass(_ known: Fence?, at place: String = "here") throws -> Fence {
         let contents = try series.contents()
-        return try Fence.pass(known, lineage: "u1-1", place: place, contents, series)
+        return try Fence.pass(known, timelineName: "u1-1", place: place, contents, series)
     }
 
     private func expire(_ names: String...) throws {

@@ -99,7 +99,7 @@ import Testing
         try await CloudStores.with(service) { stores in
             try await stores.server.inject(["ignoreConditions": true])
             let series = BackupSeries(of: orders, in: stores.open())
-            let fence = try Fence.pass(nil, lineage: "u1-1", place: "here", .init(), series)
+            let fence = try Fence.pass(nil, timelineName: "u1-1", place: "here", .init(), series)
             #expect(fence.epoch == 1 && !fence.isEnforced)
         }
     }

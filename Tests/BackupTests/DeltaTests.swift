@@ -57,16 +57,16 @@ import Testing
 
     @Test func `rule 26: a hole, another cluster and a compacted revision end the log`() throws {
         var builder = DeltaBuilder(of: 7, from: 5)
-        #expect(throws: DeltaBuilder.Flaw.gap(expected: 5, found: 6)) {
+        #expect(throws: DeltaBuilder.Discontinuity.gap(expected: 5, found: 6)) {
             try builder.add(Self.answer([Self.event(6)]))
         }
         builder = DeltaBuilder(of: 7, from: 5)
-        #expect(throws: DeltaBuilder.Flaw.foreign(8)) {
+        #expect(throws: DeltaBuilder.Discontinuity.foreign(8)) {
             try builder.add(Self.answer([Self.event(5)], of: 8))
         }
         var compacted = Self.answer([])
         compacted.compactRevision = 9
-        #expect(throws: DeltaBuilder.Flaw.compacted(5)) { try builder.add(compacted) }
+        #expect(throws: DeltaBuilder.Discontinuity.compacted(5)) { try builder.add(compacted) }
     }
 
     @Test func `leases are told with the events that name them`() throws {
@@ -100,14 +100,14 @@ import Testing
             backup.revision = revision
             return backup
         }
-        let lineage = contents.backups[0].lineage
+        let timelineName = contents.backups[0].timelineName
         for part in parts {
             let numbers = [part.lowerBound, part.upperBound].map { number in
                 String(repeating: "0", count: 19 - "\(number)".count) + "\(number)"
             }
             let hash = String(repeating: "a", count: 16)
             let name =
-                "n/c/\(lineage)/delta-\(numbers.joined(separator: "-"))-5-\(hash)-\(hash).zst"
+                "n/c/\(timelineName)/delta-\(numbers.joined(separator: "-"))-5-\(hash)-\(hash).zst"
             contents.deltas.append(try #require(DeltaObject(name: name, size: 1)))
         }
         return contents
@@ -115,9 +115,9 @@ import Testing
 
     @Test func `a revision is reached from the newest backup before it, and over no hole`() throws {
         let contents = try Self.contents(fulls: [10, 50], [5...20, 21...40, 41...60, 70...80])
-        let lineage = contents.backups[0].lineage
+        let timelineName = contents.backups[0].timelineName
         func reach(_ revision: Int64) -> [Int64]? {
-            contents.base(for: revision, in: lineage).map { found in
+            contents.base(for: revision, in: timelineName).map { found in
                 [found.backup.revision] + found.deltas.map(\.last)
             }
         }
@@ -130,7 +130,7 @@ import Testing
 
     @Test func `a part that was written after another than the store has ends the log`() throws {
         var contents = try Self.contents(fulls: [10], [])
-        let lineage = contents.backups[0].lineage
+        let timelineName = contents.backups[0].timelineName
         /// Revisions, its hash and that of the part before it, as one letter or digit each.
         func part(
             _ first: Int64,
@@ -141,7 +141,7 @@ import Testing
             let revisions = [first, last].map { String(repeating: "0", count: 17) + "\($0)" }
             let hashes = [hash, after].map { String(repeating: $0, count: 16) }
             let name = (["delta"] + revisions + ["5"] + hashes).joined(separator: "-")
-            return try #require(DeltaObject(name: "n/c/\(lineage)/\(name).zst", size: 1))
+            return try #require(DeltaObject(name: "n/c/\(timelineName)/\(name).zst", size: 1))
         }
         func reach() -> [Int64] { contents.deltas(after: contents.backups[0]).map(\.last) }
         // Whatever was before the backup is not needed.
@@ -160,16 +160,16 @@ import Testing
 
     @Test func `a part that is gone ends the log, until a backup was taken since`() throws {
         var contents = try Self.contents(fulls: [10], [11...20, 21...30, 31...40])
-        let lineage = contents.backups[0].lineage
-        #expect(contents.end(of: lineage) == 40)
+        let timelineName = contents.backups[0].timelineName
+        #expect(contents.end(of: timelineName) == 40)
         contents.deltas.remove(at: 1)
-        #expect(contents.end(of: lineage) == 20)
+        #expect(contents.end(of: timelineName) == 20)
         contents.backups += try Self.contents(fulls: [35], []).backups
-        #expect(contents.end(of: lineage) == 40)
+        #expect(contents.end(of: timelineName) == 40)
         // Retention takes away what is before the oldest backup.
         contents.backups.removeFirst()
         contents.deltas.removeFirst()
-        #expect(contents.end(of: lineage) == 40)
+        #expect(contents.end(of: timelineName) == 40)
         #expect(contents.end(of: "another") == nil)
     }
 
@@ -227,7 +227,7 @@ import Testing
         var contents = try Self.contents(fulls: [10, 30], [11...50])
         contents.backups[1].isAstray = true
         #expect(contents.deltas(after: contents.backups[1]).isEmpty)
-        let found = try #require(contents.base(for: 45, in: contents.backups[0].lineage))
+        let found = try #require(contents.base(for: 45, in: contents.backups[0].timelineName))
         #expect(found.backup.revision == 10 && found.deltas.map(\.last) == [50])
     }
 
@@ -266,7 +266,7 @@ import Testing
         let series = BackupSeries(of: ClusterName(namespace: "n", name: "c"), in: store)
         let contents = try Self.contents(fulls: [30, 50], [5...20, 21...40, 41...60])
         for part in contents.deltas {
-            #expect(try store.create("n/c/\(part.lineage)/\(part.fileName)", [1]) == .made)
+            #expect(try store.create("n/c/\(part.timelineName)/\(part.fileName)", [1]) == .made)
         }
         func left() throws -> [Int64] { try series.contents().deltas.map(\.last).sorted() }
         // For a day everything that is deleted can be had back, and what it needs.
@@ -292,7 +292,7 @@ import Testing
         let part = try series.add(delta)
         let contents = try series.contents()
         let time = noon.advanced(by: .seconds(35))
-        let found = try series.moment(at: time, of: part.lineage, in: contents, .none)
+        let found = try series.moment(at: time, of: part.timelineName, in: contents, .none)
         #expect(found.before.revision == 7 && found.after?.revision == 8)
         let times = try #require(try series.times(of: 8, in: part, .none))
         #expect(times.notBefore == noon.advanced(by: .seconds(10)))
@@ -304,11 +304,11 @@ import Testing
         defer { folder.remove() }
         let series = BackupSeries(of: orders, in: try FolderStore(folder.path))
         let contents = try Self.contents(fulls: [10, 50], [11...20])
-        let lineage = contents.backups[0].lineage
-        func moment(_ seconds: Int64) throws -> PastMoment {
+        let timelineName = contents.backups[0].timelineName
+        func moment(_ seconds: Int64) throws -> RevisionBounds {
             try series.moment(
                 at: noon.advanced(by: .seconds(seconds)),
-                of: lineage,
+                of: timelineName,
                 in: contents,
                 KeyRing.none,
                 known: [.init(revision: 50, time: noon.advanced(by: .seconds(120)))]
@@ -325,7 +325,7 @@ import Testing
         defer { folder.remove() }
         let series = BackupSeries(of: orders, in: try FolderStore(folder.path))
         /// What is known of the time between two looks, each pair in a life of its own.
-        func moment(apart seconds: Int64) throws -> PastMoment {
+        func moment(apart seconds: Int64) throws -> RevisionBounds {
             var delta = Delta()
             (delta.first, delta.last) = (5, 6)
             let begin = noon.milliseconds
@@ -335,7 +335,7 @@ import Testing
             let part = try series.add(delta, to: "u1-\(seconds)")
             return try series.moment(
                 at: noon.advanced(by: .seconds(1)),
-                of: part.lineage,
+                of: part.timelineName,
                 in: try series.contents(),
                 KeyRing.none
             )
@@ -360,7 +360,7 @@ import Testing
             delta,
             content: content,
             after: DeltaObject.none,
-            lineage: "u-1",
+            timelineName: "u-1",
             isSealed: false
         )
         let packed = part.pack(content, .none, of: series.cluster)
@@ -405,7 +405,7 @@ import Testing
         let part = try series.add(delta)
         let found = try series.moment(
             at: noon.advanced(by: .seconds(1000)),
-            of: part.lineage,
+            of: part.timelineName,
             in: try series.contents(),
             KeyRing.none
         )

@@ -30,13 +30,13 @@ extension MemoryDisk {
 extension BackupSeries {
     /// Adds a part to the log of one of the cluster's lives, as if none were before it.
     @discardableResult
-    func add(_ delta: Delta, to lineage: String = "u1-1") throws -> DeltaObject {
+    func add(_ delta: Delta, to timelineName: String = "u1-1") throws -> DeltaObject {
         let content: [UInt8] = try delta.serializedBytes()
         let part = DeltaObject(
             delta,
             content: content,
             after: DeltaObject.none,
-            lineage: lineage,
+            timelineName: timelineName,
             isSealed: false
         )
         try add(part, part.pack(content, .none, of: cluster))
@@ -49,7 +49,7 @@ func backup(
     _ name: String = "full-1",
     at time: Timestamp = noon,
     incarnation: Int = 1,
-    _ sums: (snapshot: ObjectFile.Sum, object: ObjectFile.Sum)? = nil,
+    _ sums: (snapshot: ObjectFile.FileDigest, object: ObjectFile.FileDigest)? = nil,
     isSealed: Bool = false
 ) -> Backup {
     Backup(

@@ -79,10 +79,10 @@ import Testing
         let series = try directory()
         var delta = Delta()
         (delta.first, delta.last) = (8, 9)
-        for lineage in ["u1-1", "u1-2"] { try series.add(delta, to: lineage) }
+        for timelineName in ["u1-1", "u1-2"] { try series.add(delta, to: timelineName) }
         let own = try series.contents().upTo(TimelineID(uid: "u1", incarnation: 1))
         _ = try series.purge(own, at: noon)
-        #expect(try series.contents().deltas.map(\.lineage) == ["u1-2"])
+        #expect(try series.contents().deltas.map(\.timelineName) == ["u1-2"])
     }
 
     @Test(arguments: CloudStoreServer.Service.allCases)

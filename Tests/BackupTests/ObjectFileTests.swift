@@ -10,7 +10,7 @@ import Testing
 
     private struct Stored {
         var bytes: [UInt8]
-        let sums: (snapshot: ObjectFile.Sum, object: ObjectFile.Sum)
+        let sums: (snapshot: ObjectFile.FileDigest, object: ObjectFile.FileDigest)
         let isSealed: Bool
     }
 

@@ -62,7 +62,7 @@ import Testing
         files: [String: String] = [:],
         file: String? = nil,
         profile: String? = nil
-    ) async throws -> S3Credentials.Known {
+    ) async throws -> S3Credentials.ResolvedCredentials {
         let server = try await ScriptedServer { Self.role($0) }
         defer { Task { await server.close() } }
         let source = try credentials(server, variables, files: files, file: file, profile: profile)
@@ -104,7 +104,7 @@ import Testing
     @Test func `a credentials file may have upper-case keys and an empty token`() async throws {
         let files = ["/keys": Self.profiles]
         let keys = try await Self.find(files: files, file: "/keys", profile: "backups")
-        #expect(keys == S3Credentials.Known(accessKey: "second", secretKey: "s"))
+        #expect(keys == S3Credentials.ResolvedCredentials(accessKey: "second", secretKey: "s"))
         #expect(keys.token == nil)
     }
 

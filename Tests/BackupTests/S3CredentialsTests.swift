@@ -17,7 +17,7 @@ import Testing
         _ variables: [String: String],
         files: [String: String] = [:],
         _ answer: @escaping @Sendable (ScriptedServer.Request) -> String?
-    ) async throws -> S3Credentials.Known {
+    ) async throws -> S3Credentials.ResolvedCredentials {
         let server = try await ScriptedServer { request in
             let text = answer(request)
             return .init(status: text == nil ? 404 : 200, body: Array((text ?? "").utf8))
@@ -40,7 +40,7 @@ import Testing
         return try credentials.current(region: "eu-central-1")
     }
 
-    private static func expect(_ known: S3Credentials.Known) {
+    private static func expect(_ known: S3Credentials.ResolvedCredentials) {
         #expect(known.accessKey == "AK" && known.secretKey == "SK" && known.token == "T")
     }
 

@@ -12,7 +12,7 @@ import Testing
         _ request: HTTPRequest,
         payloadHash: String = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
     ) throws -> String {
-        let keys = S3Credentials.Known(
+        let keys = S3Credentials.ResolvedCredentials(
             accessKey: "AKIAIOSFODNN7EXAMPLE",
             secretKey: "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY"
         )

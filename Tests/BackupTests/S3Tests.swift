@@ -250,7 +250,7 @@ import Testing
             let store = Self.store(address)
             let series = BackupSeries(of: ClusterName(namespace: "n", name: "c"), in: store)
             func begin(at place: String) throws -> Fence {
-                try .pass(nil, lineage: "u1-1", place: place, BackupSeries.Contents(), series)
+                try .pass(nil, timelineName: "u1-1", place: place, BackupSeries.Contents(), series)
             }
             let first = try begin(at: "here")
             #expect(first.epoch == 1 && !first.isEnforced)
@@ -265,7 +265,7 @@ import Testing
             .init()
         } _: { address in
             let series = BackupSeries(of: orders, in: Self.store(address))
-            let fence = try Fence.pass(nil, lineage: "u1-1", place: "here", .init(), series)
+            let fence = try Fence.pass(nil, timelineName: "u1-1", place: "here", .init(), series)
             #expect(fence.epoch == 1 && !fence.isEnforced)
         }
     }

@@ -30,6 +30,6 @@ import Testing
             now: { noon }
         )
         let found = try credentials.current(region: "eu-central-1")
-        #expect(found == S3Credentials.Known(accessKey: "AK", secretKey: "SK"))
+        #expect(found == S3Credentials.ResolvedCredentials(accessKey: "AK", secretKey: "SK"))
     }
 }

@@ -23,7 +23,12 @@ import Testing
         to series: BackupSeries,
         _ ring: KeyRing = .none
     ) throws -> Backup {
-        let context = BackupSeries.sealContext(of: orders, uid: "u1", incarnation: 1, name: name)
+        let context = BackupSeries.encryptionContext(
+            of: orders,
+            uid: "u1",
+            incarnation: 1,
+            name: name
+        )
         let object = try local.file("/object", [])
         let sums = try ObjectFile.encode(
             try local.file("/snapshot", bytes),
@@ -222,7 +227,7 @@ import Testing
         let series = try series(on: MemoryDisk())
         let fence = try Fence.pass(
             nil,
-            lineage: "u1-1",
+            timelineName: "u1-1",
             place: "here",
             try series.contents(),
             series
@@ -232,7 +237,7 @@ import Testing
             let contents = try empty.contents()
             return try .pass(
                 fence,
-                lineage: "u1-1",
+                timelineName: "u1-1",
                 place: "here",
                 contents,
                 empty,
@@ -264,7 +269,7 @@ import Testing
             try base.store(file, as: name, progress: progress)
         }
 
-        func create(_ name: String, _ bytes: [UInt8]) throws(StoreError) -> Creation {
+        func create(_ name: String, _ bytes: [UInt8]) throws(StoreError) -> CreateResult {
             if isForgetful { return .made }
             try base.remove(name)
             return try base.create(name, bytes)
@@ -305,7 +310,7 @@ import Testing
     @Test func `rule 29: who writes ends when the store was emptied and begun anew`() throws {
         let series = try series(on: MemoryDisk())
         func begin(at place: String) throws -> Fence {
-            try .pass(nil, lineage: "u1-1", place: place, series.contents(), series)
+            try .pass(nil, timelineName: "u1-1", place: place, series.contents(), series)
         }
         let (first, second) = (try begin(at: "here"), try begin(at: "here"))
         #expect(try !series.admits(first))
@@ -318,7 +323,7 @@ import Testing
         #expect(try !series.admits(second))
         #expect(try !series.admits(first), "it has the same epoch")
         let error = #expect(throws: StoreError.self) {
-            try Fence.pass(first, lineage: "u1-1", place: "here", series.contents(), series)
+            try Fence.pass(first, timelineName: "u1-1", place: "here", series.contents(), series)
         }
         #expect(error?.kind == .denied)
     }
@@ -330,7 +335,7 @@ import Testing
         let series = BackupSeries(of: orders, in: store)
         func pass(_ known: Fence?) throws -> Fence {
             let contents = try series.contents()
-            return try .pass(known, lineage: "u1-1", place: "here", contents, series)
+            return try .pass(known, timelineName: "u1-1", place: "here", contents, series)
         }
         let fence = try pass(nil)
         #expect(fence.epoch == 1 && !fence.isEnforced)
@@ -345,7 +350,14 @@ import Testing
         let series = try series(on: MemoryDisk())
         func pass(_ known: Fence?, _ place: String, seizes: Bool = false) throws -> Fence {
             let contents = try series.contents()
-            return try .pass(known, lineage: "u1-1", place: place, contents, series, seizes: seizes)
+            return try .pass(
+                known,
+                timelineName: "u1-1",
+                place: place,
+                contents,
+                series,
+                seizes: seizes
+            )
         }
         let first = try pass(nil, "here")
         #expect(first.epoch == 1 && first.isEnforced)

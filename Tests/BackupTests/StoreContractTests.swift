@@ -118,7 +118,7 @@ import Testing
         #expect(try store.create("once/a", []) == .made)
         #expect(try store.read("once/a", atMost: 9).isEmpty)
         let series = BackupSeries(of: orders, in: store)
-        let fence = try Fence.pass(nil, lineage: "u1-1", place: "here", .init(), series)
+        let fence = try Fence.pass(nil, timelineName: "u1-1", place: "here", .init(), series)
         #expect(fence.isEnforced)
         #expect(try series.admits(fence))
     }

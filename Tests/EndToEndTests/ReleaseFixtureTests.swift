@@ -190,9 +190,9 @@ extension EndToEndTests {
             #expect(try fixture.record("standby")["isStandby"] as? Bool == true)
             // It has staged revision 5 of 7. With the snapshots zeroed, it cannot load one again.
             let source = "\(fixture.directory.path)/backups/default/plain"
-            let lineage = try #require(fileNames(in: source).first)
-            for file in fileNames(in: "\(source)/\(lineage)") where file.hasSuffix(".db.zst") {
-                let path = "\(source)/\(lineage)/\(file)"
+            let timelineName = try #require(fileNames(in: source).first)
+            for file in fileNames(in: "\(source)/\(timelineName)") where file.hasSuffix(".db.zst") {
+                let path = "\(source)/\(timelineName)/\(file)"
                 let size = try readFile(path).count
                 try Data(count: size).write(to: URL(fileURLWithPath: path))
             }

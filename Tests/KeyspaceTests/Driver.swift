@@ -15,7 +15,7 @@ struct Driver {
     init(_ backend: any Backend) throws {
         self.backend = backend
         keyspace = try Keyspace(backend: backend)
-        keyspace.leaseRules = LeaseRules(minimumTTL: 2, persistsCheckpoints: true)
+        keyspace.leaseRules = LeaseSettings(minimumTTL: 2, persistsCheckpoints: true)
         index = keyspace.consistentIndex
     }
 

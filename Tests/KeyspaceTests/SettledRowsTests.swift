@@ -11,7 +11,7 @@ import Testing
     private func compare(_ backend: any Backend, holding most: Int) throws {
         let view = try backend.openView()
         defer { view.close() }
-        let rows = try SettledRows(of: view, holding: most)
+        let rows = try KeyspaceSummary(of: view, holding: most)
         let keyspace = try Keyspace(backend: ReadOnlyBackend(view))
         #expect(try rows.hash == keyspace.hashKV(at: 0))
         let everything = RangeRequest.with {

@@ -14,8 +14,8 @@ import Testing
             record.nextOrdinal = ordinal
             let observe = AgentRequest.Observe(to: recipient, record: record, cursor: nil)
             try expect(encoder.encode(observe), decodesAs: observe)
-            let serial = Order.Serial(epoch: 1, sequence: 2)
-            for order in [Order.updateCopy(record: record), .stamp(record: record)] {
+            let serial = MemberCommand.Serial(epoch: 1, sequence: 2)
+            for order in [MemberCommand.updateCopy(record: record), .stamp(record: record)] {
                 let request = AgentRequest.Execute(order, to: recipient, uid: "aa", serial: serial)
                 try expect(encoder.encode(request), decodesAs: request)
             }
@@ -24,7 +24,7 @@ import Testing
 
     @Test(arguments: [true, false])
     func `a summary decodes from the JSON of a trace`(hasCopy: Bool) throws {
-        var trace = RecordTrace(name: "orders-0")
+        var trace = VolumeIdentity(name: "orders-0")
         trace.stampedUID = "aa"
         if hasCopy { trace.copy = AgentFixture.record() }
         let report = TraceReport(trace: trace, epoch: 4, revision: 7, isRunning: true)

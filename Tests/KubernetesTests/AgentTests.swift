@@ -18,7 +18,7 @@ final class FakeContainer: ProcessHost, RecoveryTools {
         var now = Duration.zero
         var isRunning = false
         var starts: [[String]] = []
-        var ended: [EndedProcess] = []
+        var ended: [ExitedProcess] = []
     }
 
     let state = Mutex(State())
@@ -30,7 +30,7 @@ final class FakeContainer: ProcessHost, RecoveryTools {
     func advance(seconds: Int) { state.withLock { $0.now += .seconds(seconds) } }
 
     func crash() {
-        let end = EndedProcess(
+        let end = ExitedProcess(
             status: .signal(9),
             at: .zero,
             ranFor: .zero,
@@ -52,7 +52,7 @@ final class FakeContainer: ProcessHost, RecoveryTools {
         return isRunning ? .running(processID: 7, since: .zero) : .none
     }
 
-    func takeEnded(_ data: String) -> [EndedProcess] {
+    func takeEnded(_ data: String) -> [ExitedProcess] {
         state.withLock { state in
             let ended = state.ended
             state.ended = []
@@ -96,14 +96,14 @@ final class FakeContainer: ProcessHost, RecoveryTools {
         throw OperatorError(.refused, "this container supports no standby", at: directory)
     }
 
-    func salvage(_ copy: SurvivorCopy) async throws(OperatorError) -> Recovery.Salvaged {
+    func salvage(_ copy: SurvivorCopy) async throws(OperatorError) -> Recovery.SourceSnapshot {
         salvageBegan.open()
         await salvageMayEnd.wait()
         let path = copy.folder + "/salvaged.db"
-        return Recovery.Salvaged(snapshot: path, hasHash: true, revision: 5, bump: 0)
+        return Recovery.SourceSnapshot(snapshot: path, hasHash: true, revision: 5, bump: 0)
     }
 
-    func restore(_ member: FirstMember) async throws(OperatorError) {}
+    func restore(_ member: SeedParameters) async throws(OperatorError) {}
 }
 
 /// The agent of `orders-0`.
@@ -151,13 +151,13 @@ struct AgentFixture: Sendable {
 
     /// The code of the order's error; nil if it succeeds.
     func failure(
-        _ order: Order,
+        _ order: MemberCommand,
         _ sequence: UInt64,
         epoch: UInt64 = 2,
         uid: String = "aa",
         to other: AgentRequest.Recipient? = nil
     ) async -> OperatorError.Code? {
-        let serial = Order.Serial(epoch: epoch, sequence: sequence)
+        let serial = MemberCommand.Serial(epoch: epoch, sequence: sequence)
         let request = AgentRequest.Execute(order, to: other ?? recipient, uid: uid, serial: serial)
         do throws(OperatorError) {
             _ = try await agent.execute(request)
@@ -194,7 +194,7 @@ struct AgentFixture: Sendable {
 }
 
 @Suite struct AgentTests {
-    private let stop = Order.stop(gracePeriod: .seconds(10))
+    private let stop = MemberCommand.stop(gracePeriod: .seconds(10))
 
     @Test func `stale orders are refused, also after a restart`() async throws {
         let pod = try AgentFixture()
@@ -210,9 +210,9 @@ struct AgentFixture: Sendable {
     @Test func `the revision of the newest order is reported, also after a restart`() async throws {
         let pod = try AgentFixture()
         try await pod.bootstrap()
-        var serial = Order.Serial(epoch: 2, sequence: 3)
+        var serial = MemberCommand.Serial(epoch: 2, sequence: 3)
         serial.revision = 7
-        let order = Order.checkSpaceToSalvage
+        let order = MemberCommand.checkSpaceToSalvage
         let request = AgentRequest.Execute(order, to: pod.recipient, uid: "aa", serial: serial)
         _ = try await pod.agent.execute(request)
         let restarted = try AgentFixture(on: pod.disk)
@@ -229,7 +229,7 @@ struct AgentFixture: Sendable {
         #expect(await pod.failure(stop, 3, epoch: 9, uid: "bb") == .foreign)
         #expect(await pod.failure(.clearSeed(record: AgentFixture.record()), 3) == .refused)
         #expect(await pod.failure(.retire(record: AgentFixture.record()), 4) == .refused)
-        let read = Order.readSnapshot(path: "members/orders-0/record.json", offset: 0)
+        let read = MemberCommand.readSnapshot(path: "members/orders-0/record.json", offset: 0)
         #expect(await pod.failure(read, 5) == .refused)
         let report = try await pod.observe()
         #expect(report.processID == 7)
@@ -239,7 +239,7 @@ struct AgentFixture: Sendable {
     @Test func `a blank volume is new only to a member that never ran`() async throws {
         let pod = try AgentFixture()
         #expect(try await pod.observe(launched: false).volume.state == .gone)
-        let absence = Absence(
+        let absence = UnavailableReason(
             "its volume is blank: it was wiped, or is not mounted",
             isTransient: false
         )
@@ -349,7 +349,7 @@ struct AgentFixture: Sendable {
             port: server.port
         )
         let record = AgentFixture.record()
-        let serial = Order.Serial(epoch: 1, sequence: 1)
+        let serial = MemberCommand.Serial(epoch: 1, sequence: 1)
         _ = try await client.send(.stamp(record: record), uid: "aa", serial: serial)
         #expect(try await client.observe(record, exitsAfter: nil).volume.state == .empty)
         do throws(OperatorError) {

@@ -31,7 +31,11 @@ import Testing
             slots: [.init(member: "orders-0", domain: "example")],
             source: ""
         )
-        record.members[0].launch = LaunchRecord(program: "operator:1", sha256: "", arguments: [])
+        record.members[0].launch = MemberLaunchConfig(
+            program: "operator:1",
+            sha256: "",
+            arguments: []
+        )
         var spec = ClusterSpec()
         #expect(ImageStore(image: "operator:2").updateNeeded(before: spec, in: record) == nil)
         spec.engine = .embedded(compatibility: "3.6")
@@ -44,9 +48,13 @@ import Testing
         record.applied.spec.engine = engine
         let planned = template(record)
         let program = ImageStore(image: "a").path(of: engine)
-        record.members[1].launch = LaunchRecord(program: program, sha256: "", arguments: [])
+        record.members[1].launch = MemberLaunchConfig(program: program, sha256: "", arguments: [])
         #expect(template(record, image: "b") == planned)
-        record.members[1].next = LaunchRecord(program: "a etcd:2 3.6", sha256: "", arguments: [])
+        record.members[1].next = MemberLaunchConfig(
+            program: "a etcd:2 3.6",
+            sha256: "",
+            arguments: []
+        )
         #expect(template(record).fingerprint != planned.fingerprint)
 
         let objects = ClusterObjects(record, owner: ["name": "db"])
@@ -59,7 +67,7 @@ import Testing
     @Test func `a surge's new member gets the rollout's images until it halts`() {
         var record = newRecord()
         let embedded = ["--compatibility=3.5"]
-        record.members[0].launch = LaunchRecord(program: "a", sha256: "", arguments: embedded)
+        record.members[0].launch = MemberLaunchConfig(program: "a", sha256: "", arguments: embedded)
         var target = record.applied
         target.spec.engine = engine
         let program = ImageStore(image: "b").path(of: engine)
@@ -78,7 +86,7 @@ import Testing
         }
     }
 
-    private func absence(initStatus: Object) -> Absence? {
+    private func absence(initStatus: Object) -> UnavailableReason? {
         var pod: Object = ["spec": ["nodeName": "node1"]]
         pod["status", "initContainerStatuses"] = [initStatus]
         var evidence = MemberEvidence()

@@ -106,7 +106,7 @@ private final class EvictionServer: APIServer {
         _ = try await runtime.admitDisruption(of: "db-0", relyingOn: ["db-1", "db-2"])
         var shrunk = record
         let now = Timestamp(seconds: 0)
-        shrunk.members[0].departure = Departure(.scaledDown, "", at: now, unlistedAt: now)
+        shrunk.members[0].departure = MemberRemoval(.scaledDown, "", at: now, unlistedAt: now)
         await runtime.maintain(shrunk)
         #expect(server.minAvailable == 3)
     }
@@ -157,7 +157,7 @@ private final class EvictionServer: APIServer {
 
     @Test func `only a member that has never run takes a Pod edit ahead of the rollout`() {
         var record = self.record
-        record.members[0].launch = LaunchRecord(program: "a", sha256: "", arguments: [])
+        record.members[0].launch = MemberLaunchConfig(program: "a", sha256: "", arguments: [])
         record.allocateMember(in: ClusterRecord.Slot(member: "db-3", domain: "db-peers"))
         var target = record.accepted
         target.spec.pod.nodeSelector = ["disk": "ssd"]

@@ -127,11 +127,11 @@ import Testing
     /// The recorded cluster never needed these.
     @Test func `orders for rare faults keep their JSON`() throws {
         let orders: [(any Encodable, String)] = [
-            (Order.markDamaged(reason: "torn"), #"{"markDamaged":{"reason":"torn"}}"#),
-            (Order.isAuthenticationEnabled, #"{"isAuthenticationEnabled":{}}"#),
-            (Order.clusterVersion, #"{"clusterVersion":{}}"#),
-            (WorkOrder.cancelFetch, #"{"cancelFetch":{}}"#),
-            (WorkOrder.dropFetchedSnapshot, #"{"dropFetchedSnapshot":{}}"#),
+            (MemberCommand.markDamaged(reason: "torn"), #"{"markDamaged":{"reason":"torn"}}"#),
+            (MemberCommand.isAuthenticationEnabled, #"{"isAuthenticationEnabled":{}}"#),
+            (MemberCommand.clusterVersion, #"{"clusterVersion":{}}"#),
+            (WorkCommand.cancelFetch, #"{"cancelFetch":{}}"#),
+            (WorkCommand.dropFetchedSnapshot, #"{"dropFetchedSnapshot":{}}"#),
         ]
         for (order, json) in orders {
             #expect(String(decoding: JSON.encode(order, pretty: false), as: UTF8.self) == json)
@@ -142,10 +142,10 @@ import Testing
 
     private static let routes: [String: (request: Message, response: Message)] = [
         AgentRequest.observePath: (AgentRequest.Observe.self, AgentReport.self),
-        AgentRequest.orderPath: (AgentRequest.Execute.self, OrderResult.self),
+        AgentRequest.orderPath: (AgentRequest.Execute.self, AgentCommandResult.self),
         AgentRequest.tracePath: (AgentRequest.Recipient.self, TraceReport.self),
         AgentRequest.observeWorkPath: (AgentRequest.ObserveWork.self, WorkReport.self),
-        AgentRequest.workOrderPath: (AgentRequest.ExecuteWork.self, OrderResult.self),
+        AgentRequest.workOrderPath: (AgentRequest.ExecuteWork.self, AgentCommandResult.self),
     ]
 
     private func makeRecords(of resource: Object, on server: RecordServer) -> ConfigMapRecords {

@@ -19,7 +19,11 @@ extension LifecycleTests {
         record.activity = .serving
         for index in record.members.indices {
             record.members[index].launched = true
-            record.members[index].launch = LaunchRecord(program: "a", sha256: "", arguments: [])
+            record.members[index].launch = MemberLaunchConfig(
+                program: "a",
+                sha256: "",
+                arguments: []
+            )
         }
         return record
     }

@@ -33,7 +33,7 @@ extension LifecycleTests {
         available: Int,
         warns: Bool
     ) {
-        let warning = ZoneSurvey.warning(forVotersIn: zones.map(String.init), of: available)
+        let warning = ZoneSpreadCheck.warning(forVotersIn: zones.map(String.init), of: available)
         #expect((warning != nil) == warns)
     }
 

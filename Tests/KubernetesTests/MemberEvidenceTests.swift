@@ -42,7 +42,8 @@ import Testing
         evidence.volume(at: Timestamp(seconds: createdAt.seconds + seconds)).state
     }
 
-    private func absence(_ evidence: MemberEvidence, after seconds: Int64 = 0) -> Absence? {
+    private func absence(_ evidence: MemberEvidence, after seconds: Int64 = 0) -> UnavailableReason?
+    {
         guard case .unreachable(let found) = directory(evidence, after: seconds) else { return nil }
         return found
     }
@@ -116,7 +117,9 @@ import Testing
     }
 
     @Test func `a blank volume is a loss only under a running member`() {
-        let blank = DirectoryState.unreachable(Absence("its volume is blank", isTransient: false))
+        let blank = DirectoryState.unreachable(
+            UnavailableReason("its volume is blank", isTransient: false)
+        )
         var evidence = launched(pod: pod(["running": [:]]), claim: claim)
         evidence.report = report(blank, processID: nil)
         #expect(absence(evidence) != nil)
@@ -131,7 +134,7 @@ import Testing
         )
         #expect(absence(starting)?.isTransient == true)
         let failing = launched(pod: pod(["waiting": ["reason": "ErrImagePull"]]), claim: claim)
-        let expected = Absence(
+        let expected = UnavailableReason(
             "its container cannot start: ErrImagePull",
             isTransient: false,
             cause: .podCannotRun

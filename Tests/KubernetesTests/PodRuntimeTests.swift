@@ -73,7 +73,7 @@ private func newRecord() -> ClusterRecord {
         var record = newRecord()
         let before = template(record, image: "a").fingerprint
         #expect(template(record, image: "b").fingerprint != before)
-        record.members[0].launch = LaunchRecord(program: "a", sha256: "", arguments: [])
+        record.members[0].launch = MemberLaunchConfig(program: "a", sha256: "", arguments: [])
         #expect(template(record, image: "b").fingerprint == before)
     }
 }

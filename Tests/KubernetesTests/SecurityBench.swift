@@ -29,10 +29,10 @@ private struct DirectAgent: AgentConnection {
     }
 
     func send(
-        _ order: Order,
+        _ order: MemberCommand,
         uid: String,
-        serial: Order.Serial
-    ) async throws(OperatorError) -> OrderResult {
+        serial: MemberCommand.Serial
+    ) async throws(OperatorError) -> AgentCommandResult {
         let request = AgentRequest.Execute(order, to: pod.recipient, uid: uid, serial: serial)
         return try await pod.agent.execute(request)
     }
@@ -58,7 +58,7 @@ struct SecurityBench {
         let pod = try earlier?.pod ?? AgentFixture()
         var record = AgentFixture.record()
         record.accepted.spec.tls.mode = .auto
-        record.members[0].launch = LaunchRecord(program: "a", sha256: "", arguments: [])
+        record.members[0].launch = MemberLaunchConfig(program: "a", sha256: "", arguments: [])
         if let earlier { record = earlier.record }
 
         let owner: Object = ["name": "orders"]
@@ -112,7 +112,7 @@ struct SecurityBench {
     /// Issues certificates, and records that the member runs with them.
     mutating func launchWithTLS() async throws {
         let hash: String = try await reconcile()?.trustHash ?? ""
-        record.members[0].launch?.tls = LaunchTLS(trustHash: hash)
+        record.members[0].launch?.tls = MemberTLSConfig(trustHash: hash)
         record.members[0].launched = true
     }
 

@@ -80,7 +80,7 @@ import Testing
     @Test func `the seed of a recovery or restore is fenced before its first start`() async throws {
         var record = AgentFixture.record(launched: true)
         record.activity = .serving
-        record.members[0].launch = LaunchRecord(program: "a", sha256: "", arguments: [])
+        record.members[0].launch = MemberLaunchConfig(program: "a", sha256: "", arguments: [])
         record.recovery = Recovery(why: "test", at: Timestamp(seconds: 1000))
         record.buildWithoutSurvivor(nonce: "n")
         let source = try #require(record.recovery?.source)

@@ -71,8 +71,8 @@ private final class HeldWork: BackupWork {
     }
 
     @discardableResult
-    private func send(_ order: WorkOrder, _ sequence: UInt64) async throws -> OrderResult {
-        let serial = Order.Serial(epoch: 2, sequence: sequence)
+    private func send(_ order: WorkCommand, _ sequence: UInt64) async throws -> AgentCommandResult {
+        let serial = MemberCommand.Serial(epoch: 2, sequence: sequence)
         let request = AgentRequest.ExecuteWork(order, to: recipient, uid: "aa", serial: serial)
         return try await agent.execute(request)
     }
@@ -224,7 +224,11 @@ private final class HeldWork: BackupWork {
 
     @Test func `jobs see no image as a member's binary`() throws {
         var declared = record()
-        declared.members[0].launch = LaunchRecord(program: "image:1", sha256: "a", arguments: [])
+        declared.members[0].launch = MemberLaunchConfig(
+            program: "image:1",
+            sha256: "a",
+            arguments: []
+        )
         try observe(declared)
         let stored = try #require(try root.cluster(declared.cluster).record())
         #expect(stored.members[0].launch == nil)
@@ -242,7 +246,7 @@ private final class HeldWork: BackupWork {
         let first = try await send(.startJob(job: .checkStore), 2).required(\.job)
         let second = try await send(.startJob(job: .checkStore), 1).job
         #expect(second == first)
-        let other = WorkOrder.startJob(job: .take(BackupOrder("due")))
+        let other = WorkCommand.startJob(job: .take(BackupJobRequest("due")))
         await #expect(throws: OperatorError.self) { try await send(other, 3) }
         var report = try observe(record())
         #expect(report.running == [first])
@@ -291,7 +295,12 @@ private final class HeldWork: BackupWork {
         let time = Timestamp(seconds: 0, nanoseconds: 0)
         var recovery = Recovery(why: "test", at: time)
         recovery.restore = PreparedRestore(restore, tried: time)
-        recovery.salvaged = Recovery.Salvaged(snapshot: "a", hasHash: true, revision: 5, bump: 0)
+        recovery.salvaged = Recovery.SourceSnapshot(
+            snapshot: "a",
+            hasHash: true,
+            revision: 5,
+            bump: 0
+        )
         recovery.source = Recovery.Source(
             survivor: "orders-0",
             lastTerm: 1,
@@ -301,7 +310,7 @@ private final class HeldWork: BackupWork {
         )
         var restoring = record()
         restoring.activity = .rebuilding(.switching(recovery, nil))
-        let keep = WorkOrder.keepSafetyBackup(record: restoring, sha256: Self.sha256)
+        let keep = WorkCommand.keepSafetyBackup(record: restoring, sha256: Self.sha256)
         try observe(record())
         await #expect(throws: OperatorError.self) { try await send(keep, 1) }
         try await send(.writeSnapshot(chunk: SnapshotChunk(Array("ab".utf8)), offset: 0), 2)
@@ -318,7 +327,7 @@ private final class HeldWork: BackupWork {
         try disk.replace(Self.path + "/restore/snapshot-1.db", with: Array("abc".utf8))
         let result = try await send(.readSnapshot(path: "restore/snapshot-1.db", offset: 0), 1)
         #expect(result.sha256 == Self.sha256)
-        let other = WorkOrder.readSnapshot(path: "cluster.json", offset: 0)
+        let other = WorkCommand.readSnapshot(path: "cluster.json", offset: 0)
         await #expect(throws: OperatorError.self) { try await send(other, 2) }
     }
 }

@@ -42,7 +42,7 @@ import Testing
         let cluster = try InitialCluster(parsing: "a=http://a:1", token: "t")
         let id = cluster.members[0].id
         let disk = MemoryDisk()
-        func open(_ first: Startup.First?) throws -> Startup.OpenLog {
+        func open(_ first: Startup.FirstStartMode?) throws -> Startup.OpenLog {
             try Startup.openLog(
                 on: disk,
                 directory: "/data/member/wal",

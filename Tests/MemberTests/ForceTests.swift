@@ -149,7 +149,7 @@ import Testing
         try wal.append(contents.entries, hardState: contents.hardState)
         try wal.sync()
         wal.close()
-        func force(_ peerURLs: [String]) throws -> Startup.Forced {
+        func force(_ peerURLs: [String]) throws -> Startup.ForceResult {
             try Startup.force(
                 lost.open(disk),
                 Keyspace(backend: lost.backend()),
@@ -211,8 +211,8 @@ import Testing
 
 /// A snapshot of what is left, without a member.
 @Suite struct SalvageTests {
-    private func salvage(_ lost: LostMajority, _ backend: MemoryBackend) throws -> Salvage {
-        try Salvage(
+    private func salvage(_ lost: LostMajority, _ backend: MemoryBackend) throws -> SurvivorReplay {
+        try SurvivorReplay(
             StoreDirectories(in: "/data/member", on: lost.disk) { _ throws(BackendError) in
                 backend
             },

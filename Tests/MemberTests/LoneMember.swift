@@ -15,7 +15,7 @@ final class LoneMember {
     private let disk = MemoryDisk()
     private let backend = MemoryBackend()
     private var wal: WAL
-    private let first: Startup.First
+    private let first: Startup.FirstStartMode
     private var configure: (inout MemberConfiguration) -> Void
     /// What a crash would cost: the markers of the log, the batches of the backend.
     var losesMarkers = false
@@ -35,7 +35,7 @@ final class LoneMember {
     private static func open(
         _ disk: MemoryDisk,
         _ backend: MemoryBackend,
-        _ first: Startup.First,
+        _ first: Startup.FirstStartMode,
         _ configure: (inout MemberConfiguration) -> Void
     ) throws -> (Member, WAL) {
         let keyspace = try Keyspace(backend: backend)

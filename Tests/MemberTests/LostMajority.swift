@@ -140,7 +140,7 @@ struct LostMajority {
     }
 
     @discardableResult
-    func force(_ disk: MemoryDisk) throws -> Startup.Forced {
+    func force(_ disk: MemoryDisk) throws -> Startup.ForceResult {
         let forced = try Startup.force(
             open(disk),
             Keyspace(backend: backend()),

@@ -112,7 +112,7 @@ import Testing
         let disk = MemoryDisk()
         for round in 0..<20 {
             let revision = Int64(random.below(Int(owner.keyspace.revision - 1))) + 2
-            let past = PastView(
+            let past = PointInTimeView(
                 of: base,
                 { body throws(BackendError) in
                     for delta in deltas { try body(delta) }
@@ -181,7 +181,7 @@ import Testing
         for _ in 0..<50 { Self.change(owner, &random) }
         try owner.commit()
         let deltas = try Self.deltas(backend.openView(), after: taken + 1, &random)
-        let past = PastView(
+        let past = PointInTimeView(
             of: base,
             { body throws(BackendError) in
                 for delta in deltas { try body(delta) }

@@ -33,7 +33,7 @@ import Testing
 
     private func restore(
         _ file: any DiskFile,
-        _ rewriting: Startup.Rewriting,
+        _ rewriting: Startup.RestoreRewrites,
         on disk: MemoryDisk
     ) throws -> (backend: MemoryBackend, summary: SnapshotSummary) {
         let cluster = try Self.cluster()
@@ -55,7 +55,7 @@ import Testing
     func `a member starts on a snapshot's keys as one of a new cluster`(seed: Seed) throws {
         let disk = MemoryDisk()
         let (file, owner) = try snapshot(seed, on: disk)
-        let (backend, _) = try restore(file, Startup.Rewriting(), on: disk)
+        let (backend, _) = try restore(file, Startup.RestoreRewrites(), on: disk)
         let cluster = try Self.cluster()
 
         let opened = try Startup.open(
@@ -85,7 +85,7 @@ import Testing
     func `a raised revision is above all that clients have seen`(seed: Seed) throws {
         let disk = MemoryDisk()
         let (file, owner) = try snapshot(seed, on: disk)
-        var rewriting = Startup.Rewriting()
+        var rewriting = Startup.RestoreRewrites()
         rewriting.bumpRevision = 1_000
         rewriting.marksCompacted = true
         let (backend, summary) = try restore(file, rewriting, on: disk)
@@ -137,10 +137,13 @@ import Testing
         let expected = before.filter { $0.lease == 0 }
         #expect(expected.count < before.count)
 
-        var rewriting = Startup.Rewriting()
+        var rewriting = Startup.RestoreRewrites()
         (rewriting.bumpRevision, rewriting.revokesLeases) = (1_000, true)
         let (restored, summary) = try restore(file, rewriting, on: disk)
-        let view = try RevokedView(of: try source.openView(), raisedTo: summary.revision + 1_000)
+        let view = try LeasesRevokedView(
+            of: try source.openView(),
+            raisedTo: summary.revision + 1_000
+        )
         let copy = try disk.open("/s/repeated.db", .create)
         _ = try SnapshotFile.write(view, to: copy)
         let repeated = MemoryBackend()
@@ -156,7 +159,7 @@ import Testing
     @Test func `a revision that would overflow is refused`() throws {
         let disk = MemoryDisk()
         let (file, _) = try snapshot(Seed(1), on: disk)
-        var rewriting = Startup.Rewriting()
+        var rewriting = Startup.RestoreRewrites()
         rewriting.bumpRevision = .max
         #expect(throws: StartError.self) { try restore(file, rewriting, on: disk) }
     }

@@ -13,7 +13,7 @@ import Testing
 
     /// What a first start must come to, and how.
     private struct Case {
-        let first: Startup.First
+        let first: Startup.FirstStartMode
         let member: MemberID
         let cluster: ClusterID
         let entries: [Entry]

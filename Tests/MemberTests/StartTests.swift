@@ -23,7 +23,7 @@ import Testing
 
     private func open(
         _ disk: MemoryDisk,
-        _ first: Startup.First?,
+        _ first: Startup.FirstStartMode?,
         applied: UInt64 = 0
     ) throws -> Startup.OpenLog {
         try Startup.openLog(

@@ -40,7 +40,7 @@ import Testing
                 probe.memberID = list.entries.first { $0.clientURLs == [url] }?.id
                 probe.version = version
                 probe.hasUsers = hasUsers
-                return MemberLook(probe: probe)
+                return MemberProbeResult(probe: probe)
             }
         }
         let disk = MemoryDisk()

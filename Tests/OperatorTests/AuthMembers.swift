@@ -70,13 +70,13 @@ final class AuthMembers: Members, PasswordStore {
 
     private static let unused = MemberError(.refused, "unexpected request")
 
-    func look(at urls: [String]) async -> [MemberLook] { [] }
-    func surveyClients(
+    func look(at urls: [String]) async -> [MemberProbeResult] { [] }
+    func queryClientCertificates(
         at urls: [String],
-        reconnect: ClientSurvey.Reconnect
-    ) async -> [ClientSurvey.Report] { urls.map { _ in .unsupported } }
+        reconnect: ClientCertificateReports.Reconnect
+    ) async -> [ClientCertificateReports.Report] { urls.map { _ in .unsupported } }
 
-    func greet(_ urls: [String]) async -> [Probe] { [] }
+    func probeUnmanaged(_ urls: [String]) async -> [Probe] { [] }
     func list(from url: String) async throws(MemberError) -> MemberList { throw Self.unused }
     func addLearner(peerURL: String, through url: String) async throws(MemberError) -> EtcdMemberID
     { throw Self.unused }

@@ -26,8 +26,8 @@ import Testing
             record.place(in: record.members.map(\.slot))
             record.activity = .serving
             for index in record.members.indices {
-                var launch = LaunchRecord(program: "member", sha256: "00", arguments: [])
-                launch.tls = LaunchTLS(trustHash: "h", requiresClientCertificate: true)
+                var launch = MemberLaunchConfig(program: "member", sha256: "00", arguments: [])
+                launch.tls = MemberTLSConfig(trustHash: "h", requiresClientCertificate: true)
                 record.members[index].launch = launch
             }
             seen = DryRun(of: record, at: Timestamp(seconds: 0)).seen

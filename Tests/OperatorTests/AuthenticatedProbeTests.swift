@@ -125,7 +125,7 @@ import Testing
         try await AnsweringMember.with(Self.voter) { healthy in
             try await AnsweringMember.with(Self.leaderless) { isolated in
                 let members = makeMembers(hasCredentials: true)
-                let probes = await members.greet([healthy.url, isolated.url])
+                let probes = await members.probeUnmanaged([healthy.url, isolated.url])
                 await members.close()
                 #expect(probes.map(\.verdict) == [.serving, .noLeader])
                 #expect(probes.map(\.memberID) == ["7", "7"])

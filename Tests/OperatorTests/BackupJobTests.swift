@@ -91,7 +91,7 @@ import Testing
         }
 
         func manifestPath(of backup: Backup) -> String {
-            "\(store)/\(backup.namespace)/\(backup.cluster)/\(backup.lineage)/\(backup.name).json"
+            "\(store)/\(backup.namespace)/\(backup.cluster)/\(backup.timelineName)/\(backup.name).json"
         }
 
         /// What it has written down of the store.
@@ -122,8 +122,8 @@ import Testing
         0xb8, 0x55,
     ]
 
-    private static let scheduled: BackupJob.Order = {
-        var order = BackupJob.Order()
+    private static let scheduled: BackupJob.BackupOptions = {
+        var order = BackupJob.BackupOptions()
         order.cause = .scheduled
         return order
     }()
@@ -180,7 +180,7 @@ import Testing
     private func refusal(of desk: Desk) async throws -> String {
         let job = try desk.job()
         let error = await #expect(throws: OperatorError.self) {
-            try await job.run(BackupJob.Order())
+            try await job.run(BackupJob.BackupOptions())
         }
         #expect(error?.code == .refused)
         #expect(try desk.stored() == [])
@@ -192,7 +192,7 @@ import Testing
         async throws
     {
         try await withMembers(2) { desk in
-            let backup = try await desk.job().run(BackupJob.Order())
+            let backup = try await desk.job().run(BackupJob.BackupOptions())
             #expect(backup.member == "orders-1" && backup.confirmedBy == "orders-0")
             #expect(try desk.stored() == [backup.name])
         }
@@ -203,7 +203,7 @@ import Testing
     {
         // It would be the one.
         try await withMembers(3, suspect: 3) { desk in
-            let backup = try await desk.job().run(BackupJob.Order())
+            let backup = try await desk.job().run(BackupJob.BackupOptions())
             #expect(backup.member == "orders-1" && backup.confirmedBy == "orders-0")
         }
         // One of two is no majority.
@@ -216,7 +216,7 @@ import Testing
     @Test func `rule 19: nothing is taken from a member that has left out writes`() async throws {
         // It would be the one.
         try await withMembers(3, behind: 3) { desk in
-            let backup = try await desk.job().run(BackupJob.Order())
+            let backup = try await desk.job().run(BackupJob.BackupOptions())
             #expect(backup.member == "orders-1")
         }
     }
@@ -242,7 +242,9 @@ import Testing
             let job = try desk.job { [keyFile = desk.keyFile] word in
                 if word == "compressing" { try? Desk.writeKey(2, to: keyFile) }
             }
-            await #expect(throws: OperatorError.self) { try await job.run(BackupJob.Order()) }
+            await #expect(throws: OperatorError.self) {
+                try await job.run(BackupJob.BackupOptions())
+            }
             #expect(try desk.stored() == [])
         }
     }
@@ -256,11 +258,11 @@ import Testing
             let (job, second) = (try desk.job { teller.yield($0) }, try desk.job())
             let first = Task {
                 defer { teller.finish() }
-                return try await job.run(BackupJob.Order())
+                return try await job.run(BackupJob.BackupOptions())
             }
             for await word in words where word == "checking the snapshot of orders-0" { break }
             let error = await #expect(throws: OperatorError.self) {
-                try await second.run(BackupJob.Order())
+                try await second.run(BackupJob.BackupOptions())
             }
             #expect(error?.code == .locked)
             #expect(error?.what.contains("checking the snapshot of orders-0") == true)
@@ -351,12 +353,12 @@ import Testing
             let job = try desk.job { step in
                 if step == "pruning old backups" { try? FileDisk().link(loop, to: loop) }
             }
-            let backup = try await job.run(BackupJob.Order())
+            let backup = try await job.run(BackupJob.BackupOptions())
             #expect(desk.warnings.count == 1)
             #expect(desk.warnings.first?.contains("cannot prune") == true)
             #expect(try desk.complaint().contains(backup.name))
             try FileDisk().remove(loop)
-            _ = try await desk.job().run(BackupJob.Order())
+            _ = try await desk.job().run(BackupJob.BackupOptions())
             #expect(desk.warnings.isEmpty)
         }
     }
@@ -365,11 +367,11 @@ import Testing
         try await withMembers(1) { desk in
             try desk.keepLast(3)
             let job = try desk.job()
-            for _ in 1...3 { _ = try await job.run(BackupJob.Order()) }
+            for _ in 1...3 { _ = try await job.run(BackupJob.BackupOptions()) }
             let newest = try #require(try desk.contents().backups.last)
             // The job has this manifest cached, so listing the store does not reveal the change.
             try FileDisk().replace(desk.manifestPath(of: newest), with: [])
-            _ = try await job.run(BackupJob.Order())
+            _ = try await job.run(BackupJob.BackupOptions())
             #expect(try desk.contents().kept.count == 3)
             #expect(desk.warnings.first?.contains(newest.name) == true)
         }

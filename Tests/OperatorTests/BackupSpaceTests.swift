@@ -49,7 +49,7 @@ import Testing
             let file = try disk.open("/full-1.db", .create)
             try file.write(BackupSpaceTests.snapshot, at: 0)
             let object = try disk.open("/full-1.object", .create)
-            let context = BackupSeries.sealContext(
+            let context = BackupSeries.encryptionContext(
                 of: Sample.name,
                 uid: "u0",
                 incarnation: 1,
@@ -90,7 +90,7 @@ import Testing
                 delta,
                 content: content,
                 after: DeltaObject.none,
-                lineage: "u0-1",
+                timelineName: "u0-1",
                 isSealed: false
             )
             try series.add(part, part.pack(content, .none, of: Sample.name))
@@ -175,7 +175,7 @@ import Testing
             progress.withLock { $0.append(line) }
         }
         let error = await #expect(throws: OperatorError.self) {
-            try await job.run(BackupJob.Order())
+            try await job.run(BackupJob.BackupOptions())
         }
         #expect(error?.code == .state)
         let wasTried = progress.withLock { $0 }.contains { $0.contains("restore-1") }

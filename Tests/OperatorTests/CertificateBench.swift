@@ -20,7 +20,7 @@ final class CertificateBench {
     var record: ClusterRecord
     var now = CertificateBench.start
     /// What each member reports of its clients.
-    var report = ClientSurvey.Report.clients([], uptime: .seconds(3600))
+    var report = ClientCertificateReports.Report.clients([], uptime: .seconds(3600))
     private var manager: CertificateManager
 
     init(
@@ -55,7 +55,7 @@ final class CertificateBench {
     @discardableResult
     func reconcile() async throws -> CertificateObservation {
         let reports = Dictionary(uniqueKeysWithValues: record.members.map { ($0.name, report) })
-        let survey = ClientSurvey(takenAt: Timestamp(seconds: now), reports: reports)
+        let survey = ClientCertificateReports(takenAt: Timestamp(seconds: now), reports: reports)
         let observed = await manager.reconcile(record, clients: survey, at: survey.takenAt)
         return try #require(observed)
     }
@@ -65,8 +65,8 @@ final class CertificateBench {
     func roll() async throws -> CertificateObservation {
         let observed = try await reconcile()
         let hash = try #require(observed.trustHash)
-        var launch = LaunchRecord(program: "etcd", sha256: "0", arguments: [])
-        launch.tls = LaunchTLS(trustHash: hash)
+        var launch = MemberLaunchConfig(program: "etcd", sha256: "0", arguments: [])
+        launch.tls = MemberTLSConfig(trustHash: hash)
         for index in record.members.indices { record.members[index].launch = launch }
         return try await reconcile()
     }

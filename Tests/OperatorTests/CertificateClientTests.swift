@@ -96,7 +96,7 @@ import Testing
 
     @Test(arguments: ["restart", "force", "expiry"])
     func `stage 2 waits for a client of the old CA`(until end: String) async throws {
-        var use = ClientSurvey.Use()
+        var use = ClientCertificateReports.Use()
         (use.name, use.authority) = ("proxy", try Certificate(pem: firstCA).keyID)
         bench.report = .clients([use], uptime: .seconds(3600))
         bench.pass(days: 3_600)

@@ -16,7 +16,7 @@ struct CopyingTools: RecoveryTools {
         !binary.hasSuffix("older")
     }
 
-    func salvage(_ copy: SurvivorCopy) async throws(OperatorError) -> Recovery.Salvaged {
+    func salvage(_ copy: SurvivorCopy) async throws(OperatorError) -> Recovery.SourceSnapshot {
         #expect(copy.etcd == nil)
         do throws(DiskError) {
             let bytes = try disk.read(copy.data + "/content", maxSize: 1 << 20)
@@ -24,7 +24,7 @@ struct CopyingTools: RecoveryTools {
         } catch {
             throw OperatorError(.process, error.description)
         }
-        return Recovery.Salvaged(
+        return Recovery.SourceSnapshot(
             snapshot: copy.folder + "/salvaged.db",
             hasHash: true,
             revision: 7,
@@ -32,7 +32,7 @@ struct CopyingTools: RecoveryTools {
         )
     }
 
-    func restore(_ member: FirstMember) async throws(OperatorError) {
+    func restore(_ member: SeedParameters) async throws(OperatorError) {
         throw OperatorError(.process, "nothing is restored here")
     }
 }

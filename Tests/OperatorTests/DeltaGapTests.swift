@@ -46,7 +46,7 @@ import Testing
             let file = try disk.open("/\(name).db", .create)
             try file.write([UInt8](repeating: 7, count: 512), at: 0)
             let object = try disk.open("/\(name).object", .create)
-            let context = BackupSeries.sealContext(
+            let context = BackupSeries.encryptionContext(
                 of: Sample.name,
                 uid: "u0",
                 incarnation: 1,
@@ -83,7 +83,7 @@ import Testing
                     delta,
                     content: content,
                     after: previous,
-                    lineage: "u0-1",
+                    timelineName: "u0-1",
                     isSealed: false
                 )
                 try series.add(segment, segment.pack(content, .none, of: Sample.name))

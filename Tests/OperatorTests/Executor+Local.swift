@@ -15,7 +15,7 @@ extension Executor {
         root: String = "/state",
         runtime: any ProcessHost,
         members: any Members = SilentMembers(),
-        programs: any ProgramStore = FakePrograms(),
+        programs: any BinaryStore = FakePrograms(),
         tools: any RecoveryTools = NoTools(),
         passwords: (any Passwords)? = nil,
         ports: Ports = Ports(records: []) { _, _ in .free },

@@ -18,7 +18,7 @@ import Testing
             source: "a.yaml"
         )
         if replacing {
-            record.members[0].departure = Departure(.dataLost, "", at: Timestamp(seconds: 0))
+            record.members[0].departure = MemberRemoval(.dataLost, "", at: Timestamp(seconds: 0))
         }
         return record
     }
@@ -105,7 +105,7 @@ import Testing
         for name in names { #expect(observe(fleet, name.name).replacing == 0) }
         let step = Step.markForRemoval(
             member: "x",
-            Departure(.dataLost, "", at: Timestamp(seconds: 0))
+            MemberRemoval(.dataLost, "", at: Timestamp(seconds: 0))
         )
         #expect(names.map { fleet.acquirePermit(for: step, of: $0) == nil } == [true, true, false])
         let awaited = "member replacement in 2 other clusters to finish"
@@ -115,14 +115,14 @@ import Testing
         // That there shall be fewer members is no repair.
         let fewer = Step.markForRemoval(
             member: "x",
-            Departure(.scaledDown, "", at: Timestamp(seconds: 0))
+            MemberRemoval(.scaledDown, "", at: Timestamp(seconds: 0))
         )
         #expect(fleet.acquirePermit(for: fewer, of: ClusterName(name: "d")) == nil)
     }
 
     @Test func `clusters that share no machine never wait for each other`() {
         let fleet = Controller.Fleet(sharesMachine: false)
-        let removal = Departure(.dataLost, "", at: Timestamp(seconds: 0))
+        let removal = MemberRemoval(.dataLost, "", at: Timestamp(seconds: 0))
         for name in ["a", "b", "c"] {
             #expect(observe(fleet, name, replacing: true).replacing == 0)
             let cluster = ClusterName(name: name)

@@ -212,7 +212,7 @@ struct LocalOperatorTests {
     /// The request blocks its thread, which the operator in this process may need.
     private func rejectedFiles(reportedIn state: StateDirectory) async -> [String] {
         let files = Mutex<[String]>([])
-        await OwnThread.run {
+        await BlockingTaskExecutor.run {
             guard case .report(let report) = state.requestReport() else { return }
             files.withLock { $0 = report.rejections.map(\.file) }
         }

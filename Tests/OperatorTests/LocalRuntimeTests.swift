@@ -263,10 +263,10 @@ import Testing
         let runtime = try stage.runtime()
         let data = (0..<4).map { "\(stage.data.dropLast(4))\($0)/data" }
         let done = Flag()
-        try await withThrowingTaskGroup(of: [EndedProcess].self) { group in
+        try await withThrowingTaskGroup(of: [ExitedProcess].self) { group in
             for data in data {
                 group.addTask {
-                    var ends: [EndedProcess] = []
+                    var ends: [ExitedProcess] = []
                     for _ in 0..<8 {
                         _ = try runtime.start(
                             stage.program,
@@ -289,7 +289,7 @@ import Testing
                     return []
                 }
             }
-            var ends: [EndedProcess] = []
+            var ends: [ExitedProcess] = []
             for _ in data { ends += try await group.next() ?? [] }
             done.set()
             try await group.waitForAll()

@@ -81,9 +81,9 @@ import Testing
         try log(5, after: 1, 10, at: 110)
         store.backup("a-1", 10, at: 200) { $0.authRevision = 5 }
         let now = Timestamp(seconds: 5000)
-        var order = StandbyOrder(staged: StandbyPoint(base), stagedAt: now, asked: now)
-        func course() -> StandbyCourse? {
-            StandbyCourse(order, named: nil, in: store.contents, saved: 0, waits: false)
+        var order = StandbyFetchRequest(staged: StandbyPoint(base), stagedAt: now, asked: now)
+        func course() -> StandbySyncPlan? {
+            StandbySyncPlan(order, named: nil, in: store.contents, saved: 0, waits: false)
         }
         #expect(course()?.users?.authRevision == 5 && course()?.base == nil)
         order.needsUsersInSnapshot = true

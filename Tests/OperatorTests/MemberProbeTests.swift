@@ -13,8 +13,8 @@ import Testing
     private func look(
         as user: EtcdUser? = nil,
         _ change: (inout AnsweringMember.Answers) -> Void
-    ) async throws -> MemberLook {
-        var look: MemberLook?
+    ) async throws -> MemberProbeResult {
+        var look: MemberProbeResult?
         try await AnsweringMember.with(change) { member in
             let access = ClusterAccess(user: { user })
             let members = EtcdMembers(

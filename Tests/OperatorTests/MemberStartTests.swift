@@ -13,7 +13,7 @@ import Testing
 /// What the executor checks before it restarts a member: its binary and its WAL.
 @Suite struct MemberStartTests {
     /// A machine with one installed binary. Pinned copies of any other are lost.
-    private struct Installed: ProgramStore {
+    private struct Installed: BinaryStore {
         let release: String
         var embeddedPath: String { "/bin/member" }
 
@@ -171,7 +171,7 @@ import Testing
         try await stopped.start(installed: "3.5.30")
         let record = try #require(stopped.record)
         #expect(record.rollout?.sha256 == "3.5.30")
-        #expect(!record.isLaunchedOtherwise(record.members[0]))
+        #expect(!record.hasOutdatedConfig(record.members[0]))
     }
 
     @Test func `etcd is not started on a WAL with a damaged frame length`() async throws {

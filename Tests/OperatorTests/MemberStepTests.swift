@@ -94,7 +94,7 @@ import Testing
         for ordinal in 3..<12 {
             try await desk.run(.allocateMember)
             slots.append(try #require(desk.known.member("orders-\(ordinal)")).slot.number)
-            let departure = Departure(.unhealthy, "", at: Timestamp(seconds: 0))
+            let departure = MemberRemoval(.unhealthy, "", at: Timestamp(seconds: 0))
             try await desk.run(.markForRemoval(member: "orders-\(ordinal)", departure))
             try await desk.run(.trash(member: "orders-\(ordinal)"))
         }
@@ -174,7 +174,7 @@ import Testing
 
     @Test func `a learner that was to leave goes on as a learner`() async throws {
         let desk = try Desk(joining: "f3")
-        let departure = Departure(.scaledDown, "", at: Timestamp(seconds: 0))
+        let departure = MemberRemoval(.scaledDown, "", at: Timestamp(seconds: 0))
         try await desk.run(.markForRemoval(member: "orders-3", departure))
         try await desk.run(.cancelRemoval(member: "orders-3"))
         #expect(try desk.directory.record()?.member("orders-3")?.departure == nil)
@@ -183,7 +183,7 @@ import Testing
 
     @Test func `that a member is off the list is on disk when the step is done`() async throws {
         let desk = try Desk()
-        let departure = Departure(.scaledDown, "", at: Timestamp(seconds: 0))
+        let departure = MemberRemoval(.scaledDown, "", at: Timestamp(seconds: 0))
         try await desk.run(.markForRemoval(member: "orders-2", departure))
         try await desk.run(.remove(id: desk.id(2)))
         #expect(try desk.directory.record()?.member("orders-2")?.departure?.unlistedAt != nil)

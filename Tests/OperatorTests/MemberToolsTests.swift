@@ -11,7 +11,7 @@ import Testing
 /// Tools are processes: what is made of how they end and of what they say.
 @Suite(.timeLimit(.minutes(1))) struct MemberToolsTests {
     /// A script in the place of `etcd-member`.
-    private struct ScriptProgram: ProgramStore {
+    private struct ScriptProgram: BinaryStore {
         let embeddedPath: String
 
         func version(of source: String) async throws(OperatorError) -> EtcdVersion {

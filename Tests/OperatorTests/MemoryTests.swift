@@ -127,7 +127,7 @@ import Testing
     @Test func `another way to start a member is tried at once, unless it has failed before`() {
         var memory = MemberHistory()
         func streak(afterStartWith flag: String) -> Int {
-            memory.recordLaunch(LaunchRecord(program: "etcd", sha256: "", arguments: [flag]))
+            memory.recordLaunch(MemberLaunchConfig(program: "etcd", sha256: "", arguments: [flag]))
             memory.recordExit(exited(.signal(9), at: .seconds(1)))
             return told(memory).exits.streak
         }

@@ -88,7 +88,7 @@ import Testing
         try await stage.bringUp()
         let usual = stage.members.look
         stage.members.change { state in
-            state.look = { _, _ in MemberLook(probe: Probe(.unreachable)) }
+            state.look = { _, _ in MemberProbeResult(probe: Probe(.unreachable)) }
         }
         await stage.pass()
         #expect(try stage.events().warnings == ["NotServing"])

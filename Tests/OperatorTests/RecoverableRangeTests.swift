@@ -105,7 +105,7 @@ import Testing
                 delta,
                 content: content,
                 after: segments.last?.hash ?? DeltaObject.none,
-                lineage: "u0-1",
+                timelineName: "u0-1",
                 isSealed: false
             )
             try stores.copies[0].add(segment, segment.pack(content, .none, of: Sample.name))
@@ -218,7 +218,7 @@ import Testing
         try stores.check()
         var wanted = ClusterSpec.Restore()
         (wanted.id, wanted.backup) = ("undo", "full-20")
-        let order = RewindOrder(user: "shop", restore: wanted, spans: [])
+        let order = RewindJobRequest(user: "shop", restore: wanted, spans: [])
         for isReachable in [false, true] {
             try stores.setReachable(0, isReachable)
             let job = RewindJob(of: stores.cluster, order, memberBinary: nil)

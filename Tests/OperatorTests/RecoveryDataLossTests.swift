@@ -17,13 +17,13 @@ import Testing
         let failure = Mutex<OperatorError?>(nil)
         let firstRevision = Mutex<Int64>(0)
 
-        func salvage(_ copy: SurvivorCopy) async throws(OperatorError) -> Recovery.Salvaged {
+        func salvage(_ copy: SurvivorCopy) async throws(OperatorError) -> Recovery.SourceSnapshot {
             if let error = failure.withLock({ $0 }) { throw error }
             let snapshot = copy.folder + "/salvaged.db"
-            return Recovery.Salvaged(snapshot: snapshot, hasHash: true, revision: 5, bump: 0)
+            return Recovery.SourceSnapshot(snapshot: snapshot, hasHash: true, revision: 5, bump: 0)
         }
 
-        func restore(_ member: FirstMember) async throws(OperatorError) {
+        func restore(_ member: SeedParameters) async throws(OperatorError) {
             if let error = failure.withLock({ $0 }) { throw error }
             firstRevision.withLock { $0 = member.salvaged.revision + member.salvaged.bump }
         }
@@ -43,7 +43,7 @@ import Testing
             for index in record.members.indices {
                 record.members[index].launched = true
                 record.members[index].hasLog = true
-                record.members[index].launch = LaunchRecord(
+                record.members[index].launch = MemberLaunchConfig(
                     program: "member-00/member",
                     sha256: "00",
                     arguments: []

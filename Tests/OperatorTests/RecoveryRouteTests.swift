@@ -20,7 +20,7 @@ import Testing
         var (store, origin) = recovered(at: 20, matches: true)
         #expect(store.contents.choice(.cluster("a")).timeline?.id == origin.timeline)
         #expect(store.contents.route(from: origin).legs.map(\.revision) == [1025])
-        #expect(store.contents.strandedWrites(after: Histories.id("a-1")) == nil)
+        #expect(store.contents.unrestorableWrites(after: Histories.id("a-1")) == nil)
         origin = store.begin("a-3", .restore, at: 400, from: ("a-2", 1023))
         #expect(store.contents.route(from: origin).legs.map(\.revision) == [1023])
     }
@@ -30,7 +30,7 @@ import Testing
         for (store, origin) in cases {
             let old = Histories.id("a-1")
             #expect(store.contents.choice(.cluster("a")).timeline?.id == old)
-            let text = store.contents.strandedWrites(after: old) ?? ""
+            let text = store.contents.unrestorableWrites(after: old) ?? ""
             #expect(text.contains("to \(origin.firstRevision + 5) of timeline a-2 cannot be used"))
             #expect(store.contents.originsInUse == [origin])
         }

@@ -20,21 +20,21 @@ import Testing
     /// Tools that say what the test wants, and remember what they were given.
     private final class ScriptedTools: RecoveryTools {
         let failure = Mutex<OperatorError?>(nil)
-        let restored = Mutex<[FirstMember]>([])
+        let restored = Mutex<[SeedParameters]>([])
         let disk: MemoryDisk
 
         init(_ disk: MemoryDisk) {
             self.disk = disk
         }
 
-        func salvage(_ copy: SurvivorCopy) async throws(OperatorError) -> Recovery.Salvaged {
+        func salvage(_ copy: SurvivorCopy) async throws(OperatorError) -> Recovery.SourceSnapshot {
             if let error = failure.withLock({ $0 }) { throw error }
             let snapshot = copy.folder + "/salvaged.db"
             write(snapshot)
-            return Recovery.Salvaged(snapshot: snapshot, hasHash: true, revision: 5, bump: 0)
+            return Recovery.SourceSnapshot(snapshot: snapshot, hasHash: true, revision: 5, bump: 0)
         }
 
-        func restore(_ member: FirstMember) async throws(OperatorError) {
+        func restore(_ member: SeedParameters) async throws(OperatorError) {
             restored.withLock { $0.append(member) }
             write(member.data + "/member/wal/0000000000000000-0000000000000000.wal")
             if let error = failure.withLock({ $0 }) { throw error }
@@ -70,7 +70,7 @@ import Testing
             for index in record.members.indices {
                 record.members[index].launched = true
                 record.members[index].hasLog = true
-                record.members[index].launch = LaunchRecord(
+                record.members[index].launch = MemberLaunchConfig(
                     program: "member-00/member",
                     sha256: "00",
                     arguments: []
@@ -194,7 +194,7 @@ import Testing
     }
 
     @Test func `the journal says when the survivor's data is suspect`() async throws {
-        let departure = Departure(.dataDiffers, "", at: Timestamp(seconds: 0))
+        let departure = MemberRemoval(.dataDiffers, "", at: Timestamp(seconds: 0))
         let alone = try Desk(logs: [(2, 9)])
         alone.record?.update("orders-0") { $0.departure = departure }
         let outcome = try await alone.run(.rebuild(.chooseSurvivor(member: "orders-0")))
@@ -249,7 +249,7 @@ import Testing
     private func deferredRestore() async throws -> Desk {
         let desk = try Desk()
         desk.record?.recovery?.restore = restoreA
-        desk.record?.recovery?.deferred = DeferredSalvage(revision: 5, appliedIndex: 4)
+        desk.record?.recovery?.deferred = DeferredSafetyBackup(revision: 5, appliedIndex: 4)
         try await desk.run(chooseNewest)
         return desk
     }
@@ -286,7 +286,7 @@ import Testing
     @Test func `rule 3: a salvage that was deferred unread chooses the newest WAL`() async throws {
         let desk = try Desk()
         desk.record?.recovery?.restore = restoreA
-        desk.record?.recovery?.deferred = DeferredSalvage(revision: 5, appliedIndex: 4)
+        desk.record?.recovery?.deferred = DeferredSafetyBackup(revision: 5, appliedIndex: 4)
         for step in [Step.rebuild(.deferSalvage), .rebuild(.buildSeed), .rebuild(.retireOld)] {
             try await desk.run(step)
         }
@@ -313,7 +313,7 @@ import Testing
         }
         let revision: Int64 = change == "revision" ? 200_000_000 : 5
         recovery.restore = restoreA
-        recovery.deferred = DeferredSalvage(revision: revision, appliedIndex: 4)
+        recovery.deferred = DeferredSafetyBackup(revision: revision, appliedIndex: 4)
         desk.record?.recovery = recovery
         if change == "authentication" { desk.record?.accepted.spec.auth.enabled = false }
         if change == "data" { try desk.disk.removeAll(desk.directory.member("orders-4").data) }

@@ -59,10 +59,10 @@ import Testing
             place: String = "m1 9 9 /state/clusters/default/orders"
         ) throws {
             let series = try series
-            let lineage = "\(uid)-1"
+            let timelineName = "\(uid)-1"
             let fence = try Fence.pass(
                 nil,
-                lineage: lineage,
+                timelineName: timelineName,
                 place: place,
                 try series.contents(),
                 series
@@ -70,7 +70,7 @@ import Testing
             let file = try disk.open("/\(name).db", .create)
             try file.write(Self.snapshot, at: 0)
             let object = try disk.open("/\(name).object", .create)
-            let context = BackupSeries.sealContext(
+            let context = BackupSeries.encryptionContext(
                 of: Sample.name,
                 uid: uid,
                 incarnation: 1,
@@ -112,7 +112,7 @@ import Testing
                 delta,
                 content: content,
                 after: DeltaObject.none,
-                lineage: "u0-1",
+                timelineName: "u0-1",
                 isSealed: false
             )
             return (part, part.pack(content, .none, of: Sample.name))
@@ -316,7 +316,7 @@ import Testing
     ) async throws {
         let result = try await restore(DatabaseTraits(isAuthEnabled: true)) { record in
             record.accepted.spec.auth.enabled = true
-            record.members[0].launch = LaunchRecord(
+            record.members[0].launch = MemberLaunchConfig(
                 program: program,
                 sha256: "00",
                 arguments: ["--compatibility=3.5"]
@@ -332,7 +332,7 @@ import Testing
     ) async throws {
         let result = try await restore(DatabaseTraits(isAuthEnabled: true)) { record in
             record.accepted.spec.auth.credentialsFile = "/operator.user"
-            record.members[0].launch = LaunchRecord(
+            record.members[0].launch = MemberLaunchConfig(
                 program: program,
                 sha256: "00",
                 arguments: ["--compatibility=3.5"]
@@ -350,7 +350,7 @@ import Testing
         #expect(switched == "backup full-1")
         let switching = try await restore(secured) { record in
             record.accepted.spec.engine = etcd
-            record.members[0].launch = LaunchRecord(
+            record.members[0].launch = MemberLaunchConfig(
                 program: "member-00/member",
                 sha256: "00",
                 arguments: ["--compatibility=3.5"]
@@ -436,7 +436,7 @@ import Testing
             $0.file = "/other.db"
         }
         #expect(source == "/other.db")
-        var past = Inheritance(uids: ["u0"], restores: ["back"], revision: 7)
+        var past = InheritedMetadata(uids: ["u0"], restores: ["back"], revision: 7)
         past.replaces = [TimelineID(uid: "u0", incarnation: 1)]
         past.replacedAt = past.replaces?.map { TimelineEnd($0, revision: 7) }
         #expect(try desk.prepared().past == past)

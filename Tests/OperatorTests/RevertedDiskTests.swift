@@ -63,7 +63,7 @@ import Testing
                 delta,
                 content: content,
                 after: DeltaObject.none,
-                lineage: "u0-1",
+                timelineName: "u0-1",
                 isSealed: false
             )
             return (part, part.pack(content, .none, of: Sample.name))

@@ -17,8 +17,8 @@ final class ScriptedMembers: Members {
         /// What members have come to when they have applied everything.
         var revisions: [String: Int64] = [:]
         /// What looking at a URL gives.
-        var look: @Sendable (String, MemberList) -> MemberLook = { _, _ in
-            MemberLook(probe: Probe(.unknown))
+        var look: @Sendable (String, MemberList) -> MemberProbeResult = { _, _ in
+            MemberProbeResult(probe: Probe(.unknown))
         }
         var asked: [String] = []
     }
@@ -31,7 +31,7 @@ final class ScriptedMembers: Members {
 
     var asked: [String] { state.withLock { $0.asked } }
     var list: MemberList { state.withLock { $0.list } }
-    var look: @Sendable (String, MemberList) -> MemberLook { state.withLock { $0.look } }
+    var look: @Sendable (String, MemberList) -> MemberProbeResult { state.withLock { $0.look } }
 
     func change(_ body: (inout State) -> Void) {
         state.withLock { body(&$0) }
@@ -59,17 +59,17 @@ final class ScriptedMembers: Members {
         if let failure { throw failure }
     }
 
-    func look(at urls: [String]) async -> [MemberLook] {
+    func look(at urls: [String]) async -> [MemberProbeResult] {
         let (list, look) = state.withLock { ($0.list, $0.look) }
         return urls.map { look($0, list) }
     }
 
-    func surveyClients(
+    func queryClientCertificates(
         at urls: [String],
-        reconnect: ClientSurvey.Reconnect
-    ) async -> [ClientSurvey.Report] { urls.map { _ in .unsupported } }
+        reconnect: ClientCertificateReports.Reconnect
+    ) async -> [ClientCertificateReports.Report] { urls.map { _ in .unsupported } }
 
-    func greet(_ urls: [String]) async -> [Probe] { await look(at: urls).map(\.probe) }
+    func probeUnmanaged(_ urls: [String]) async -> [Probe] { await look(at: urls).map(\.probe) }
 
     func list(from url: String) async throws(MemberError) -> MemberList {
         let answer = state.withLock { $0.lists[url] ?? $0.list }

@@ -149,7 +149,7 @@ import Testing
         let away = stores.copies[0]
         var writer = stores.fence
         for place in ["second", "third"] {
-            writer = Fence.shared(writer, lineage: "u0-1", place: place, .init())
+            writer = Fence.shared(writer, timelineName: "u0-1", place: place, .init())
         }
         #expect(writer.epoch == 3)
         #expect(throws: StoreError.self) { _ = try away.admitsAsOneOfTwo(writer) }
@@ -279,7 +279,7 @@ private struct FaultyStore: ObjectStore {
         try real.store(file, as: name, progress: progress)
     }
 
-    func create(_ name: String, _ bytes: [UInt8]) throws(StoreError) -> Creation {
+    func create(_ name: String, _ bytes: [UInt8]) throws(StoreError) -> CreateResult {
         let creation = try real.create(name, bytes)
         return ignoresConditions ? .made : creation
     }

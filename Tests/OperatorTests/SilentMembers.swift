@@ -7,16 +7,17 @@ import Planning
 struct SilentMembers: Members {
     private static let silence = MemberError(.unclear, "connection refused")
 
-    func look(at urls: [String]) async -> [MemberLook] {
-        urls.map { _ in MemberLook(probe: Probe(.unreachable, message: "connection refused")) }
+    func look(at urls: [String]) async -> [MemberProbeResult] {
+        urls.map { _ in MemberProbeResult(probe: Probe(.unreachable, message: "connection refused"))
+        }
     }
 
-    func surveyClients(
+    func queryClientCertificates(
         at urls: [String],
-        reconnect: ClientSurvey.Reconnect
-    ) async -> [ClientSurvey.Report] { urls.map { _ in .unsupported } }
+        reconnect: ClientCertificateReports.Reconnect
+    ) async -> [ClientCertificateReports.Report] { urls.map { _ in .unsupported } }
 
-    func greet(_ urls: [String]) async -> [Probe] { await look(at: urls).map(\.probe) }
+    func probeUnmanaged(_ urls: [String]) async -> [Probe] { await look(at: urls).map(\.probe) }
 
     func list(from url: String) async throws(MemberError) -> MemberList { throw Self.silence }
 
@@ -66,11 +67,11 @@ struct SilentMembers: Members {
 
 /// No tools: nothing is lost here.
 struct NoTools: RecoveryTools {
-    func salvage(_ copy: SurvivorCopy) async throws(OperatorError) -> Recovery.Salvaged {
+    func salvage(_ copy: SurvivorCopy) async throws(OperatorError) -> Recovery.SourceSnapshot {
         throw OperatorError(.process, "there are no tools")
     }
 
-    func restore(_ member: FirstMember) async throws(OperatorError) {
+    func restore(_ member: SeedParameters) async throws(OperatorError) {
         throw OperatorError(.process, "there are no tools")
     }
 }

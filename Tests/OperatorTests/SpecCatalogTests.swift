@@ -41,7 +41,7 @@ import Testing
             in folder: UInt64 = 1,
             unreadable: [String: String] = [:]
         ) {
-            let readings = files.mapValues { SpecCatalog.Reading.content($0, age: age) }
+            let readings = files.mapValues { SpecCatalog.FileReadResult.content($0, age: age) }
             let folders = ["/s": FileIdentity(device: 1, inode: folder)]
             catalog.look(
                 readings,

@@ -28,7 +28,7 @@ import Testing
         after earlier: SpecCatalog = SpecCatalog()
     ) -> SpecCatalog {
         let readings = files.mapValues {
-            SpecCatalog.Reading.content(Array($0.utf8), age: .seconds(9))
+            SpecCatalog.FileReadResult.content(Array($0.utf8), age: .seconds(9))
         }
         var catalog = earlier
         let folders = ["/s": FileIdentity(device: 1, inode: 1)]

@@ -25,7 +25,7 @@ import Testing
         after earlier: SpecCatalog = SpecCatalog()
     ) throws -> SpecCatalog {
         try disk.createDirectory("/s")
-        var readings: [String: SpecCatalog.Reading] = [:]
+        var readings: [String: SpecCatalog.FileReadResult] = [:]
         for (path, text) in files {
             try disk.replace(path, with: Array(text.utf8))
             readings[path] = .content(Array(text.utf8), age: .seconds(9))

@@ -11,15 +11,15 @@ import Testing
         named: String? = nil,
         isFinal: Bool = false,
         _ change: (inout Histories) -> Void
-    ) throws -> StandbyCourse {
+    ) throws -> StandbySyncPlan {
         var store = Histories()
         let base = store.backup("a-1", 10, at: 100)
         change(&store)
         let now = Timestamp(seconds: 5000)
-        var order = StandbyOrder(staged: StandbyPoint(base), stagedAt: now, asked: now)
+        var order = StandbyFetchRequest(staged: StandbyPoint(base), stagedAt: now, asked: now)
         order.isFinal = isFinal
         return try #require(
-            StandbyCourse(order, named: named, in: store.contents, saved: 0, waits: !isFinal)
+            StandbySyncPlan(order, named: named, in: store.contents, saved: 0, waits: !isFinal)
         )
     }
 

@@ -24,7 +24,7 @@ import Testing
             }
         }
 
-        func create(_ name: String, _ bytes: [UInt8]) -> Creation {
+        func create(_ name: String, _ bytes: [UInt8]) -> CreateResult {
             guard objects[name] == nil else { return .refused }
             objects[name] = bytes
             return .made
@@ -50,7 +50,7 @@ import Testing
         var seconds: Int64 = 100_000
         var skew: Int64 = 0
         var state: SourceState?
-        var course: StandbyCourse?
+        var course: StandbySyncPlan?
         private var last: StandbyPoll?
         private var numbers: [Int: Int] = [:]
 
@@ -104,7 +104,7 @@ import Testing
             for _ in 0..<duration / 5 {
                 seconds += 5
                 let now = Timestamp(seconds: seconds + skew)
-                var order = StandbyOrder(staged: point, stagedAt: now, asked: now)
+                var order = StandbyFetchRequest(staged: point, stagedAt: now, asked: now)
                 order.uptime = seconds * 1000
                 var poll = StandbyPoll(after: last, for: order, in: series, generation: 1)
                 try poll.readHeartbeats(for: order, in: series)

@@ -16,7 +16,7 @@ import Testing
         #expect(stage.worker.unsavedStatus == nil)
         stage.disk.setCapacity(0)
         stage.members.change { state in
-            state.look = { _, _ in MemberLook(probe: Probe(.unreachable)) }
+            state.look = { _, _ in MemberProbeResult(probe: Probe(.unreachable)) }
         }
         await stage.pass(2)
         let stored = try #require(try stage.cluster.resource())

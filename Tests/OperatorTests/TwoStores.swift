@@ -46,7 +46,7 @@ final class TwoStores {
         (self.paths, self.copies) = (paths, copies)
         state = try StateDirectory(creating: "/state", on: disk)
         cluster = state.cluster(Sample.name)
-        fence = try Fence.pass(nil, lineage: "u0-1", place: "here", .init(), copies[0])
+        fence = try Fence.pass(nil, timelineName: "u0-1", place: "here", .init(), copies[0])
         record.uid = "u0"
         record.accepted.spec.backup.store.folder = paths[0]
         record.accepted.spec.backup.secondary.store.folder = paths[1]
@@ -116,7 +116,7 @@ final class TwoStores {
             delta,
             content: content,
             after: previous,
-            lineage: "u0-1",
+            timelineName: "u0-1",
             isSealed: false
         )
         let packed = segment.pack(content, .none, of: Sample.name)

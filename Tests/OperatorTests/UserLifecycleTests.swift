@@ -176,7 +176,7 @@ import Testing
         #expect(early["password"] != nil && early["ca.crt"] != nil && early["tls.key"] == nil)
         #expect(early["endpoints"]?.hasPrefix("https://") == true)
 
-        let next = try restart(first) { $0.inheritance = Inheritance(users: ["shop"]) }
+        let next = try restart(first) { $0.inheritance = InheritedMetadata(users: ["shop"]) }
         next.setClock(by: CertificateBench.start + 60)
         next.declare(spec, users: users)
         await next.pass(3)

@@ -81,12 +81,12 @@ final class WorkerStage: Sendable {
         at url: String,
         _ list: MemberList,
         _ record: ClusterRecord?
-    ) -> MemberLook {
+    ) -> MemberProbeResult {
         guard let record,
             let member = record.members.first(where: {
                 $0.slot.clientURL == url
             })
-        else { return MemberLook(probe: Probe(.unreachable)) }
+        else { return MemberProbeResult(probe: Probe(.unreachable)) }
         var probe = Probe(.serving)
         probe.clusterID = record.clusterID
         probe.memberID = member.id
@@ -96,7 +96,7 @@ final class WorkerStage: Sendable {
         probe.isLearner = !member.isVoter
         var known = list
         if list.entries.isEmpty { known = WorkerStage.list(of: record) }
-        return MemberLook(probe: probe, list: member.isVoter ? known : nil)
+        return MemberProbeResult(probe: probe, list: member.isVoter ? known : nil)
     }
 
     private static func list(of record: ClusterRecord) -> MemberList {

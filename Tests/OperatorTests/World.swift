@@ -107,7 +107,7 @@ final class FakeMembers: ProcessHost {
         var withLog: Set<String>
         var violations: [String] = []
         var commands: [[String]] = []
-        var ended: [String: [EndedProcess]] = [:]
+        var ended: [String: [ExitedProcess]] = [:]
     }
 
     private let disk: MemoryDisk
@@ -171,7 +171,7 @@ final class FakeMembers: ProcessHost {
 
     func adopt(ifOlderThan age: Duration) throws(OperatorError) -> Int { 0 }
 
-    func takeEnded(_ data: String) -> [EndedProcess] {
+    func takeEnded(_ data: String) -> [ExitedProcess] {
         state.withLock { $0.ended.removeValue(forKey: data) ?? [] }
     }
 
@@ -179,7 +179,7 @@ final class FakeMembers: ProcessHost {
 
     /// The process ends by itself, and its parent sees it.
     func end(_ data: String, _ status: ExitStatus) {
-        let end = EndedProcess(
+        let end = ExitedProcess(
             status: status,
             at: .zero,
             ranFor: .seconds(1),
@@ -199,7 +199,7 @@ final class FakeMembers: ProcessHost {
 }
 
 /// Programs that need not exist.
-struct FakePrograms: ProgramStore {
+struct FakePrograms: BinaryStore {
     var embeddedPath: String { "/bin/member" }
 
     func version(of source: String) async throws(OperatorError) -> EtcdVersion {

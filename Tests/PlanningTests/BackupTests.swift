@@ -88,8 +88,8 @@ import Testing
         seen.spec.backup.continuous.isEnabled = true
         seen.backups?.looked = Timestamp(seconds: Orders.now.wall.seconds - 1)
         #expect(seen.view.isStoreCheckDue && !seen.view.isDeltaLogDue)
-        let lineage = seen.known.lineage
-        seen.backups?.claimed = lineage
+        let timelineName = seen.known.timelineName
+        seen.backups?.claimed = timelineName
         #expect(!seen.view.isStoreCheckDue && seen.view.isDeltaLogDue)
         #expect(Self.health(seen) == "Unknown NoBackup")
     }
@@ -296,8 +296,8 @@ import Testing
         var record = Orders.record(.bootstrapped)
         record.restores = [restore]
         let week = Duration.seconds(7 * 86_400)
-        #expect(record.backupToGoBackTo(at: Orders.now.wall) == "full-1")
-        #expect(record.backupToGoBackTo(at: Orders.now.wall.advanced(by: week)) == nil)
+        #expect(record.lastRestoredBackup(at: Orders.now.wall) == "full-1")
+        #expect(record.lastRestoredBackup(at: Orders.now.wall.advanced(by: week)) == nil)
     }
 
     @Test func `what can be gone back to begins with a backup and ends with what is saved`() {

@@ -20,11 +20,11 @@ import Testing
     /// - Parameter ages: The hours since its last and its first connection.
     private func use(
         _ authority: String,
-        _ state: ClientSurvey.Use.State = .connected,
+        _ state: ClientCertificateReports.Use.State = .connected,
         ages: ClosedRange<Int> = 1...1,
         valid: ClosedRange<Int> = -8_000...700
-    ) -> ClientSurvey.Use {
-        var use = ClientSurvey.Use()
+    ) -> ClientCertificateReports.Use {
+        var use = ClientCertificateReports.Use()
         (use.name, use.address, use.state) = ("proxy", "192.0.2.7", state)
         (use.authority, use.serialNumber) = (authority, authority)
         (use.notBefore, use.notAfter) = (hours(valid.lowerBound), hours(valid.upperBound))
@@ -34,11 +34,11 @@ import Testing
     }
 
     private func impact(
-        _ uses: ClientSurvey.Use...,
-        other: ClientSurvey.Report? = .clients([], uptime: .seconds(300)),
+        _ uses: ClientCertificateReports.Use...,
+        other: ClientCertificateReports.Report? = .clients([], uptime: .seconds(300)),
         age: Int = 0
     ) -> ClientImpact {
-        var survey = ClientSurvey(takenAt: hours(-age), reports: [:])
+        var survey = ClientCertificateReports(takenAt: hours(-age), reports: [:])
         survey.reports["a"] = .clients(uses, uptime: .seconds(300))
         survey.reports["b"] = other
         return ClientImpact(changes, survey, members: ["a", "b"], spec: .init(), now: now)

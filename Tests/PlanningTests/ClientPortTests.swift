@@ -9,7 +9,7 @@ import Testing
     }
 
     private func replace(_ name: String, in cluster: inout DryRun) {
-        var departure = Departure(.removed, "", at: Orders.now.wall)
+        var departure = MemberRemoval(.removed, "", at: Orders.now.wall)
         departure.isRequested = true
         cluster.seen = cluster.seen.with { record in
             record.update(name) { $0.departure = departure }
@@ -82,7 +82,9 @@ import Testing
 
     @Test func `a vacated port that another process has taken is passed over`() {
         var record = DryRun().record
-        record.update("orders-1") { $0.departure = Departure(.dataLost, "", at: Orders.now.wall) }
+        record.update("orders-1") {
+            $0.departure = MemberRemoval(.dataLost, "", at: Orders.now.wall)
+        }
         record.forget("orders-1")
         let block: [ClusterRecord.Slot] = (0..<10).map { Orders.slot($0) }
         let withoutClientPort = record.free(block) { $0 != 23_792 }

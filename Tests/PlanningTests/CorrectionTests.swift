@@ -48,9 +48,9 @@ import Testing
     @Test func `no member is stopped for a Pod that the API server refuses`() {
         var seen = rollingOut { $0.pod.labels = ["new": "pod"] }
         #expect(plan(seen).steps == [.update(member: "orders-2")])
-        seen.successorRefusal = Absence("failed calling webhook", isTransient: true)
+        seen.successorRefusal = UnavailableReason("failed calling webhook", isTransient: true)
         #expect(plan(seen).steps.isEmpty)
-        seen.successorRefusal = Absence("violates PodSecurity", isTransient: false)
+        seen.successorRefusal = UnavailableReason("violates PodSecurity", isTransient: false)
         #expect(plan(seen).steps.map(\.kind) == ["HaltRollout"])
     }
 
@@ -62,7 +62,11 @@ import Testing
     }
 
     @Test func `members whose volumes cannot follow are replaced`() {
-        var absence = Absence("cannot be scheduled", isTransient: false, cause: .podCannotRun)
+        var absence = UnavailableReason(
+            "cannot be scheduled",
+            isTransient: false,
+            cause: .podCannotRun
+        )
         (absence.awaits, absence.isTiedToVolume) = (.node, true)
         let begun = rollingOut { $0.pod.nodeSelector = ["pool": "b"] }
         let tied = updating(begun, hasStarted: false).unreachable(2, for: .seconds(20))
@@ -76,7 +80,7 @@ import Testing
         for index in 0..<3 {
             seen = seen.with(index) { member in
                 member.directory = .gone
-                member.claim = ClaimFacts(name: "claim-\(index)", classes: [], isDeleted: true)
+                member.claim = PVCObservation(name: "claim-\(index)", classes: [], isDeleted: true)
             }
         }
         let next = plan(seen.verified)
@@ -86,7 +90,7 @@ import Testing
 
     @Test func `a new storage class moves members only after an edit`() {
         var seen = Orders.pods().verified.with(0) { member in
-            member.claim = ClaimFacts(name: "claim-0", classes: ["slow"], isDeleted: false)
+            member.claim = PVCObservation(name: "claim-0", classes: ["slow"], isDeleted: false)
         }
         seen.spec.storage.storageClassName = "fast"
         var edited = seen.known.accepted

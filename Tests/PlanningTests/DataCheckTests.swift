@@ -40,7 +40,7 @@ import Testing
             record.allocateMember(in: Orders.slot(9))
             record.update("orders-4") { member in
                 member.isVoter = true
-                member.departure = Departure(.dataLost, "", at: Orders.now.wall)
+                member.departure = MemberRemoval(.dataLost, "", at: Orders.now.wall)
             }
             record.forget("orders-4")
         }

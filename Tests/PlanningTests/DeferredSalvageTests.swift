@@ -25,10 +25,10 @@ import Testing
         var record = seen.known
         record.recovery = Recovery(why: "restoring", at: Orders.now.wall)
         record.recovery?.restore = prepared()
-        record.recovery?.deferred = DeferredSalvage(revision: 3_000_000_000, appliedIndex: 6)
+        record.recovery?.deferred = DeferredSafetyBackup(revision: 3_000_000_000, appliedIndex: 6)
         let end = WALEnd(term: 2, index: lastIndex, commit: 1)
         record.chooseSurvivor("orders-1", walEnd: end, nonce: "n")
-        record.deferSalvageIfPossible(seen)
+        record.deferSafetyBackupIfPossible(seen)
         seen.record = .read(record)
         return seen
     }
@@ -41,11 +41,11 @@ import Testing
 
     @Test func `only a requested restore of a cluster with quorum defers its salvage`() {
         var seen = Orders.healthy().with(0) { $0.probe.appliedIndex = 9 }
-        let expected = DeferredSalvage(revision: 5, appliedIndex: 9)
-        #expect(DeferredSalvage(for: prepared(), seen) == expected)
-        #expect(DeferredSalvage(for: prepared("data-loss-1"), seen) == nil)
+        let expected = DeferredSafetyBackup(revision: 5, appliedIndex: 9)
+        #expect(DeferredSafetyBackup(for: prepared(), seen) == expected)
+        #expect(DeferredSafetyBackup(for: prepared("data-loss-1"), seen) == nil)
         seen = seen.lost(1).lost(2)
-        #expect(DeferredSalvage(for: prepared(), seen) == nil)
+        #expect(DeferredSafetyBackup(for: prepared(), seen) == nil)
     }
 
     @Test func `rule 28: the new revision skips the one reported when the restore began`() throws {
@@ -61,7 +61,7 @@ import Testing
         var seen = Orders.cluster(Orders.record(.bootstrapped), running: false).with { record in
             record.recovery = Recovery(why: "restoring", at: Orders.now.wall)
             record.recovery?.restore = prepared()
-            record.recovery?.deferred = DeferredSalvage(revision: 5, appliedIndex: 6)
+            record.recovery?.deferred = DeferredSafetyBackup(revision: 5, appliedIndex: 6)
         }
         seen.spec.restore = wanted()
         #expect(!needsWALEnds(seen) && plan(seen).steps == [.rebuild(.deferSalvage)])
@@ -74,7 +74,7 @@ import Testing
         let ends = [
             "a": WALEnd(term: 2, index: 9, commit: 1), "c": WALEnd(term: 3, index: 4, commit: 1),
         ]
-        #expect(DeferredSalvage.rank(["b", "a", "c"], by: ends) == ["c", "a", "b"])
+        #expect(DeferredSafetyBackup.rank(["b", "a", "c"], by: ends) == ["c", "a", "b"])
     }
 
     @Test func `members are added before the save, for a while`() {
@@ -107,7 +107,7 @@ import Testing
         #expect(plan(seen).steps.isEmpty && plan(seen).jobs.isEmpty)
         seen.runningStep = nil
         seen.unsavedData = nil
-        #expect(plan(seen).jobs == [.take(BackupOrder("the cluster has no backup yet"))])
+        #expect(plan(seen).jobs == [.take(BackupJobRequest("the cluster has no backup yet"))])
         #expect(!plan(unsaved().ended(1).ended(2)).steps.contains(save))
     }
 

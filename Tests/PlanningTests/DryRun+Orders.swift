@@ -12,7 +12,7 @@ extension DryRun {
             let flags = MemberFlags(record: record, spec: wanted)
             for member in record.members {
                 record.update(member.name) {
-                    $0.launch = LaunchRecord(
+                    $0.launch = MemberLaunchConfig(
                         program: "old",
                         sha256: "old",
                         arguments: flags.arguments(member)

@@ -37,7 +37,7 @@ extension DryRun {
     private var unreachablePeer: String? {
         guard let secure = record.members.first(where: \.hasPeerTLS) else { return nil }
         for member in record.members {
-            let launches: [LaunchRecord?] = [member.launch, member.next, member.lastGood]
+            let launches: [MemberLaunchConfig?] = [member.launch, member.next, member.lastGood]
             if launches.contains(where: { $0 != nil && $0?.tls == nil }) {
                 return "\(member.name) may run without certificates beside \(secure.name)"
             }

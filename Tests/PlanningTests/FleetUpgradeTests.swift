@@ -71,7 +71,11 @@ import Testing
     ) -> UpgradeState {
         var record = Orders.record(.bootstrapped)
         for index in record.members.indices {
-            record.members[index].launch = LaunchRecord(program: "new", sha256: "", arguments: [])
+            record.members[index].launch = MemberLaunchConfig(
+                program: "new",
+                sha256: "",
+                arguments: []
+            )
         }
         edit(&record)
         return UpgradeState(record, progress, restartedAt: restartedAt) { $0.program == "new" }

@@ -21,7 +21,7 @@ import Testing
         var seen = Orders.healthy().stuck(2).ended(1).with { record in
             record.update("orders-2") { member in
                 let now = Orders.now.wall
-                member.departure = Departure(.removed, "why", at: now, unlistedAt: now)
+                member.departure = MemberRemoval(.removed, "why", at: now, unlistedAt: now)
             }
         }
         seen.memberList?.entries.removeLast()
@@ -158,7 +158,7 @@ import Testing
         // leader, so it may not know that this was decided.
         for unlistedAt in [nil, Timestamp(seconds: 1)] {
             let seen = silence(2).with { record in
-                record.members[1].departure = Departure(
+                record.members[1].departure = MemberRemoval(
                     .scaledDown,
                     "another has joined for it",
                     at: Timestamp(seconds: 1),

@@ -87,11 +87,11 @@ import Testing
         #expect(plan(seen).steps == [.compareHashes])
     }
 
-    private func cause(_ seen: Observation, _ index: Int) -> Departure {
+    private func cause(_ seen: Observation, _ index: Int) -> MemberRemoval {
         let message =
             "orders-\(index) has lost its data, and restarting it empty could lose acknowledged "
             + "writes"
-        return Departure(.dataLost, message, at: t)
+        return MemberRemoval(.dataLost, message, at: t)
     }
 
     @Test func `rule 13: a member is not given up when that would leave no quorum`() {
@@ -113,12 +113,12 @@ import Testing
     }
 
     @Test func `rule 15: one replacement an hour`() {
-        func lost(after cause: Departure.Cause) -> Observation {
+        func lost(after cause: MemberRemoval.Cause) -> Observation {
             Orders.healthy().lost(1).with { record in
                 record.allocateMember(in: Orders.slot(7, block: 3_986))
                 record.update("orders-3") { member in
                     member.isVoter = true
-                    member.departure = Departure(
+                    member.departure = MemberRemoval(
                         cause,
                         "",
                         at: Timestamp(seconds: t.seconds - 3599)
@@ -151,7 +151,7 @@ import Testing
             record.allocateMember(in: Orders.slot(7, block: 3_986))
             record.update("orders-3") { member in
                 member.isVoter = true
-                member.departure = Departure(.dataLost, "", at: t)
+                member.departure = MemberRemoval(.dataLost, "", at: t)
             }
             record.forget("orders-3")
         }
@@ -161,12 +161,12 @@ import Testing
     }
 
     /// The other may have been stopped before it knew that this was decided.
-    @Test(arguments: [Departure.Cause.unhealthy, .dataDiffers, .dataLost])
+    @Test(arguments: [MemberRemoval.Cause.unhealthy, .dataDiffers, .dataLost])
     func `who was given up and has its log is started again where nobody leads without it`(
-        cause: Departure.Cause
+        cause: MemberRemoval.Cause
     ) {
         let ended = Orders.healthy().ended(1).with { record in
-            record.update("orders-1") { $0.departure = Departure(cause, "", at: t) }
+            record.update("orders-1") { $0.departure = MemberRemoval(cause, "", at: t) }
         }
         let start = Step.start(member: "orders-1", as: .existing)
         #expect(!plan(ended).steps.contains(start))
@@ -179,8 +179,10 @@ import Testing
     }
 
     @Test func `who has failed leaves before one that was given up and is needed`() {
-        func giveUp(_ name: String, _ cause: Departure.Cause, in seen: Observation) -> Observation {
-            seen.with { $0.update(name) { $0.departure = Departure(cause, "", at: t) } }
+        func giveUp(_ name: String, _ cause: MemberRemoval.Cause, in seen: Observation)
+            -> Observation
+        {
+            seen.with { $0.update(name) { $0.departure = MemberRemoval(cause, "", at: t) } }
         }
         let one = giveUp("orders-1", .dataDiffers, in: Orders.healthy()).lost(2)
         #expect(plan(one).steps.map(\.description) == ["mark orders-2 for removal"])
@@ -191,7 +193,7 @@ import Testing
     @Test func `who was removed by hand is started again where the last of two waits for it`() {
         let removed = Orders.voters(2).ended(1).with { record in
             record.update("orders-1") {
-                $0.departure = Departure(.removed, "", at: t, unlistedAt: t)
+                $0.departure = MemberRemoval(.removed, "", at: t, unlistedAt: t)
             }
         }
         #expect(plan(removed).steps != [.start(member: "orders-1", as: .existing)])
@@ -235,7 +237,7 @@ import Testing
             record.allocateMember(in: Orders.slot(8, block: 4_984))
             record.update("orders-4") { member in
                 member.id = "f9"
-                member.departure = Departure(.dataLost, "", at: t)
+                member.departure = MemberRemoval(.dataLost, "", at: t)
             }
             record.forget("orders-4")
         }
@@ -283,7 +285,7 @@ import Testing
     @Test func `rule 13: nobody is led out while another is on its way back`() {
         let seen = Orders.voters(5).with { record in
             record.update("orders-0") {
-                $0.departure = Departure(.dataDiffers, "it differs", at: Orders.now.wall)
+                $0.departure = MemberRemoval(.dataDiffers, "it differs", at: Orders.now.wall)
             }
         }
         #expect(plan(seen).steps.map(\.description) == ["transfer leadership to orders-1"])
@@ -411,7 +413,7 @@ import Testing
 
     @Test func `rule 13: a missed probe is no reason to leave before another is back`() {
         var seen = Orders.voters(5).hanging(1, for: .seconds(1)).with { record in
-            record.update("orders-4") { $0.departure = Departure(.scaledDown, "", at: t) }
+            record.update("orders-4") { $0.departure = MemberRemoval(.scaledDown, "", at: t) }
         }
         seen.spec.replicas = 4
         #expect(plan(seen.hanging(4, for: .seconds(1))).steps.isEmpty)
@@ -429,14 +431,14 @@ import Testing
 
     @Test func `a leader that leaves hands over first`() {
         let seen = Orders.healthy().with { record in
-            record.update("orders-0") { $0.departure = Departure(.dataDiffers, "", at: t) }
+            record.update("orders-0") { $0.departure = MemberRemoval(.dataDiffers, "", at: t) }
         }.with(2) { $0.probe.appliedIndex = 9 }
         #expect(plan(seen).steps == [.moveLeader(to: "orders-2")])
     }
 
     @Test func `a member that shall stay after all is kept while it is still listed`() {
         let seen = Orders.healthy().with { record in
-            record.update("orders-2") { $0.departure = Departure(.scaledDown, "", at: t) }
+            record.update("orders-2") { $0.departure = MemberRemoval(.scaledDown, "", at: t) }
         }
         #expect(plan(seen).steps == [.cancelRemoval(member: "orders-2")])
         var gone = seen
@@ -458,7 +460,7 @@ import Testing
     @Test func `who is to leave stays when another fails first, and leaves after it`() {
         var seen = Orders.voters(3).with { record in
             record.update("orders-2") {
-                $0.departure = Departure(.scaledDown, "", at: Orders.now.wall)
+                $0.departure = MemberRemoval(.scaledDown, "", at: Orders.now.wall)
             }
         }
         seen.spec.replicas = 2
@@ -482,7 +484,7 @@ import Testing
                 for number in 0..<count {
                     record.allocateMember(in: Orders.slot(number, block: 4000))
                     let name = "orders-\(record.nextOrdinal - 1)"
-                    record.update(name) { $0.departure = Departure(.dataDamaged, "", at: t) }
+                    record.update(name) { $0.departure = MemberRemoval(.dataDamaged, "", at: t) }
                     record.forget(name)
                 }
             }

@@ -84,7 +84,7 @@ import Testing
     @Test func `a leader that leaves hands over to one whose disk is fast`() {
         let seen = Orders.healthy().with { record in
             record.update("orders-0") { member in
-                member.departure = Departure(.dataDiffers, "", at: Orders.now.wall)
+                member.departure = MemberRemoval(.dataDiffers, "", at: Orders.now.wall)
             }
         }.with(2) { $0.probe.appliedIndex = 9 }.with(2) { $0.slowSyncs = 3 }
         #expect(plan(seen).steps == [.moveLeader(to: "orders-1")])
@@ -166,13 +166,13 @@ import Testing
     }
 
     private func withTrash(
-        _ cause: Departure.Cause = .scaledDown,
+        _ cause: MemberRemoval.Cause = .scaledDown,
         _ hashes: [UInt32] = [7, 7, 7]
     ) -> Observation {
         var seen = short(Orders.healthy()).with { record in
             record.allocateMember(in: Orders.slot(9, block: 3_982))
             record.update("orders-3") { member in
-                member.departure = Departure(cause, "", at: Orders.now.wall)
+                member.departure = MemberRemoval(cause, "", at: Orders.now.wall)
             }
             record.forget("orders-3")
         }

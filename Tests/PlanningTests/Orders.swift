@@ -114,7 +114,7 @@ enum Orders {
         }
         while record.members.count > count + (learner ? 1 : 0) {
             record.update("orders-\(record.members.count - 1)") {
-                $0.departure = Departure(.scaledDown, "", at: now.wall)
+                $0.departure = MemberRemoval(.scaledDown, "", at: now.wall)
             }
             record.forget("orders-\(record.members.count - 1)")
         }

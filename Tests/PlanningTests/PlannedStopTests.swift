@@ -71,7 +71,7 @@ import Testing
         seen.backups?.log?.needsFull = "users or roles have changed"
         seen.backups?.log?.need = 1
         #expect(plan(seen).steps.isEmpty)
-        #expect(plan(seen).jobs == [.take(BackupOrder("the cluster is stopping"))])
+        #expect(plan(seen).jobs == [.take(BackupJobRequest("the cluster is stopping"))])
         seen.backups?.unusable = "connection refused"
         #expect(next(seen)?.stage == .stopping)
     }

@@ -18,11 +18,15 @@ import Testing
 
     private let build = Step.rebuild(.prepareSeed(prepared, like: "orders-0"))
     private let begin = Step.rebuild(.beginRestore(prepared))
-    private let noRoom = Absence("orders-3: exceeded quota", isTransient: false, cause: .noRoom)
+    private let noRoom = UnavailableReason(
+        "orders-3: exceeded quota",
+        isTransient: false,
+        cause: .noRoom
+    )
 
     private func fetched(_ base: Observation = Orders.healthy().verified) -> Observation {
         var seen = base.with { record in
-            let launch = LaunchRecord(program: "etcd-member", sha256: "0", arguments: [])
+            let launch = MemberLaunchConfig(program: "etcd-member", sha256: "0", arguments: [])
             for index in record.members.indices { record.members[index].launch = launch }
         }
         seen.spec.restore = Self.wanted
@@ -56,8 +60,13 @@ import Testing
             if isRestore { record.recovery?.restore = Self.prepared }
             let end = WALEnd(term: 2, index: 9, commit: 9)
             record.chooseSurvivor("orders-1", walEnd: end, nonce: "n")
-            let snapshot = Recovery.Salvaged(snapshot: "s", hasHash: true, revision: 5, bump: 0)
-            record.finishSalvage(snapshot, reportedRevision: 5, at: Orders.now.wall)
+            let snapshot = Recovery.SourceSnapshot(
+                snapshot: "s",
+                hasHash: true,
+                revision: 5,
+                bump: 0
+            )
+            record.finishSurvivorSnapshot(snapshot, reportedRevision: 5, at: Orders.now.wall)
         }
     }
 
@@ -106,9 +115,9 @@ import Testing
 
     @Test func `seeds are outdated once the lease policy changes`() {
         var record = reserved().known
-        let built = SeedRecipe(record.members, token: "t", in: record)
+        let built = SeedBuildInputs(record.members, token: "t", in: record)
         record.accepted.spec.healing.leases = .revoke
-        #expect(built != SeedRecipe(record.members, token: "t", in: record))
+        #expect(built != SeedBuildInputs(record.members, token: "t", in: record))
     }
 
     @Test func `seeds without room are given up at once, and no member stops for them`() {
@@ -119,7 +128,11 @@ import Testing
 
     @Test func `the other seeds give way to an old member whose Pod cannot run`() {
         var seen = reserved()
-        let absence = Absence("no volume is left", isTransient: false, cause: .podCannotRun)
+        let absence = UnavailableReason(
+            "no volume is left",
+            isTransient: false,
+            cause: .podCannotRun
+        )
         seen.members[2].directory = .unreachable(absence)
         #expect(plan(seen).steps == [.rebuild(.keepOneSeed)])
     }
@@ -128,7 +141,10 @@ import Testing
     func `other seeds are awaited briefly if clients wait`(isStopped: Bool, seconds: Int64) {
         var seen = isStopped ? building() : reserved()
         seen.seedAbsence = nil
-        seen.otherSeedsAbsence = Absence("orders-4: its Pod is starting", isTransient: true)
+        seen.otherSeedsAbsence = UnavailableReason(
+            "orders-4: its Pod is starting",
+            isTransient: true
+        )
         seen.otherSeedsAwaitedSince = seen.now.monotonic
         #expect(plan(later(seconds - 1, seen)).steps.isEmpty)
         #expect(plan(later(seconds, seen)).steps == [.rebuild(.keepOneSeed)])
@@ -161,7 +177,10 @@ import Testing
         seen.seedBuild = SeedBuild(seed: "orders-3", restore: Self.prepared, at: seen.now.monotonic)
         seen.seedBuild?.failure = "no space left on device"
         seen.seedBuild?.failures = 1
-        seen.otherSeedsAbsence = Absence("cannot build 3 members at once", isTransient: false)
+        seen.otherSeedsAbsence = UnavailableReason(
+            "cannot build 3 members at once",
+            isTransient: false
+        )
         #expect(plan(seen).steps == [.rebuild(.keepOneSeed)])
         #expect(report(seen).restore?.phase == .preparing)
         #expect(report(seen).condition(.stalled)?.status != .true)
@@ -184,7 +203,7 @@ import Testing
     @Test(arguments: [true, false])
     func `the members serve while the seed's Pod does not run`(isTransient: Bool) {
         var seen = later(60, reserved())
-        seen.seedAbsence = Absence("orders-3: no storage class", isTransient: isTransient)
+        seen.seedAbsence = UnavailableReason("orders-3: no storage class", isTransient: isTransient)
         #expect(plan(seen).steps.isEmpty)
         let report = report(seen)
         #expect(report.condition(.ready)?.message.contains("no storage class") == true)
@@ -198,7 +217,7 @@ import Testing
         #expect(plan(seen).steps.isEmpty)
         seen = later(15, seen)
         #expect(plan(seen).steps == [begin])
-        #expect(DeferredSalvage(for: Self.prepared, seen) == nil)
+        #expect(DeferredSafetyBackup(for: Self.prepared, seen) == nil)
         seen = seen.with { $0.reservedSeed?.stoppedFor = "back" }
         #expect(plan(seen).steps.isEmpty)
         #expect(report(seen).condition(.stalled)?.reason == "RestoreFailed")
@@ -213,7 +232,7 @@ import Testing
         }
         seen = later(120, seen)
         seen.seedAbsence =
-            lacksRoom ? noRoom : Absence("orders-3: node is down", isTransient: false)
+            lacksRoom ? noRoom : UnavailableReason("orders-3: node is down", isTransient: false)
         #expect(plan(seen).steps.contains(.start(member: "orders-0", as: .existing)))
         seen.seedAbsence = nil
         #expect(plan(seen).steps == [begin])

@@ -66,7 +66,7 @@ import Testing
     /// `simulate --world operators --seed 8649`
     @Test func `rule 5: who was given up just after it got its vote counts`() {
         var seen = Orders.voters(3, learner: true).lost(2).lost(3).with { record in
-            let departure = Departure(.dataLost, "", at: Orders.now.wall)
+            let departure = MemberRemoval(.dataLost, "", at: Orders.now.wall)
             record.update("orders-3") { $0.departure = departure }
         }
         (seen.memberList, seen.quorumLostSince) = (nil, .zero)
@@ -83,7 +83,7 @@ import Testing
         var seen = Orders.voters(4).lost(1).lost(2).with { record in
             record.update("orders-1") {
                 let t = Orders.now.wall
-                $0.departure = Departure(.dataLost, "", at: t, unlistedAt: t)
+                $0.departure = MemberRemoval(.dataLost, "", at: t, unlistedAt: t)
             }
         }
         (seen.memberList, seen.quorumLostSince) = (nil, .zero)
@@ -263,7 +263,7 @@ import Testing
     @Test func `who is left where the record knows no voter has a vote, and is started`() {
         var seen = Orders.voters(1, learner: true).with { record in
             record.update("orders-0") { member in
-                member.departure = Departure(.removed, "", at: Orders.now.wall)
+                member.departure = MemberRemoval(.removed, "", at: Orders.now.wall)
                 member.departure?.unlistedAt = Orders.now.wall
             }
         }.ended(0).ended(1)
@@ -291,7 +291,7 @@ import Testing
         }
         #expect(plan(saying(isLearner: false)).steps == [.rebuild(.beginRecovery)])
         let leaving = saying(isLearner: false).with { record in
-            let departure = Departure(.scaledDown, "", at: Orders.now.wall)
+            let departure = MemberRemoval(.scaledDown, "", at: Orders.now.wall)
             record.update("orders-1") { $0.departure = departure }
         }
         #expect(plan(leaving).steps == [.rebuild(.beginRecovery)])
@@ -328,7 +328,7 @@ import Testing
         // Removed, stopped, its files still there; then one of the two others loses its data.
         var seen = Orders.healthy().ended(2, .stopped).lost(1).with { record in
             record.update("orders-2") { member in
-                member.departure = Departure(
+                member.departure = MemberRemoval(
                     .scaledDown,
                     "",
                     at: Orders.now.wall,

@@ -20,7 +20,7 @@ enum RandomObservation {
         }
         for index in record.members.indices where record.phase == .bootstrapped {
             guard generator.chance(0.1) else { continue }
-            record.members[index].departure = Departure(
+            record.members[index].departure = MemberRemoval(
                 generator.pick([.scaledDown, .dataLost, .unhealthy]),
                 "why",
                 at: Orders.now.wall,
@@ -110,7 +110,7 @@ enum RandomObservation {
         for member in record.members where member.launched {
             let arguments = flags.arguments(member)
             record.update(member.name) {
-                $0.launch = LaunchRecord(program: "old", sha256: "old", arguments: arguments)
+                $0.launch = MemberLaunchConfig(program: "old", sha256: "old", arguments: arguments)
             }
         }
         guard generator.chance(0.8) else { return }
@@ -126,13 +126,14 @@ enum RandomObservation {
             guard let old = member.launch, let new = record.wantedLaunch(of: member) else {
                 continue
             }
-            let launches: (LaunchRecord, next: LaunchRecord?, lastGood: LaunchRecord?) =
-                isDone
-                ? (new, nil, nil)
-                : generator.pick([
-                    (old, nil, nil), (old, nil, nil), (new, nil, nil), (old, new, nil),
-                    (new, nil, old), (new, old, old),
-                ])
+            let launches:
+                (MemberLaunchConfig, next: MemberLaunchConfig?, lastGood: MemberLaunchConfig?) =
+                    isDone
+                    ? (new, nil, nil)
+                    : generator.pick([
+                        (old, nil, nil), (old, nil, nil), (new, nil, nil), (old, new, nil),
+                        (new, nil, old), (new, old, old),
+                    ])
             record.update(member.name) { member in
                 (member.launch, member.next, member.lastGood) = launches
             }

@@ -51,12 +51,15 @@ import Testing
     }
 
     @Test(arguments: [
-        (Departure.Cause.dataDiffers, "orders-0"), (.removed, "orders-0"),
+        (MemberRemoval.Cause.dataDiffers, "orders-0"), (.removed, "orders-0"),
         (.scaledDown, "orders-1"),
     ])
-    func `a member with suspect data is the last resort`(cause: Departure.Cause, chosen: String) {
+    func `a member with suspect data is the last resort`(cause: MemberRemoval.Cause, chosen: String)
+    {
         let seen = recovering().withWALs([0: (2, 1), 1: (3, 4)]).with { record in
-            record.update("orders-1") { $0.departure = Departure(cause, "", at: Orders.now.wall) }
+            record.update("orders-1") {
+                $0.departure = MemberRemoval(cause, "", at: Orders.now.wall)
+            }
         }
         #expect(plan(seen).steps == [.rebuild(.chooseSurvivor(member: chosen))])
     }
@@ -67,7 +70,7 @@ import Testing
     }
 
     @Test func `a snapshot is lost with the survivor's volume only on Kubernetes`() {
-        let salvaged = Recovery.Salvaged(snapshot: "s", hasHash: true, revision: 5, bump: 0)
+        let salvaged = Recovery.SourceSnapshot(snapshot: "s", hasHash: true, revision: 5, bump: 0)
         let local = salvaging(failures: 0).lost(0).with { record in
             record.recovery?.phase = .building
             record.recovery?.salvaged = salvaged
@@ -119,7 +122,12 @@ import Testing
     ) {
         let wanted = restore(id: RestoreOrigin.dataLossID(incarnation: 1))
         let seen = salvaging(failures: 0).with { record in
-            var salvaged = Recovery.Salvaged(snapshot: "s", hasHash: true, revision: 5, bump: 0)
+            var salvaged = Recovery.SourceSnapshot(
+                snapshot: "s",
+                hasHash: true,
+                revision: 5,
+                bump: 0
+            )
             salvaged.at = Orders.now.wall.advanced(by: .seconds(-waited))
             record.recovery?.phase = .building
             record.recovery?.salvaged = salvaged

@@ -12,8 +12,8 @@ import Testing
         return plan.notes.last { $0.reason.rawValue == reason }?.message
     }
 
-    private func leaving(_ cause: Departure.Cause) -> Departure {
-        Departure(cause, "it is not wanted", at: Orders.now.wall)
+    private func leaving(_ cause: MemberRemoval.Cause) -> MemberRemoval {
+        MemberRemoval(cause, "it is not wanted", at: Orders.now.wall)
     }
 
     @Test func `a member that answers as another is left alone`() {

@@ -63,7 +63,7 @@ import Testing
     }
 
     @Test func `a request is refused while another member is marked for removal`() {
-        let departure = Departure(.unhealthy, "it hangs", at: Orders.now.wall)
+        let departure = MemberRemoval(.unhealthy, "it hangs", at: Orders.now.wall)
         let seen = Orders.voters(5).verified
             .with(record: { $0.update("orders-4") { $0.departure = departure } })
         expectRefusal(asking(for: 1, seen), "orders-4 must be removed first")

@@ -208,7 +208,7 @@ import Testing
         var seen = Orders.voters(2).ended(1, .stopped).with { record in
             record.update("orders-1") { member in
                 let now = Orders.now.wall
-                member.departure = Departure(.scaledDown, "", at: now, unlistedAt: now)
+                member.departure = MemberRemoval(.scaledDown, "", at: now, unlistedAt: now)
             }
         }
         seen.spec.replicas = 1

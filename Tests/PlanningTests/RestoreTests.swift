@@ -105,7 +105,7 @@ import Testing
     @Test func `a new cluster waits while no job can check its store`() {
         var seen = Self.new()
         seen.backups = BackupObservation(store: "/backups")
-        seen.backupsAbsence = Absence("Secret s3 does not exist", isTransient: false)
+        seen.backupsAbsence = UnavailableReason("Secret s3 does not exist", isTransient: false)
         let waiting = plan(seen)
         #expect(waiting.steps.isEmpty && waiting.jobs.isEmpty)
         #expect(waiting.notes.map(\.reason).contains(.bootstrapBlocked))
@@ -270,8 +270,8 @@ import Testing
         var record = Orders.record(.planned, launched: false)
         let restores = ["back", "former-life", "data-loss-1"]
         let now = Orders.now.wall
-        record.inherit(Inheritance(uids: ["u1"], restores: restores, revision: 9), at: now)
-        record.inherit(Inheritance(uids: ["u0"], restores: ["back"], revision: 9), at: now)
+        record.inherit(InheritedMetadata(uids: ["u1"], restores: restores, revision: 9), at: now)
+        record.inherit(InheritedMetadata(uids: ["u0"], restores: ["back"], revision: 9), at: now)
         #expect(record.predecessors == ["u0", "u1"])
         // Nobody has asked for the others: their names come again.
         #expect(record.restores?.map(\.id) == ["back"] && record.restores?[0].isDone == true)

@@ -88,7 +88,7 @@ import Testing
                 record.allocateMember(in: Orders.slot(7))
                 record.update("orders-3") {
                     $0.isVoter = true
-                    $0.departure = Departure(.dataLost, "", at: Orders.now.wall)
+                    $0.departure = MemberRemoval(.dataLost, "", at: Orders.now.wall)
                 }
                 record.forget("orders-3")
             }

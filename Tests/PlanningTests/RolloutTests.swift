@@ -114,7 +114,7 @@ import Testing
             record.allocateMember(in: Orders.slot(7))
             record.update("orders-4") {
                 $0.isVoter = true
-                $0.departure = Departure(.dataLost, "", at: Orders.now.wall)
+                $0.departure = MemberRemoval(.dataLost, "", at: Orders.now.wall)
             }
             record.forget("orders-4")
         }
@@ -280,7 +280,7 @@ import Testing
     @Test func `who has stored what only its own engine reads is corrected with that`() {
         var record = Orders.record(.bootstrapped)
         let flags = MemberFlags(record: record, spec: record.applied.spec)
-        let right = LaunchRecord(
+        let right = MemberLaunchConfig(
             program: "/bin/own",
             sha256: "0",
             arguments: flags.arguments(record.members[0])
@@ -308,7 +308,11 @@ import Testing
     @Test(arguments: [ClusterRecord.Phase.started, .bootstrapped])
     func `nobody joins with what a cluster never came up with`(phase: ClusterRecord.Phase) {
         var record = Orders.record(phase)
-        record.members[0].launch = LaunchRecord(program: "/bin/old", sha256: "0", arguments: [])
+        record.members[0].launch = MemberLaunchConfig(
+            program: "/bin/old",
+            sha256: "0",
+            arguments: []
+        )
         var target = record.applied
         target.spec.settings.snapshotCount = 77
         record.rollout = Rollout(target: target, goal: target, program: "/bin/x", sha256: "1")

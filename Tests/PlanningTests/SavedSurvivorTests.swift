@@ -51,8 +51,8 @@ import Testing
         seen.spec.backup.continuous.isEnabled = true
         seen.backups = BackupObservation(store: "/backups")
         #expect(!seen.view.isDeltaLogDue)
-        let lineage = seen.known.lineage
-        seen.backups?.claimed = lineage
+        let timelineName = seen.known.timelineName
+        seen.backups?.claimed = timelineName
         #expect(seen.view.isDeltaLogDue)
     }
 }

@@ -38,7 +38,7 @@ import Testing
         #expect(words(seen) == ["Scaling", "Scaling"])
         seen = seen.with { record in
             record.update("orders-4") {
-                $0.departure = Departure(.scaledDown, "", at: Orders.now.wall)
+                $0.departure = MemberRemoval(.scaledDown, "", at: Orders.now.wall)
             }
         }
         #expect(words(seen) == ["Scaling", "Scaling"])
@@ -53,7 +53,7 @@ import Testing
         #expect(judge(seen).phase == "Recovering")
         seen = seen.with { record in
             record.update("orders-1") {
-                $0.departure = Departure(.dataLost, "", at: Orders.now.wall)
+                $0.departure = MemberRemoval(.dataLost, "", at: Orders.now.wall)
             }
         }
         #expect(words(seen) == ["Recovering", "Replacing"])
@@ -69,7 +69,7 @@ import Testing
         // The learner makes no progress: the next one has come for the same reason.
         seen = seen.with { record in
             record.update("orders-3") {
-                $0.departure = Departure(.fellBehind, "", at: Orders.now.wall)
+                $0.departure = MemberRemoval(.fellBehind, "", at: Orders.now.wall)
             }
             record.forget("orders-3")
         }

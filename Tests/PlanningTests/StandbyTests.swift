@@ -32,7 +32,11 @@ import Testing
         var staged = StagedData(at: Self.ago(100))
         (staged.point, staged.checked) = (Self.point, staged.at)
         seen.staged = staged
-        let order = StandbyOrder(staged: Self.point, stagedAt: staged.at, asked: Self.ago(seconds))
+        let order = StandbyFetchRequest(
+            staged: Self.point,
+            stagedAt: staged.at,
+            asked: Self.ago(seconds)
+        )
         var prepared = PreparedRestore(ClusterSpec.Restore(), tried: order.asked)
         prepared.generation = seen.generation
         prepared.standby = StandbyUpdate(order)
@@ -137,7 +141,7 @@ import Testing
         #expect(plan(seen).steps == [.rebuild(.keepOneSeed)])
         seen.staged?.copies = ["orders-3", "orders-4"]
         #expect(plan(seen).steps == [.rebuild(.promoteStandby(caveat: nil))])
-        seen.otherSeedsAbsence = Absence("its Pod is starting", isTransient: true)
+        seen.otherSeedsAbsence = UnavailableReason("its Pod is starting", isTransient: true)
         #expect(plan(seen).steps == [.rebuild(.keepOneSeed)])
     }
 
@@ -205,13 +209,16 @@ import Testing
         seen.spec.restore?.id = "copied"
         #expect(report(seen).warnings?.first?.contains("restore copied is refused") == true)
         #expect(report(seen).condition(.ready)?.status == .true)
-        seen = seen.with { $0.inheritance = Inheritance(restores: ["copied"]) }
+        seen = seen.with { $0.inheritance = InheritedMetadata(restores: ["copied"]) }
         #expect(report(seen).warnings == nil)
     }
 
     @Test func `a promotion inherits what the standby has learned of its source`() throws {
         var seen = following()
-        var learned = Inheritance(restores: ["spring", ClusterRecord.promotionID], revision: 1007)
+        var learned = InheritedMetadata(
+            restores: ["spring", ClusterRecord.promotionID],
+            revision: 1007
+        )
         learned.replaces = [TimelineID(uid: "older", incarnation: 3)]
         seen.prepared?.past = learned
         var record = seen.known

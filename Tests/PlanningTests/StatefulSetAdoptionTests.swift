@@ -200,6 +200,6 @@ import Testing
 extension Step {
     fileprivate static let markForRemovalKind = Step.markForRemoval(
         member: "",
-        Departure(.scaledDown, "", at: Timestamp(seconds: 0))
+        MemberRemoval(.scaledDown, "", at: Timestamp(seconds: 0))
     ).kind
 }

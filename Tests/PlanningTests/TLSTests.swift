@@ -32,9 +32,9 @@ import Testing
         #expect(!arguments.contains("--client-cert-auth=true"))
         #expect(arguments.contains("--peer-client-cert-auth=true"))
         let trusted = "--trusted-ca-file=/d/client-ca.pem"
-        let optional = LaunchTLS(trustHash: "h", requiresClientCertificate: false)
+        let optional = MemberTLSConfig(trustHash: "h", requiresClientCertificate: false)
         #expect(!optional.fileArguments(directory: "/d").contains(trusted))
-        #expect(LaunchTLS(trustHash: "h").fileArguments(directory: "/d").contains(trusted))
+        #expect(MemberTLSConfig(trustHash: "h").fileArguments(directory: "/d").contains(trusted))
     }
 
     @Test(arguments: [("3.5.30", "experimental-"), ("3.6", ""), ("3.7.1", "")])

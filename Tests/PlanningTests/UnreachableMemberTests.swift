@@ -34,7 +34,7 @@ import Testing
     }
 
     @Test func `a recovery outlasts an API outage, but not a withdrawn loss`() {
-        func next(_ cause: Absence.Cause?) -> Plan {
+        func next(_ cause: UnavailableReason.Cause?) -> Plan {
             var seen = Orders.healthy().ended(0).lost(1).unreachable(2, for: .zero, cause: cause)
                 .with { $0.recovery = Recovery(why: "a majority is lost", at: Orders.now.wall) }
             seen.memberList = nil
@@ -73,8 +73,8 @@ import Testing
         #expect(plan(seen).steps.map(\.kind).contains("RollBackMember") == changesPod)
     }
 
-    @Test(arguments: [Absence.Cause.outOfMemory, .podCannotRun, nil])
-    func `an edit reaches a member that its Pod keeps down`(cause: Absence.Cause?) {
+    @Test(arguments: [UnavailableReason.Cause.outOfMemory, .podCannotRun, nil])
+    func `an edit reaches a member that its Pod keeps down`(cause: UnavailableReason.Cause?) {
         var cluster = DryRun()
         cluster.edit { $0.pod.labels = ["fixed": "true"] }
         while cluster.record.rollout == nil { _ = cluster.turn() }
@@ -102,9 +102,9 @@ import Testing
         }
     }
 
-    @Test(arguments: [(Absence.Awaited.volume, 600), (.node, 300)])
+    @Test(arguments: [(UnavailableReason.Awaited.volume, 600), (.node, 300)])
     func `a volume that is being detached delays a replacement`(
-        awaited: Absence.Awaited,
+        awaited: UnavailableReason.Awaited,
         limit: Int
     ) {
         func steps(after seconds: Int) -> [String] {
@@ -118,7 +118,7 @@ import Testing
     @Test(arguments: [true, false])
     func `members that something keeps removing are reported as that`(isRequested: Bool) {
         let seen = Orders.voters(5).with { record in
-            var departure = Departure(.removed, "", at: Orders.now.wall)
+            var departure = MemberRemoval(.removed, "", at: Orders.now.wall)
             departure.isRequested = isRequested ? true : nil
             for name in ["orders-3", "orders-4"] {
                 record.update(name) { $0.departure = departure }
@@ -148,7 +148,7 @@ import Testing
     @Test func `a removed member leaves without being stopped`() {
         var seen = Orders.healthy().unreachable(2, for: .seconds(400)).with { record in
             record.update("orders-2") {
-                $0.departure = Departure(.unhealthy, "", at: Orders.now.wall)
+                $0.departure = MemberRemoval(.unhealthy, "", at: Orders.now.wall)
             }
         }
         seen.memberList?.entries.removeLast()
@@ -201,11 +201,15 @@ import Testing
             target.spec.engine = .etcd(version: "3.5", binary: "", image: "etcd")
             record.rollout = Rollout(target: target, goal: target, program: "p", sha256: "s")
             let embedded = ["--compatibility=3.5"]
-            record.members[0].launch = LaunchRecord(program: "a", sha256: "", arguments: embedded)
+            record.members[0].launch = MemberLaunchConfig(
+                program: "a",
+                sha256: "",
+                arguments: embedded
+            )
             record.members[3].launch = nil
         }
         #expect(!plan(seen).steps.map(\.kind).contains("HaltRollout"))
-        var absence = Absence("no such image", isTransient: false)
+        var absence = UnavailableReason("no such image", isTransient: false)
         absence.blamesConfiguration = true
         seen.members[3].directory = .unreachable(absence)
         #expect(plan(seen).steps.map(\.kind) == ["HaltRollout"])
@@ -240,10 +244,14 @@ extension Observation {
         _ index: Int,
         for duration: Duration,
         isTransient: Bool = false,
-        cause: Absence.Cause? = nil,
-        awaits: Absence.Awaited? = nil
+        cause: UnavailableReason.Cause? = nil,
+        awaits: UnavailableReason.Awaited? = nil
     ) -> Observation {
-        var absence = Absence("its node is not ready", isTransient: isTransient, cause: cause)
+        var absence = UnavailableReason(
+            "its node is not ready",
+            isTransient: isTransient,
+            cause: cause
+        )
         absence.awaits = awaits
         return with(index) { member in
             member.process = .unreachable

@@ -114,7 +114,7 @@ import Testing
         seen.spec.backup.store.folder = "/backups"
         seen.backups = BackupObservation(store: "/backups")
         seen.backups?.looked = Orders.now.wall.advanced(by: .seconds(-5))
-        seen.backups?.claimed = record.lineage
+        seen.backups?.claimed = record.timelineName
         for (stored, isDue) in [(0, true), (1, false), (nil, false)] as [(Int?, Bool)] {
             seen.backups?.ledgerVersion = stored
             #expect(plan(seen).jobs.contains(.checkStore) == isDue)

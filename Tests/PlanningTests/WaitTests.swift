@@ -18,7 +18,11 @@ extension Orders {
             return cluster(record, directory: .empty, running: false)
         }
         record.activity = .serving
-        let launch = LaunchRecord(program: "old", sha256: "1", arguments: ["--compatibility=3.5"])
+        let launch = MemberLaunchConfig(
+            program: "old",
+            sha256: "1",
+            arguments: ["--compatibility=3.5"]
+        )
         for index in 0..<3 {
             (record.members[index].launched, record.members[index].hasLog) = (true, true)
             record.members[index].launch = launch

@@ -82,10 +82,10 @@ extension RunningMembers {
         @Test func `a member whose log is gone does not begin anew`() throws {
             let data = try DataDirectory(claiming: path, on: disk)
             defer { data.release() }
-            try data.refuseLostLog()
+            try data.refuseMissingWAL()
             let cluster = ClusterID(rawValue: 3)
             try data.stamp(Identity(name: "a", memberID: MemberID(rawValue: 1), clusterID: cluster))
-            let error = #expect(throws: Fatal.self) { try data.refuseLostLog() }
+            let error = #expect(throws: Fatal.self) { try data.refuseMissingWAL() }
             #expect(error?.code == .corruption)
         }
     }

@@ -138,7 +138,7 @@ extension RunningMembers {
 
         @Test func `a retired directory says why, and nothing in it is touched`() throws {
             try FileDisk().createDirectory(path("old"))
-            let stamp = RetiredStamp(
+            let stamp = RetiredMarker(
                 why: "the majority of default/orders was lost",
                 when: "2026-11-22T10:15:00Z",
                 incarnation: "cluster 5c1f"

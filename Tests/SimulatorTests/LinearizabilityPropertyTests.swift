@@ -34,7 +34,7 @@ private typealias Checker = LinearizabilityChecker
             spoiled = spoiling.applied(to: history, &random.generator)
         }
         let wrong = try #require(spoiled)
-        for way in [Checker.Way.revisions, .search] {
+        for way in [Checker.CheckMethod.revisions, .search] {
             guard case .violation(let violation) = Checker.verdict(on: wrong, by: way) else {
                 Issue.record("accepted by \(way)")
                 continue
@@ -53,7 +53,7 @@ private typealias Checker = LinearizabilityChecker
             let isRight = isLinearizableByPermutation(history)
             if isRight { counts.right += 1 } else { counts.wrong += 1 }
             let text = history.map(\.description).joined(separator: "\n")
-            for way in [Checker.Way.revisions, .search]
+            for way in [Checker.CheckMethod.revisions, .search]
             where (Checker.verdict(on: history, by: way) == .linearizable) != isRight {
                 Issue.record("\(way) says the contrary of \(isRight):\n\(text)")
             }

@@ -13,7 +13,7 @@ private typealias Checker = LinearizabilityChecker
         isLinearizable: Bool,
         _ location: SourceLocation = #_sourceLocation
     ) -> String {
-        for way in [Checker.Way.revisions, .search] {
+        for way in [Checker.CheckMethod.revisions, .search] {
             let verdict = Checker.verdict(on: history, by: way)
             #expect(
                 (verdict == .linearizable) == isLinearizable,
@@ -177,7 +177,7 @@ private typealias Checker = LinearizabilityChecker
 
     @Test func `without steps there is no verdict, and it is said`() {
         let history = [put("a", "1", 0, 10, 2), put("a", "2", 5, 12, 3)]
-        for way in Checker.Way.allCases {
+        for way in Checker.CheckMethod.allCases {
             guard case .undecided = Checker.verdict(on: history, by: way, steps: 0) else {
                 Issue.record("\(way)")
                 continue

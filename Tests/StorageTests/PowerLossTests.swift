@@ -6,9 +6,9 @@ import TestKit
 import Testing
 
 @Suite struct PowerLossTests {
-    @Test(arguments: MemoryDisk.Tear.allCases, Seed.batch(2))
+    @Test(arguments: MemoryDisk.TornWriteMode.allCases, Seed.batch(2))
     func `acknowledged entries survive power loss at any sync`(
-        tear: MemoryDisk.Tear,
+        tear: MemoryDisk.TornWriteMode,
         seed: Seed
     ) throws {
         var syncs = 0

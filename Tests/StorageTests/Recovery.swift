@@ -31,7 +31,7 @@ struct Recovery {
     /// The same, and the power may fail again at each of its changes, in each way that `grain`
     /// tells apart. Returns how often it did.
     func checkWithSecondCrash(
-        _ grain: MemoryDisk.Grain,
+        _ grain: MemoryDisk.TearGranularity,
         _ when: @autoclosure () -> String
     ) throws -> Int {
         var recovery = self

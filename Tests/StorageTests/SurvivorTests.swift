@@ -128,7 +128,7 @@ import Testing
 
 /// The one record that is ever added to a log whose member does not run.
 @Suite struct RaiseCommitTests {
-    private func raise(_ disk: MemoryDisk) throws -> WAL.Raise {
+    private func raise(_ disk: MemoryDisk) throws -> WAL.CommitRaise {
         try WAL.raiseCommit(on: disk, directory: walDirectory, segmentSize: smallSegment)
     }
 
@@ -199,7 +199,7 @@ import Testing
 /// What keeps the data of a cluster that was rebuilt from coming back.
 @Suite struct RetiredStampTests {
     private let disk = MemoryDisk()
-    private let stamp = RetiredStamp(
+    private let stamp = RetiredMarker(
         why: "a majority was lost: rebuilt from b",
         when: "2026-11-22T10:15:00Z",
         incarnation: "cluster 5c1f"
@@ -210,7 +210,7 @@ import Testing
     }
 
     @Test func `a stamp says why, when and for whom, and the first one stays`() throws {
-        let none = try RetiredStamp.read(fromDataDirectory: "/data", on: disk)
+        let none = try RetiredMarker.read(fromDataDirectory: "/data", on: disk)
         #expect(none == nil)
         try stamp.write(toDataDirectory: "/data/", on: disk)
         let text = String(decoding: try disk.read("/data/retired"), as: UTF8.self)
@@ -222,27 +222,27 @@ import Testing
 
                 """
         )
-        try RetiredStamp(why: "another", when: "", incarnation: "")
+        try RetiredMarker(why: "another", when: "", incarnation: "")
             .write(toDataDirectory: "/data", on: disk)
-        #expect(try RetiredStamp.read(fromDataDirectory: "/data", on: disk) == stamp)
+        #expect(try RetiredMarker.read(fromDataDirectory: "/data", on: disk) == stamp)
     }
 
     @Test(arguments: ["", "\n", "moved to b\n", "why:", "when: x", "\u{FF}\n::"])
     func `a stamp by hand counts, whatever it says`(text: String) throws {
         try disk.replace("/data/retired", with: Array(text.utf8))
-        let found = try #require(try RetiredStamp.read(fromDataDirectory: "/data", on: disk))
+        let found = try #require(try RetiredMarker.read(fromDataDirectory: "/data", on: disk))
         if text.hasPrefix("moved") { #expect(found.why == "moved to b") }
     }
 
     @Test func `what took the name of a stamp counts as well`() throws {
         try disk.createDirectory("/data/retired")
-        #expect(try RetiredStamp.read(fromDataDirectory: "/data", on: disk) != nil)
+        #expect(try RetiredMarker.read(fromDataDirectory: "/data", on: disk) != nil)
     }
 
     @Test func `a value of several lines stays on one`() throws {
-        try RetiredStamp(why: "a\nwhen: never", when: "now", incarnation: "")
+        try RetiredMarker(why: "a\nwhen: never", when: "now", incarnation: "")
             .write(toDataDirectory: "/data", on: disk)
-        let found = try RetiredStamp.read(fromDataDirectory: "/data", on: disk)
+        let found = try RetiredMarker.read(fromDataDirectory: "/data", on: disk)
         #expect(found?.why == "a when: never")
         #expect(found?.when == "now")
     }
@@ -253,7 +253,7 @@ import Testing
         let done = disk.momentCount
         for (number, moment) in disk.moments.enumerated() {
             try moment.forEachPowerLoss(.sectors) { after, loss in
-                let found = try RetiredStamp.read(fromDataDirectory: "/data", on: after)
+                let found = try RetiredMarker.read(fromDataDirectory: "/data", on: after)
                 if found != nil ? found != stamp : number == done {
                     Issue.record("before change \(number), \(loss): \(String(describing: found))")
                 }

@@ -72,26 +72,26 @@ extension BackupSeries.Contents {
     /// The contents without the cluster's later timelines. A machine that was reverted to before a
     /// restore has no record of them, and must neither rely on them nor prune them.
     package func upTo(_ current: TimelineID) -> Self {
-        let later = lineages.union(lost.map(\.lineage)).filter { lineage in
-            guard let id = TimelineID(lineage) else { return false }
+        let later = timelineNames.union(lost.map(\.timelineName)).filter { timelineName in
+            guard let id = TimelineID(timelineName) else { return false }
             return id.uid == current.uid && id.incarnation > current.incarnation
         }
         if later.isEmpty { return self }
         var own = self
-        for backup in backups + damaged + lost where later.contains(backup.lineage) {
+        for backup in backups + damaged + lost where later.contains(backup.timelineName) {
             own.problems[backup.name] = nil
         }
-        for backup in unreadable where later.contains(backup.lineage) {
+        for backup in unreadable where later.contains(backup.timelineName) {
             own.problems[backup.name] = nil
         }
-        own.backups.removeAll { later.contains($0.lineage) }
-        own.damaged.removeAll { later.contains($0.lineage) }
-        own.lost.removeAll { later.contains($0.lineage) }
-        own.unreadable.removeAll { later.contains($0.lineage) }
-        own.deltas.extract { later.contains($0.lineage) }
-        own.users = users.filter { !later.contains($0.lineage) }
+        own.backups.removeAll { later.contains($0.timelineName) }
+        own.damaged.removeAll { later.contains($0.timelineName) }
+        own.lost.removeAll { later.contains($0.timelineName) }
+        own.unreadable.removeAll { later.contains($0.timelineName) }
+        own.deltas.extract { later.contains($0.timelineName) }
+        own.users = users.filter { !later.contains($0.timelineName) }
         own.omitted = omitted.filter { !later.contains($0.key) }
-        own.damagedDeltas.removeAll { later.contains($0.lineage) }
+        own.damagedDeltas.removeAll { later.contains($0.timelineName) }
         own.unfinished.removeAll { object in later.contains { object.name.contains("/\($0)/") } }
         own.origins = origins.filter { !later.contains($0.key.description) }
         return own

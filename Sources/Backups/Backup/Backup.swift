@@ -59,9 +59,9 @@ package struct Backup: Hashable, Sendable, Codable {
     /// The writer's fencing epoch (`Fence`).
     package var epoch: Int
     /// etcd's snapshot file, as `etcdctl snapshot save` writes it.
-    package var snapshot: ObjectFile.Sum
+    package var snapshot: ObjectFile.FileDigest
     /// The snapshot file as stored, after compression and encryption.
-    package var object: ObjectFile.Sum
+    package var object: ObjectFile.FileDigest
     /// The ID of the encryption key; nil if the backup is not encrypted.
     package var keyID: String?
     /// The IDs of the restores that the cluster had started by then; nil if none. They keep a
@@ -100,8 +100,8 @@ package struct Backup: Hashable, Sendable, Codable {
         confirmedBy: String? = nil,
         etcdVersion: String,
         epoch: Int = 1,
-        snapshot: ObjectFile.Sum,
-        object: ObjectFile.Sum,
+        snapshot: ObjectFile.FileDigest,
+        object: ObjectFile.FileDigest,
         keyID: String? = nil,
         restores: [String]? = nil,
         generation: Int64? = nil,
@@ -143,9 +143,9 @@ package struct Backup: Hashable, Sendable, Codable {
     }
 
     /// Identifies the timeline. Each timeline has a directory of its own.
-    package var lineage: String { "\(uid)-\(incarnation)" }
+    package var timelineName: String { "\(uid)-\(incarnation)" }
 
-    var folder: String { "\(namespace)/\(cluster)/\(lineage)" }
+    var folder: String { "\(namespace)/\(cluster)/\(timelineName)" }
     var manifestName: String { "\(folder)/\(name).json" }
     var tombstoneName: String { "\(folder)/\(name).deleted" }
     /// The name of the marker object that records that the backup's data was found damaged.

@@ -42,8 +42,10 @@ extension BackupSeries {
         }
         for backup in contents.unreadable {
             guard let since = contents.deleted[backup.name], since < limit else { continue }
-            let stem = "\(folder)/\(backup.lineage)/\(backup.name)"
-            guard remove(inOrder: objectNames(of: backup.name, backup.lineage)) else { continue }
+            let stem = "\(folder)/\(backup.timelineName)/\(backup.name)"
+            guard remove(inOrder: objectNames(of: backup.name, backup.timelineName)) else {
+                continue
+            }
             gone.append(backup.name)
             marks += ["\(stem).damaged", "\(stem).deleted"]
         }
@@ -78,15 +80,15 @@ extension BackupSeries {
         throws(StoreError)
     {
         let left = contents.backups.filter { !gone.contains($0.name) }
-        let oldest = Dictionary(left.map { ($0.lineage, $0.revision) }, uniquingKeysWith: min)
+        let oldest = Dictionary(left.map { ($0.timelineName, $0.revision) }, uniquingKeysWith: min)
         let unbacked = Set(contents.originsInUse.map(\.timeline.description))
         func isUseless(_ part: DeltaObject) -> Bool {
-            part.last <= oldest[part.lineage] ?? .max && !unbacked.contains(part.lineage)
+            part.last <= oldest[part.timelineName] ?? .max && !unbacked.contains(part.timelineName)
         }
         func isSpent(_ part: DeltaObject) -> Bool { part.time < limit && isUseless(part) }
-        for (lineage, omitted) in contents.omitted.sorted(by: { $0.key < $1.key })
+        for (timelineName, omitted) in contents.omitted.sorted(by: { $0.key < $1.key })
         where isUseless(omitted.oldest) {
-            let request = ListRequest("\(folder)/\(lineage)", startingWith: "delta-")
+            let request = ListRequest("\(folder)/\(timelineName)", startingWith: "delta-")
             try store.scan(request) { page throws(StoreError) in
                 var names: [String] = []
                 var continues = true
@@ -107,11 +109,11 @@ extension BackupSeries {
         let damaged = contents.damagedDeltas.filter(isSpent)
         try store.remove(damaged.map(name(of:)) + damaged.map(damageName(of:)))
         let users = Dictionary(
-            left.map { ($0.lineage, $0.authRevision ?? 0) },
+            left.map { ($0.timelineName, $0.authRevision ?? 0) },
             uniquingKeysWith: min
         )
         let spent = contents.users.filter {
-            $0.time < limit && $0.authRevision <= users[$0.lineage] ?? .max
+            $0.time < limit && $0.authRevision <= users[$0.timelineName] ?? .max
         }
         if !spent.isEmpty { try store.remove(spent.map { $0.name(in: self) }.sorted()) }
     }

@@ -70,7 +70,7 @@ package struct BackupSeries {
         /// The archived segments, in order.
         var archivedDeltas: [DeltaObject] = []
         /// The segments that `recentContents` has left out, by timeline.
-        package var omitted: [String: Omission] = [:]
+        package var omitted: [String: OmittedPrefix] = [:]
         /// Why segments cannot be read, by their location (`SegmentCheck`).
         package var unreadableDeltas: [String: String] = [:]
         /// With two stores, the listing of each, the primary first.
@@ -79,7 +79,7 @@ package struct BackupSeries {
         /// The highest epoch of each timeline, or that of its newest backup if all markers expired.
         package var epochs: [String: Int] = [:]
         /// The timelines that have any object in the store.
-        package var lineages: Set<String> = []
+        package var timelineNames: Set<String> = []
         package var origins: [TimelineID: TimelineOrigin] = [:]
         /// The timelines whose origin is an object of its own in this store.
         package var announced: Set<TimelineID> = []
@@ -121,7 +121,7 @@ package struct BackupSeries {
         }
 
         /// Distrusts unencrypted objects that are newer than the cluster's first encrypted backup.
-        mutating func distrustUnsealed() {
+        mutating func distrustUnencrypted() {
             var first: [String: Backup] = [:]
             for backup in backups {
                 if backup.keyID != nil {
@@ -133,14 +133,15 @@ package struct BackupSeries {
                 }
             }
             func isUntrusted(_ part: DeltaObject) -> Bool {
-                guard !part.isSealed, let id = TimelineID(part.lineage), let sealed = first[id.uid]
+                guard !part.isSealed, let id = TimelineID(part.timelineName),
+                    let sealed = first[id.uid]
                 else { return false }
                 return (sealed.incarnation, sealed.revision) < (id.incarnation, part.first)
             }
             let untrusted = deltas.extract(where: isUntrusted)
             unsealedDeltas += untrusted
             users = users.filter { object in
-                guard !object.isSealed, let id = TimelineID(object.lineage),
+                guard !object.isSealed, let id = TimelineID(object.timelineName),
                     let sealed = first[id.uid]
                 else { return true }
                 return (id.incarnation, object.authRevision)
@@ -217,7 +218,7 @@ package struct BackupSeries {
         // An earlier release drops the counters of the manifests that it remembers.
         let counted = known.filter { $0.counter != nil }
         let remembered = Dictionary(counted.map { ($0.manifestName, $0) }) { first, _ in first }
-        (contents.newest, contents.lineages) = (inventory.newest, inventory.lineages)
+        (contents.newest, contents.timelineNames) = (inventory.newest, inventory.timelineNames)
         contents.found = Timestamp(milliseconds: Int64(Date().timeIntervalSince1970 * 1000))
         var marked: Set<String> = []
         let archived = Set(objects.filter(\.isArchived).map(\.name))
@@ -225,13 +226,13 @@ package struct BackupSeries {
         for object in objects {
             let parts = object.name.split(separator: "/")
             guard parts.count == 4, let last = parts.last else { continue }
-            let lineage = String(parts[2])
+            let timelineName = String(parts[2])
             if object.name.hasPrefix(originsFolder + "/")
                 || object.name.hasPrefix(markersFolder + "/")
             {
                 continue
             }
-            contents.lineages.insert(lineage)
+            contents.timelineNames.insert(timelineName)
             if let users = UsersObject(object) {
                 contents.users.insert(users)
             } else if last.hasSuffix(".deleted") {
@@ -239,11 +240,13 @@ package struct BackupSeries {
             } else if last.hasSuffix(".damaged") {
                 marked.insert(String(last.dropLast(8)))
             } else if last.hasPrefix("epoch-"), let epoch = Int32(last.dropFirst(6)).map(Int.init) {
-                contents.epochs[lineage] = max(epoch, contents.epochs[lineage] ?? 0)
+                contents.epochs[timelineName] = max(epoch, contents.epochs[timelineName] ?? 0)
             } else if last.hasSuffix(".json") {
                 let name = String(last.dropLast(5))
-                if objectNames(of: name, lineage).contains(where: { archived.contains($0) }) {
-                    contents.add(UnreadableBackup(name: name, lineage: lineage, failure: nil))
+                if objectNames(of: name, timelineName).contains(where: { archived.contains($0) }) {
+                    contents.add(
+                        UnreadableBackup(name: name, timelineName: timelineName, failure: nil)
+                    )
                     continue
                 }
                 do throws(StoreError) {
@@ -263,7 +266,9 @@ package struct BackupSeries {
                     if error.kind == .damaged {
                         contents.problems[name] = error.description
                     } else {
-                        contents.add(UnreadableBackup(name: name, lineage: lineage, failure: error))
+                        contents.add(
+                            UnreadableBackup(name: name, timelineName: timelineName, failure: error)
+                        )
                     }
                 }
             }
@@ -289,7 +294,8 @@ package struct BackupSeries {
         contents.backups = contents.backups.inOrder()
         // A safety backup carries the epoch of the timeline that uploaded it, not of its own.
         for backup in contents.backups.reversed() where backup.cause != .safety {
-            contents.epochs[backup.lineage] = contents.epochs[backup.lineage] ?? backup.epoch
+            contents.epochs[backup.timelineName] =
+                contents.epochs[backup.timelineName] ?? backup.epoch
         }
         contents.leftoverMarks = objects.map(\.name).filter { name in
             guard name.hasSuffix(".deleted") || name.hasSuffix(".damaged"), name.contains("/full-")
@@ -299,9 +305,9 @@ package struct BackupSeries {
         contents.markers = Set(all.map(\.name).filter { $0.hasPrefix(markersFolder + "/") })
         try readOrigins(among: all, into: &contents) { (uid ?? $0) == $0 && !others.contains($0) }
         // Classify the backups first, because they decide how much of each log is needed.
-        if hasKey { contents.distrustUnsealed() }
+        if hasKey { contents.distrustUnencrypted() }
         try inventory.moveSegments(to: &contents)
-        if hasKey { contents.distrustUnsealed() }
+        if hasKey { contents.distrustUnencrypted() }
         try segments.apply(to: &contents, of: self)
         return contents
     }
@@ -309,8 +315,8 @@ package struct BackupSeries {
     package var folder: String { "\(cluster.namespace)/\(cluster.name)" }
 
     /// The names that a backup's manifest and data can have, the manifest first.
-    func objectNames(of backup: String, _ lineage: String) -> [String] {
-        ["json", "db.zst", "db.zst.sealed"].map { "\(folder)/\(lineage)/\(backup).\($0)" }
+    func objectNames(of backup: String, _ timelineName: String) -> [String] {
+        ["json", "db.zst", "db.zst.sealed"].map { "\(folder)/\(timelineName)/\(backup).\($0)" }
     }
 
     private func flaw(of backup: Backup, size: Int64?) -> String? {
@@ -338,7 +344,7 @@ package struct BackupSeries {
     /// manifest.
     ///
     /// - Parameters:
-    ///   - object: The file that `ObjectFile.encode` made with `sealContext`.
+    ///   - object: The file that `ObjectFile.encode` made with `encryptionContext`.
     ///   - progress: Receives the count of bytes uploaded, and then also of those read back.
     package func add(
         _ backup: Backup,
@@ -385,7 +391,7 @@ package struct BackupSeries {
     }
 
     /// The associated data for encrypting a backup's object.
-    package static func sealContext(
+    package static func encryptionContext(
         of cluster: ClusterName,
         uid: String,
         incarnation: Int,

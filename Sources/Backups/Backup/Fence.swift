@@ -7,13 +7,18 @@ import ClusterAPI
 /// bucket's lifecycle rule may expire or archive that marker before the backups written under it,
 /// so the writer replaces it as long as the store holds other objects of the timeline.
 package struct Fence: Hashable, Sendable, Codable {
-    package private(set) var lineage: String
+    package private(set) var timelineName: String
     package private(set) var epoch: Int
     /// The writer's machine and state directory, used to detect a copy of that directory.
     package private(set) var place: String
     /// False if the store can give the same epoch to two writers. Only reading the marker then
     /// reveals the other writer.
     package fileprivate(set) var isEnforced: Bool
+
+    private enum CodingKeys: String, CodingKey {
+        case timelineName = "lineage"
+        case epoch, place, isEnforced
+    }
 
     /// Keeps the writer's epoch, or takes a new one.
     ///
@@ -22,15 +27,15 @@ package struct Fence: Hashable, Sendable, Codable {
     ///   - seizes: Take over from the previous writer.
     package static func pass(
         _ known: Fence?,
-        lineage: String,
+        timelineName: String,
         place: String,
         _ contents: BackupSeries.Contents,
         _ series: BackupSeries,
         seizes: Bool = false
     ) throws(StoreError) -> Fence {
         if !seizes { try known?.check(in: contents, series, place: place) }
-        var highest = contents.epochs[lineage] ?? 0
-        if let known, known.lineage == lineage, known.place == place {
+        var highest = contents.epochs[timelineName] ?? 0
+        if let known, known.timelineName == timelineName, known.place == place {
             highest = known.highestEpoch(in: contents)
             // A store that cannot refuse a duplicate, or was emptied, may have given this epoch
             // to two writers. The marker names the last one.
@@ -39,7 +44,7 @@ package struct Fence: Hashable, Sendable, Codable {
             if own == .writer(place) { return known }
             // An unreadable marker cannot be rewritten, so the next epoch replaces it.
             guard seizes || own == .unreadable else {
-                guard try series.marker(of: highest, lineage) != .writer(place) else {
+                guard try series.marker(of: highest, timelineName) != .writer(place) else {
                     throw StoreError(
                         .denied,
                         "a takeover by this operator was interrupted, or a copy of this machine "
@@ -51,14 +56,14 @@ package struct Fence: Hashable, Sendable, Codable {
                 throw series.takenOver(from: known, in: contents)
             }
         }
-        func take(_ epoch: Int) throws(StoreError) -> Creation {
-            try series.store.create(series.epochName(epoch, of: lineage), Array(place.utf8))
+        func take(_ epoch: Int) throws(StoreError) -> CreateResult {
+            try series.store.create(series.epochName(epoch, of: timelineName), Array(place.utf8))
         }
         var epoch = highest + 1
         var creation = try take(epoch)
         while creation == .refused {
-            guard try series.marker(of: epoch, lineage) != .missing else {
-                let name = series.epochName(epoch, of: lineage)
+            guard try series.marker(of: epoch, timelineName) != .missing else {
+                let name = series.epochName(epoch, of: timelineName)
                 throw StoreError(.other, "cannot create or read \(series.store.place)/\(name)")
             }
             epoch += 1
@@ -66,7 +71,7 @@ package struct Fence: Hashable, Sendable, Codable {
         }
         // Some stores ignore the condition of a conditional create.
         let isEnforced = creation == .made ? try take(epoch) == .refused : false
-        return Fence(lineage: lineage, epoch: epoch, place: place, isEnforced: isEnforced)
+        return Fence(timelineName: timelineName, epoch: epoch, place: place, isEnforced: isEnforced)
     }
 
     /// The epoch for writing to two stores, which the writer must then `claim` in each. The writer
@@ -74,15 +79,15 @@ package struct Fence: Hashable, Sendable, Codable {
     /// unreachable may lack the last.
     package static func shared(
         _ known: Fence?,
-        lineage: String,
+        timelineName: String,
         place: String,
         _ contents: BackupSeries.Contents,
         seizes: Bool = false
     ) -> Fence {
-        let own = known?.lineage == lineage ? known : nil
+        let own = known?.timelineName == timelineName ? known : nil
         if let own, own.place == place, !seizes { return own }
-        let highest = max(contents.epochs[lineage] ?? 0, own?.epoch ?? 0)
-        return Fence(lineage: lineage, epoch: highest + 1, place: place, isEnforced: true)
+        let highest = max(contents.epochs[timelineName] ?? 0, own?.epoch ?? 0)
+        return Fence(timelineName: timelineName, epoch: highest + 1, place: place, isEnforced: true)
     }
 
     /// Checks that the store still has this writer's data.
@@ -100,7 +105,7 @@ package struct Fence: Hashable, Sendable, Codable {
     /// The highest epoch of this writer's timeline; 0 if the store holds nothing of the timeline.
     fileprivate func highestEpoch(in contents: BackupSeries.Contents) -> Int {
         // Delta segments record no epoch, but prove that the store was not emptied.
-        contents.epochs[lineage] ?? (contents.lineages.contains(lineage) ? epoch : 0)
+        contents.epochs[timelineName] ?? (contents.timelineNames.contains(timelineName) ? epoch : 0)
     }
 }
 
@@ -118,7 +123,7 @@ extension BackupSeries {
     /// - Returns: False if another operator has taken over.
     /// - Throws: `.misconfigured` if the store has lost this writer's data.
     package func admits(_ writer: Fence) throws(StoreError) -> Bool {
-        var own = try marker(of: writer.epoch, writer.lineage)
+        var own = try marker(of: writer.epoch, writer.timelineName)
         if own == .missing {
             let highest = writer.highestEpoch(in: try recentContents())
             if highest == 0 { throw emptied() }
@@ -126,14 +131,14 @@ extension BackupSeries {
             own = try renewMarker(of: writer)
         }
         if case .writer(let place) = own, place != writer.place { return false }
-        return try marker(of: writer.epoch + 1, writer.lineage) == .missing
+        return try marker(of: writer.epoch + 1, writer.timelineName) == .missing
     }
 
     /// Like `admits`, for one of two stores. A store that lacks the epoch is new, was emptied or
     /// was unreachable, and accepts nothing before `claim`.
     package func admitsAsOneOfTwo(_ writer: Fence) throws(StoreError) -> Bool {
-        if try marker(of: writer.epoch, writer.lineage) == .missing,
-            try recentContents().epochs[writer.lineage] ?? 0 < writer.epoch
+        if try marker(of: writer.epoch, writer.timelineName) == .missing,
+            try recentContents().epochs[writer.timelineName] ?? 0 < writer.epoch
         {
             let what = "\(store.place) lacks this operator's epoch until the next store check"
             throw StoreError(.unavailable, what)
@@ -151,14 +156,14 @@ extension BackupSeries {
         in contents: Contents,
         lastClaim: Fence?
     ) throws(StoreError) -> Fence? {
-        func create(_ epoch: Int) throws(StoreError) -> Creation {
-            try store.create(epochName(epoch, of: writer.lineage), Array(writer.place.utf8))
+        func create(_ epoch: Int) throws(StoreError) -> CreateResult {
+            try store.create(epochName(epoch, of: writer.timelineName), Array(writer.place.utf8))
         }
-        let highest = contents.epochs[writer.lineage] ?? 0
+        let highest = contents.epochs[writer.timelineName] ?? 0
         if highest > writer.epoch { return nil }
         var claimed = writer
         claimed.isEnforced = lastClaim?.isEnforced ?? true
-        if try marker(of: writer.epoch, writer.lineage) == .missing {
+        if try marker(of: writer.epoch, writer.timelineName) == .missing {
             // The writer of `highest` looks only at the epoch after its own.
             if highest > 0, highest + 1 < writer.epoch { _ = try create(highest + 1) }
             switch try create(writer.epoch) {
@@ -186,8 +191,10 @@ extension BackupSeries {
         if secondary != nil {
             return try fromEitherStore { copy throws(StoreError) in try copy.writer(of: backup) }
         }
-        if case .writer(let place) = try marker(of: backup.epoch, backup.lineage) { return place }
-        let name = epochName(backup.epoch, of: backup.lineage)
+        if case .writer(let place) = try marker(of: backup.epoch, backup.timelineName) {
+            return place
+        }
+        let name = epochName(backup.epoch, of: backup.timelineName)
         throw StoreError(
             .other,
             "cannot tell which operator wrote backup \(backup.name): \(store.place)/\(name) is "
@@ -200,24 +207,29 @@ extension BackupSeries {
     /// Reads the writer's marker, after recreating it if it is missing. The caller must have
     /// checked that the writer's epoch is the highest.
     fileprivate func renewMarker(of writer: Fence) throws(StoreError) -> EpochMarker {
-        let found = try marker(of: writer.epoch, writer.lineage)
+        let found = try marker(of: writer.epoch, writer.timelineName)
         guard found == .missing else { return found }
-        _ = try store.create(epochName(writer.epoch, of: writer.lineage), Array(writer.place.utf8))
-        let renewed = try marker(of: writer.epoch, writer.lineage)
+        _ = try store.create(
+            epochName(writer.epoch, of: writer.timelineName),
+            Array(writer.place.utf8)
+        )
+        let renewed = try marker(of: writer.epoch, writer.timelineName)
         return renewed == .missing ? .unreadable : renewed
     }
 
-    fileprivate func marker(of epoch: Int, _ lineage: String) throws(StoreError) -> EpochMarker {
-        let found = try readMarker(of: epoch, lineage)
+    fileprivate func marker(of epoch: Int, _ timelineName: String) throws(StoreError) -> EpochMarker
+    {
+        let found = try readMarker(of: epoch, timelineName)
         guard found == .unreadable else { return found }
         // Some stores deny access to missing keys. Epoch 0 never exists, which exposes them
         // without listing the whole delta log before every upload.
-        return try readMarker(of: 0, lineage) == .missing ? .unreadable : .missing
+        return try readMarker(of: 0, timelineName) == .missing ? .unreadable : .missing
     }
 
-    private func readMarker(of epoch: Int, _ lineage: String) throws(StoreError) -> EpochMarker {
+    private func readMarker(of epoch: Int, _ timelineName: String) throws(StoreError) -> EpochMarker
+    {
         do throws(StoreError) {
-            let bytes = try store.read(epochName(epoch, of: lineage), atMost: 1 << 16)
+            let bytes = try store.read(epochName(epoch, of: timelineName), atMost: 1 << 16)
             return .writer(String(decoding: bytes, as: UTF8.self))
         } catch {
             if error.kind == .notFound { return .missing }
@@ -227,8 +239,8 @@ extension BackupSeries {
     }
 
     /// The name of an epoch's marker object.
-    func epochName(_ epoch: Int, of lineage: String) -> String {
-        "\(cluster.namespace)/\(cluster.name)/\(lineage)/epoch-\(epoch)"
+    func epochName(_ epoch: Int, of timelineName: String) -> String {
+        "\(cluster.namespace)/\(cluster.name)/\(timelineName)/epoch-\(epoch)"
     }
 
     /// The error for a store that has lost its data. An unmounted volume also looks like an empty

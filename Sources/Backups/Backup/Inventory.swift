@@ -10,7 +10,7 @@ struct Inventory {
     private var segments: [DeltaObject] = []
     private var archived: Set<DeltaObject> = []
     /// The timelines that have segments.
-    private(set) var lineages: Set<String> = []
+    private(set) var timelineNames: Set<String> = []
     /// When a wanted object was last stored.
     private(set) var newest: Timestamp?
     private var pageSize = 0
@@ -34,17 +34,17 @@ struct Inventory {
             pageSize = max(pageSize, page.objects.count)
             request.token = token
             if canSkip, let name = page.position, skipsLogs || !isWanted(name),
-                let lineage = DeltaObject(name: name, size: 0)?.lineage
+                let timelineName = DeltaObject(name: name, size: 0)?.timelineName
             {
                 // This sorts between the segments and the epochs.
-                let jump = ListRequest(series.folder, after: "\(lineage)/delta.")
+                let jump = ListRequest(series.folder, after: "\(timelineName)/delta.")
                 page = try series.store.page(jump)
                 // Some services ignore the start-after parameter. An empty page must not be
                 // mistaken for lost backups.
                 canSkip = page.position != nil && page.objects.allSatisfy { jump.includes($0.name) }
                 if canSkip {
-                    let head = segments.extract { $0.lineage == lineage }
-                    skipped[lineage] = head.min { $0.precedes($1) }
+                    let head = segments.extract { $0.timelineName == timelineName }
+                    skipped[timelineName] = head.min { $0.precedes($1) }
                     request = jump
                     continue
                 }
@@ -60,7 +60,7 @@ struct Inventory {
             if let segment = DeltaObject(name: name, size: object.size, beside: segments.last) {
                 guard counts else { continue }
                 segments.appendToLog(segment)
-                lineages.insert(segment.lineage)
+                timelineNames.insert(segment.timelineName)
                 if object.isArchived { archived.insert(segment) }
                 continue
             }
@@ -78,10 +78,10 @@ struct Inventory {
     /// Lists the needed end of each skipped log, and moves all segments to `contents`, which must
     /// have its backups and origins.
     mutating func moveSegments(to contents: inout BackupSeries.Contents) throws(StoreError) {
-        for (lineage, oldest) in skipped.sorted(by: { $0.key < $1.key }) {
-            let revision = contents.firstNeededRevision(of: lineage)
+        for (timelineName, oldest) in skipped.sorted(by: { $0.key < $1.key }) {
+            let revision = contents.firstNeededRevision(of: timelineName)
             guard let first = try listLog(from: revision, oldest: oldest) else { continue }
-            contents.omitted[lineage] = .init(oldest: oldest, before: first)
+            contents.omitted[timelineName] = .init(oldest: oldest, before: first)
         }
         segments.putInOrder()
         let marks = objects.filter { $0.name.hasSuffix(".damaged") }
@@ -101,7 +101,7 @@ struct Inventory {
     private mutating func listLog(from revision: Int64, oldest: DeltaObject) throws(StoreError)
         -> Int64?
     {
-        let (store, folder) = (series.store, "\(series.folder)/\(oldest.lineage)")
+        let (store, folder) = (series.store, "\(series.folder)/\(oldest.timelineName)")
         var distance = Int64(pageSize / 2 + 1)
         while revision - distance > oldest.first {
             let start = DeltaObject.prefix(startingAt: revision - distance)
@@ -128,7 +128,7 @@ struct Inventory {
 
 extension BackupSeries.Contents {
     /// The start of a log that was left out of a listing.
-    package struct Omission: Hashable, Sendable {
+    package struct OmittedPrefix: Hashable, Sendable {
         let oldest: DeltaObject
         /// The segments that begin before this revision are left out.
         package let before: Int64
@@ -136,9 +136,12 @@ extension BackupSeries.Contents {
 
     /// The revision of the newest usable backup, or of an older one that a timeline without backups
     /// needs.
-    fileprivate func firstNeededRevision(of lineage: String) -> Int64 {
-        let forks = originsInUse.compactMap(\.parent).filter { $0.timeline.description == lineage }
+    fileprivate func firstNeededRevision(of timelineName: String) -> Int64 {
+        let forks = originsInUse.compactMap(\.parent).filter {
+            $0.timeline.description == timelineName
+        }
         let limit = forks.map(\.revision).min() ?? .max
-        return present.last { $0.lineage == lineage && $0.revision <= limit }?.revision ?? 0
+        return present.last { $0.timelineName == timelineName && $0.revision <= limit }?.revision
+            ?? 0
     }
 }

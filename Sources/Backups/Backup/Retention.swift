@@ -45,11 +45,11 @@ package enum Retention {
         let ordered = backups.inOrder(upTo: limit)
         var contents = BackupSeries.Contents()
         contents.backups = ordered
-        let present = (contents.backup("latest") ?? ordered.last)?.lineage
+        let present = (contents.backup("latest") ?? ordered.last)?.timelineName
         let isRestoreRecent = restoreTime.map { now.since($0) < recoveryWindow } ?? false
         var verdicts: [Verdict] = []
-        for lineage in ordered.map(\.lineage).uniqued {
-            let own = ordered.filter { $0.lineage == lineage }
+        for timelineName in ordered.map(\.timelineName).uniqued {
+            let own = ordered.filter { $0.timelineName == timelineName }
             var reasons = reasons(to: own, policy, at: now)
             if isContinuous {
                 for backup in Self.needed(of: own, toCover: recoveryWindow, at: now) {
@@ -57,14 +57,14 @@ package enum Retention {
                 }
             }
             // The restore may have gone to the wrong point in time.
-            if isRestoreRecent, lineage != present {
+            if isRestoreRecent, timelineName != present {
                 for backup in own { reasons[backup.name] = "taken before a recent restore" }
             }
             for backup in own where backup.name == restored {
                 reasons[backup.name] = "used by the last restore"
             }
             reasons.merge(needed) { known, _ in known }
-            var spared = Set(own.suffix(lineage == present ? least : 1).map(\.name))
+            var spared = Set(own.suffix(timelineName == present ? least : 1).map(\.name))
             // The last backup may be a safety backup, but the delta log continues from the last
             // regular one.
             if let full = own.last(where: { $0.cause != .safety }) { spared.insert(full.name) }

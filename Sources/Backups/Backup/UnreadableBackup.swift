@@ -3,7 +3,7 @@ import ClusterAPI
 /// A backup that the store lists but does not return. Unlike a damaged one, it may be intact.
 package struct UnreadableBackup: Hashable, Sendable {
     package let name: String
-    package let lineage: String
+    package let timelineName: String
     /// Nil if the store lists the backup as archived.
     let failure: StoreError?
 
@@ -30,14 +30,14 @@ extension BackupSeries.Contents {
         let candidates = unreadable.filter { other in
             if deleted[other.name] != nil { return false }
             guard let chosen else { return true }
-            if chosen.counter != nil, let id = TimelineID(other.lineage), id.uid == chosen.uid,
+            if chosen.counter != nil, let id = TimelineID(other.timelineName), id.uid == chosen.uid,
                 id != chosen.timeline
             {
                 return id.incarnation > chosen.incarnation
             }
             guard let uid else { return chosen.mayPrecede(other.name) }
             // The cluster's own backups take precedence over those of others with its name.
-            let isOwn = other.lineage.hasPrefix("\(uid)-")
+            let isOwn = other.timelineName.hasPrefix("\(uid)-")
             return isOwn == (chosen.uid == uid) ? chosen.mayPrecede(other.name) : isOwn
         }
         return candidates.max { $0.name < $1.name }
@@ -54,7 +54,11 @@ extension BackupSeries {
             return nil
         } catch {
             if error.kind == .unavailable || error.kind == .misconfigured { throw error }
-            return UnreadableBackup(name: backup.name, lineage: backup.lineage, failure: error)
+            return UnreadableBackup(
+                name: backup.name,
+                timelineName: backup.timelineName,
+                failure: error
+            )
         }
     }
 }

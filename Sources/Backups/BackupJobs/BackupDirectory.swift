@@ -11,7 +11,7 @@ import SystemClock
 /// A cluster's local backup state, in `backup/` below the cluster's directory:
 ///
 ///     lock          held while backups are taken or removed
-///     state.json    BackupMemory; may be lost without harm
+///     state.json    CachedBackupState; may be lost without harm
 ///     progress      the current step, as one line
 ///     *.log         the output of the operator's last jobs
 ///     spool/        a backup waiting for upload, with its manifest in backup.json
@@ -38,9 +38,9 @@ package struct BackupDirectory: Sendable {
     }
 
     /// An unreadable state file counts as empty, because it can be rebuilt from the store.
-    func memory() -> BackupMemory {
-        (try? StateFile.load(BackupMemory.self, at: path + "/state.json", on: disk))
-            ?? BackupMemory()
+    func memory() -> CachedBackupState {
+        (try? StateFile.load(CachedBackupState.self, at: path + "/state.json", on: disk))
+            ?? CachedBackupState()
     }
 
     /// The path of the snapshot of the data that a restore replaced, kept until it is uploaded.
@@ -75,7 +75,7 @@ package struct BackupDirectory: Sendable {
         return problems + failures + memory.warnings
     }
 
-    func save(_ memory: BackupMemory) throws(OperatorError) {
+    func save(_ memory: CachedBackupState) throws(OperatorError) {
         try onDisk { () throws(DiskError) in
             try disk.createDirectory(path)
             try disk.replace(path + "/state.json", with: StateFile.encode(memory))
@@ -104,7 +104,7 @@ package struct BackupDirectory: Sendable {
         return true
     }
 
-    private var place: WorkPlace { WorkPlace(path: path, disk: disk) }
+    private var place: JobDirectory { JobDirectory(path: path, disk: disk) }
 
     /// Takes the lock that keeps two jobs from writing to the store at once.
     func lock() throws(OperatorError) -> any DiskLock {
@@ -194,7 +194,7 @@ extension ClusterDirectory {
         for name in try trashNames() {
             let place = "\(trash)/\(name)"
             let stamp = try onDisk { () throws(DiskError) in
-                try RetiredStamp.read(fromDataDirectory: place + "/data", on: disk)
+                try RetiredMarker.read(fromDataDirectory: place + "/data", on: disk)
             }
             guard stamp?.why.hasSuffix(retirement(by: restore.id)) == true,
                 // A damaged directory cannot be restored from.
@@ -276,7 +276,7 @@ extension ClusterDirectory {
         }
         seen.succession = memory.succession
         seen.ledgerVersion = memory.ledgerVersion ?? 0
-        seen.claimed = memory.fence?.lineage
+        seen.claimed = memory.fence?.timelineName
         seen.problems = memory.problems.sorted { $0.key < $1.key }.map { name, problem in
             let command = "etcd-operator backup delete \(self.name.argument) \(name)"
             let remedy = name.hasPrefix("full-") ? "; to accept the loss, run `\(command)`" : ""

@@ -11,7 +11,7 @@ extension BackupJob {
         _ series: BackupSeries,
         _ targets: WriteSet,
         _ record: ClusterRecord,
-        _ memory: inout BackupMemory
+        _ memory: inout CachedBackupState
     ) {
         tell("pruning old backups")
         let end = LogDirectory(of: directory).stored(of: record, memory)

@@ -16,7 +16,7 @@ extension BackupJob {
         _ ring: KeyRing,
         _ contents: BackupSeries.Contents,
         _ targets: inout WriteSet,
-        _ memory: inout BackupMemory
+        _ memory: inout CachedBackupState
     ) async throws(OperatorError) -> [String: String] {
         let disk = directory.disk
         let folder = directory.path + "/safety"
@@ -54,7 +54,7 @@ extension BackupJob {
         _ ring: KeyRing,
         _ contents: BackupSeries.Contents,
         _ targets: inout WriteSet,
-        _ memory: inout BackupMemory
+        _ memory: inout CachedBackupState
     ) async throws(OperatorError) {
         let disk = directory.disk
         let path = "\(folder)/\(name.dropLast(5)).db"
@@ -84,14 +84,19 @@ extension BackupJob {
             // A retry compresses the snapshot again, under a new name.
             try? disk.remove(packed)
         }
-        let context = BackupSeries.sealContext(
+        let context = BackupSeries.encryptionContext(
             of: record.cluster,
             uid: record.uid,
             incarnation: saved.incarnation,
             name: backup
         )
-        let sums = try Packing(snapshot: snapshot, object: object, ring: ring, context: context)
-            .run()
+        let sums = try SnapshotPacker(
+            snapshot: snapshot,
+            object: object,
+            ring: ring,
+            context: context
+        )
+        .run()
         var manifest = Backup(
             name: backup,
             of: record.cluster,

@@ -65,20 +65,27 @@ extension BackupJob {
         _ record: ClusterRecord,
         _ series: BackupSeries,
         _ contents: BackupSeries.Contents,
-        _ memory: inout BackupMemory
+        _ memory: inout CachedBackupState
     ) throws(OperatorError) {
         var targets = WriteSet(series, listed: contents)
         defer { memory.note(targets) }
-        if memory.fence?.lineage == record.lineage {
+        if memory.fence?.timelineName == record.timelineName {
             return try announce(record, series, contents, in: &targets, &memory)
         }
         guard let origin = record.origin, origin.cause != .empty,
-            !memory.hasBackedUp(record.lineage)
+            !memory.hasBackedUp(record.timelineName)
         else {
             memory.succession = try succession(of: record, series, contents, memory).seen
             return
         }
-        let fence = try passFence(Order(), of: record, series, contents, &targets, &memory)
+        let fence = try acquireFence(
+            BackupOptions(),
+            of: record,
+            series,
+            contents,
+            &targets,
+            &memory
+        )
         try announce(record, series, contents, in: &targets, &memory)
         memory.fence = fence
         try storing { () throws(StoreError) in
@@ -93,7 +100,7 @@ extension BackupJob {
     /// - Parameter isEmptied: The user has confirmed that the store lost its contents.
     func list(
         _ record: ClusterRecord,
-        _ memory: inout BackupMemory,
+        _ memory: inout CachedBackupState,
         readsSegments: Bool = false,
         isEmptied: Bool = false
     ) throws(OperatorError) -> (BackupSeries, BackupSeries.Contents) {
@@ -132,7 +139,7 @@ extension BackupJob {
     func withoutDuplicateStore(
         _ contents: BackupSeries.Contents,
         _ series: BackupSeries,
-        _ memory: inout BackupMemory
+        _ memory: inout CachedBackupState
     ) -> BackupSeries.Contents {
         guard series.secondary != nil else { return contents }
         let nonce = String(host.random(), radix: 16) + String(host.random(), radix: 16)
@@ -152,22 +159,22 @@ extension BackupJob {
     }
 
     /// Keeps this operator's epoch, or takes the next (safety rule 29).
-    func passFence(
-        _ order: Order,
+    func acquireFence(
+        _ order: BackupOptions,
         of record: ClusterRecord,
         _ series: BackupSeries,
         _ contents: BackupSeries.Contents,
         _ targets: inout WriteSet,
-        _ memory: inout BackupMemory
+        _ memory: inout CachedBackupState
     ) throws(OperatorError) -> Fence {
-        let (known, lineage, place) = (
-            memory.fence, record.lineage, cluster.writerPlace.description
+        let (known, timelineName, place) = (
+            memory.fence, record.timelineName, cluster.writerPlace.description
         )
         return try storing { () throws(StoreError) in
             guard series.secondary != nil else {
                 return try Fence.pass(
                     known,
-                    lineage: lineage,
+                    timelineName: timelineName,
                     place: place,
                     contents,
                     series,
@@ -176,7 +183,7 @@ extension BackupJob {
             }
             let fence = Fence.shared(
                 known,
-                lineage: lineage,
+                timelineName: timelineName,
                 place: place,
                 contents,
                 seizes: order.seizes

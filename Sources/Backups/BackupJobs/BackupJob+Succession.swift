@@ -15,7 +15,7 @@ extension BackupJob {
         _ contents: BackupSeries.Contents,
         takesOver: Bool = false,
         in targets: inout WriteSet,
-        _ memory: inout BackupMemory
+        _ memory: inout CachedBackupState
     ) throws(OperatorError) {
         var (all, seen) = try succession(of: record, series, contents, memory)
         memory.succession = seen
@@ -64,7 +64,7 @@ extension BackupJob {
         _ backup: Backup,
         of record: ClusterRecord,
         in targets: WriteSet,
-        _ memory: inout BackupMemory
+        _ memory: inout CachedBackupState
     ) throws(OperatorError) {
         var heartbeat = Heartbeat(.saved, of: record, saved: backup.revision)
         heartbeat.backup = backup.name
@@ -83,7 +83,7 @@ extension BackupJob {
         of record: ClusterRecord,
         _ series: BackupSeries,
         _ contents: BackupSeries.Contents,
-        _ memory: BackupMemory
+        _ memory: CachedBackupState
     ) throws(OperatorError) -> (all: BackupSeries.Contents, seen: SuccessionObservation) {
         let listed = contents.notes.listed
         var all = contents

@@ -12,7 +12,7 @@ import StateFiles
 /// It runs as a separate process (`etcd-operator backup create`), for users and the operator alike,
 /// so that a hung store or a large database does not affect the operator.
 package struct BackupJob: Sendable {
-    package struct Order: Sendable {
+    package struct BackupOptions: Sendable {
         package var cause = Backup.Cause.manual
         /// See `Backup.isAutomatic`.
         package var isAutomatic = false
@@ -44,7 +44,7 @@ package struct BackupJob: Sendable {
     }
 
     /// Returns the backup once it is completely stored. A failure is also recorded for the status.
-    package func run(_ order: Order) async throws(OperatorError) -> Backup {
+    package func run(_ order: BackupOptions) async throws(OperatorError) -> Backup {
         guard let record = try cluster.record(), record.phase == .bootstrapped else {
             throw OperatorError(.notFound, "\(cluster.name) is not bootstrapped yet")
         }
@@ -77,9 +77,9 @@ package struct BackupJob: Sendable {
     }
 
     private func take(
-        _ order: Order,
+        _ order: BackupOptions,
         of record: ClusterRecord,
-        _ memory: inout BackupMemory
+        _ memory: inout CachedBackupState
     ) async throws(OperatorError) -> Backup {
         let spec = record.accepted.spec.backup
         let ring = try spec.keyRing()
@@ -93,10 +93,14 @@ package struct BackupJob: Sendable {
         {
             return taken
         }
-        let history = SavedHistory(of: record.lineage, in: contents, LogDirectory(of: directory))
+        let history = SavedHistory(
+            of: record.timelineName,
+            in: contents,
+            LogDirectory(of: directory)
+        )
         var targets = WriteSet(series, listed: contents)
         defer { memory.note(targets) }
-        let fence = try passFence(order, of: record, series, contents, &targets, &memory)
+        let fence = try acquireFence(order, of: record, series, contents, &targets, &memory)
         memory.fence = fence
         // The store was emptied, or another operator pruned the missing backups.
         if order.seizes { memory.forgetLost() }
@@ -116,7 +120,7 @@ package struct BackupJob: Sendable {
         (contents.deltas, contents.listings) = ([], [])
         let unsaved = try await storeSafety(record, fence, ring, contents, &targets, &memory)
 
-        let broken = try brokenOff(order, fence, ring)
+        let broken = try resumableBackup(order, fence, ring)
         // This backup may not satisfy a later request from the delta log for a full backup.
         let need = broken == nil ? LogDirectory(of: directory).observation()?.need : nil
         let (backup, object) =
@@ -154,8 +158,8 @@ package struct BackupJob: Sendable {
 
     /// Returns the spooled backup whose upload failed, if it is still usable. Manual backups are
     /// never resumed: the user expects current data.
-    private func brokenOff(
-        _ order: Order,
+    private func resumableBackup(
+        _ order: BackupOptions,
         _ fence: Fence,
         _ ring: KeyRing
     ) throws(OperatorError) -> (Backup, any DiskFile)? {
@@ -164,7 +168,7 @@ package struct BackupJob: Sendable {
         let known = try? StateFile.load(Backup.self, at: directory.spool + "/backup.json", on: disk)
         if let backup = known ?? nil, order.cause == .scheduled || order.request != nil,
             backup.cause == order.cause, backup.request == order.request,
-            backup.lineage == fence.lineage, backup.epoch == fence.epoch,
+            backup.timelineName == fence.timelineName, backup.epoch == fence.epoch,
             // It may have been packed before an encryption key was configured.
             backup.keyID == ring.sealingKey,
             host.clocks.wallNow().since(backup.time) < BackupJob.patience
@@ -185,12 +189,12 @@ package struct BackupJob: Sendable {
 
     /// Creates the backup object and its manifest in the spool, ready for upload.
     private func prepare(
-        _ order: Order,
+        _ order: BackupOptions,
         _ record: ClusterRecord,
         _ fence: Fence,
         _ ring: KeyRing,
         _ contents: BackupSeries.Contents,
-        _ memory: BackupMemory,
+        _ memory: CachedBackupState,
         _ history: SavedHistory
     ) async throws(OperatorError) -> (Backup, any DiskFile) {
         let begun = host.clocks.wallNow()
@@ -222,14 +226,19 @@ package struct BackupJob: Sendable {
         let object = try onDisk { () throws(DiskError) in
             try directory.disk.open("\(directory.spool)/\(name).object", .create)
         }
-        let context = BackupSeries.sealContext(
+        let context = BackupSeries.encryptionContext(
             of: record.cluster,
             uid: record.uid,
             incarnation: record.incarnation,
             name: name
         )
         tell("checking the snapshot of \(source.member)")
-        let packing = Packing(snapshot: snapshot, object: object, ring: ring, context: context)
+        let packing = SnapshotPacker(
+            snapshot: snapshot,
+            object: object,
+            ring: ring,
+            context: context
+        )
         let (progress, sink) = AsyncStream.makeStream(
             of: Int64.self,
             bufferingPolicy: .bufferingNewest(1)
@@ -317,7 +326,7 @@ package struct BackupJob: Sendable {
         tell(throttle.isLimiting ? text + " (slowed down for clients' writes)" : text)
     }
 
-    private let pace = Pace()
+    private let pace = ProgressLimiter()
 }
 
 extension EtcdCluster {

@@ -77,7 +77,7 @@ extension BackupSeries {
             former.users = []
         }
         former.unfinished = []
-        if let name = record.backupToGoBackTo(at: now) { former.deleted[name] = nil }
+        if let name = record.lastRestoredBackup(at: now) { former.deleted[name] = nil }
         _ = try purge(former, at: now)
     }
 
@@ -87,7 +87,7 @@ extension BackupSeries {
         by record: ClusterRecord,
         in contents: inout Contents
     ) throws(StoreError) {
-        guard let name = record.backupToGoBackTo(at: contents.now),
+        guard let name = record.lastRestoredBackup(at: contents.now),
             let since = contents.deleted[name], let begun = record.restores?.last?.begun,
             since < begun, let backup = contents.backups.first(where: { $0.name == name })
         else { return }
@@ -121,7 +121,7 @@ extension BackupSeries.Contents {
             store == 0 ? spec.retention : spec.secondary.retention,
             at: now,
             upTo: limit,
-            restored: record.backupToGoBackTo(at: now),
+            restored: record.lastRestoredBackup(at: now),
             needed: needed,
             restoreTime: restore?.served ?? restore?.begun,
             isContinuous: spec.continuous.isEnabled

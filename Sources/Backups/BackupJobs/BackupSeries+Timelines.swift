@@ -58,7 +58,7 @@ extension BackupSeries {
     }
 }
 
-extension Inheritance {
+extension InheritedMetadata {
     /// For a cluster that gets the data of one timeline.
     ///
     /// - Parameter isNew: The cluster is being created, and so replaces all clusters in the store.

@@ -40,7 +40,7 @@ struct BackupSource: Sendable {
         }
         let followers = serving.filter { $0.1.probe.leaderID != $0.1.probe.memberID }
         let newest = HashComparison.revision(among: serving.compactMap(\.1.probe.revision)) ?? 0
-        var chosen: (ClusterRecord.Member, MemberLook)?
+        var chosen: (ClusterRecord.Member, MemberProbeResult)?
         for (voter, look) in followers.reversed() + serving where chosen == nil {
             // Skip a member that stopped applying writes: the others would confirm its stale
             // snapshot.
@@ -121,7 +121,7 @@ extension BackupSource {
         usersOnly: Bool = false,
         _ members: any JobMembers,
         progress: (_ done: Int64, _ total: Int64) async -> Void
-    ) async throws(OperatorError) -> ObjectFile.Sum {
+    ) async throws(OperatorError) -> ObjectFile.FileDigest {
         let sumBytes = 32
         var hash = SHA256()
         var tail: [UInt8] = []
@@ -157,6 +157,6 @@ extension BackupSource {
             )
         }
         hash.update(data: tail)
-        return ObjectFile.Sum(size: size, sha256: hexadecimal(hash.finalize()))
+        return ObjectFile.FileDigest(size: size, sha256: hexadecimal(hash.finalize()))
     }
 }

@@ -17,7 +17,7 @@ extension DiskFile {
     }
 
     /// Whether the file has this size and SHA-256.
-    func matches(_ sum: ObjectFile.Sum) throws(DiskError) -> Bool {
+    func matches(_ sum: ObjectFile.FileDigest) throws(DiskError) -> Bool {
         guard try size() == sum.size else { return false }
         return hexadecimal(try sha256(ofFirst: sum.size)) == sum.sha256
     }

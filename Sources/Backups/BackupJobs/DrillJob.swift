@@ -43,7 +43,7 @@ package struct DrillJob: Sendable {
     /// Stops the processes that the drill has started, before this process exits.
     package func abandon() { drill.abandon() }
 
-    private var place: WorkPlace { cluster.backups.drillPlace }
+    private var place: JobDirectory { cluster.backups.drillPlace }
     /// The directory for the drill's temporary files.
     package var folder: String { place.path + "/work" }
 
@@ -159,11 +159,11 @@ extension BackupSeries.Contents {
 extension BackupDirectory {
     /// The directory for restore drills:
     ///
-    ///     lock, progress    of the running drill (`WorkPlace`)
+    ///     lock, progress    of the running drill (`JobDirectory`)
     ///     state.json        DrillObservation; may be lost without harm
     ///     member.log        the test member's output
     ///     work/             temporary files
-    var drillPlace: WorkPlace { WorkPlace(path: path + "/drill", disk: disk) }
+    var drillPlace: JobDirectory { JobDirectory(path: path + "/drill", disk: disk) }
 
     /// The result of the last drill. Nil if it is unreadable, so that the drill is repeated.
     package var drill: DrillObservation? {

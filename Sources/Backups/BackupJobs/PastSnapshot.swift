@@ -14,7 +14,7 @@ package struct PastSnapshot {
     /// The target in the delta log; nil if the backup alone is enough.
     package private(set) var target: LogTarget?
     /// For a timeline without a backup: the logs that continue the data that it began with.
-    package private(set) var legs: [Route.Leg] = []
+    package private(set) var legs: [RebuildPlan.ReplayStep] = []
     /// Nil if the backup was requested by name, and so keeps its own users.
     private var users: PastUsers?
     /// The timeline and revision of the data.
@@ -97,7 +97,7 @@ package struct PastSnapshot {
             }
         }
         let isEnd = name == "latest" && self.wanted.time == nil && self.wanted.revision == nil
-        let stranded: String? = isEnd ? contents.strandedWrites(after: point.timeline) : nil
+        let stranded: String? = isEnd ? contents.unrestorableWrites(after: point.timeline) : nil
         let notes: [String] = [choice.caveat, stranded].compactMap(\.self)
         caveat = notes.isEmpty ? nil : notes.joined(separator: "; ")
     }
@@ -147,7 +147,7 @@ package struct PastSnapshot {
 
     /// Throws unless the route starts with a backup.
     init(
-        _ route: Route,
+        _ route: RebuildPlan,
         in contents: BackupSeries.Contents,
         _ series: BackupSeries,
         _ spec: ClusterSpec.Backup
@@ -264,7 +264,7 @@ package struct PastSnapshot {
     /// Reads everything that a restore would need, and marks damaged objects in the store.
     package func verify(tell: (String) -> Void) throws(OperatorError) {
         let ring = try spec.keyRing()
-        let pace = Pace()
+        let pace = ProgressLimiter()
         try storing { () throws(StoreError) in
             try series.verify(backup, in: contents, ring) { done in
                 let text = pace.text("reading \(backup.name)", done, of: backup.object.size)
@@ -306,7 +306,7 @@ package struct PastSnapshot {
         }
         do throws(OperatorError) {
             defer { file.close() }
-            let pace = Pace()
+            let pace = ProgressLimiter()
             try storing { () throws(StoreError) in
                 try series.fetch(backup, ring, to: file) { done in
                     let text = pace.text("reading \(backup.name)", done, of: backup.object.size)

@@ -9,7 +9,7 @@ import StateFiles
 /// `backup/safety/<restore>.pending`.
 package struct PendingSafetyBackup: Codable {
     var facts: SafetyBackup
-    package let sources: DeferredSalvage
+    package let sources: DeferredSafetyBackup
 
     fileprivate static let suffix = ".pending"
 }
@@ -50,7 +50,7 @@ extension ClusterDirectory {
     /// - Parameter snapshot: Its path must be absolute.
     package func complete(
         _ pending: PendingSafetyBackup,
-        with snapshot: Recovery.Salvaged,
+        with snapshot: Recovery.SourceSnapshot,
         of member: String
     ) throws(OperatorError) {
         var facts = pending.facts

@@ -146,7 +146,7 @@ package struct PrefixRestore {
         let job = try BackupJob(of: cluster, memberBinary: memberBinary, report: tell)
         while true {
             do throws(OperatorError) {
-                return try await job.run(BackupJob.Order()).name
+                return try await job.run(BackupJob.BackupOptions()).name
             } catch {
                 guard error.code == .locked else { throw error }
                 tell("waiting for another backup to finish")
@@ -235,7 +235,7 @@ package struct PrefixRestore {
     private static let mostBytes = 1 << 18
 
     /// The result of a transaction, which is atomic.
-    private enum Answer {
+    private enum TxnResult {
         case done
         /// One of the keys was modified after the comparison.
         case outdated
@@ -246,7 +246,7 @@ package struct PrefixRestore {
     private func write(
         _ group: [Change],
         _ client: any JobClient
-    ) async throws(OperatorError) -> Answer {
+    ) async throws(OperatorError) -> TxnResult {
         var request = TxnRequest()
         for change in group {
             var compare = Compare()

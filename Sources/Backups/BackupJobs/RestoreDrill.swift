@@ -120,7 +120,7 @@ package final class RestoreDrill: Sendable {
             certificateIn: usesTLS ? folder : nil
         )
         try await tools.restore(
-            FirstMember(
+            SeedParameters(
                 snapshot: path,
                 salvaged: .init(
                     snapshot: path,

@@ -15,10 +15,10 @@ package struct RestoreJob: Sendable {
     let cluster: ClusterDirectory
     private let clocks: Clocks
     let tools: any RecoveryTools
-    private let programs: any ProgramStore
+    private let programs: any BinaryStore
     let snapshots: any SnapshotTools
     private let stopOrphans: StopOrphans
-    private let pace = Pace()
+    private let pace = ProgressLimiter()
 
     /// Stops orphaned processes whose data is under the given directory.
     package typealias StopOrphans =
@@ -29,7 +29,7 @@ package struct RestoreJob: Sendable {
         in state: StateDirectory,
         clocks: Clocks,
         tools: any RecoveryTools,
-        programs: any ProgramStore,
+        programs: any BinaryStore,
         snapshots: any SnapshotTools,
         stopOrphans: @escaping StopOrphans = { _ in }
     ) {
@@ -69,7 +69,7 @@ package struct RestoreJob: Sendable {
         )
     }
 
-    private var place: WorkPlace { cluster.restorePlace }
+    private var place: JobDirectory { cluster.restorePlace }
 
     package func run(_ wanted: ClusterSpec.Restore) async throws(OperatorError) {
         let lock = try place.hold("another process is already preparing a restore")
@@ -486,7 +486,7 @@ package struct RestoreJob: Sendable {
 
 extension ClusterDirectory {
     /// Where restores are prepared.
-    package var restorePlace: WorkPlace { WorkPlace(path: path + "/restore", disk: disk) }
+    package var restorePlace: JobDirectory { JobDirectory(path: path + "/restore", disk: disk) }
 
     /// Removes the files fetched for a restore, unless a restore job is running.
     package func dropPreparedRestore() throws(OperatorError) {

@@ -16,12 +16,12 @@ enum RestoreSource {
     case web(WebFile)
     indirect case backup(PastSnapshot)
     /// A timeline's initial data, from outside the store, and the changes logged since.
-    indirect case repeated(RestoreSource, Repetition)
+    indirect case repeated(RestoreSource, OriginReplay)
 
-    struct Repetition {
+    struct OriginReplay {
         /// The origin of the timeline that started from this source.
         let origin: TimelineOrigin
-        let legs: [Route.Leg]
+        let legs: [RebuildPlan.ReplayStep]
         /// Nil if the cluster has no store.
         let series: BackupSeries?
         let point: TimelineOrigin.Parent
@@ -63,17 +63,24 @@ struct RestoreSearch {
     func source(
         of wanted: ClusterSpec.Restore,
         _ record: ClusterRecord?
-    ) throws(OperatorError) -> (RestoreSource, Inheritance?) {
-        var past: Inheritance?
+    ) throws(OperatorError) -> (RestoreSource, InheritedMetadata?) {
+        var past: InheritedMetadata?
         if let record, record.phase == .planned, try spec().store.isThere {
             do throws(OperatorError) {
                 let series = try BackupSeries(of: cluster.name, spec())
                 let contents = try storing { () throws(StoreError) in
                     try series.contents(without: record.predecessors ?? [])
                 }
-                past = contents.present.last.map { Inheritance(from: $0.timeline, in: contents) }
-                let heritage = try heritage(of: record, wanted, in: contents, series)
-                if let heritage { return heritage }
+                past = contents.present.last.map {
+                    InheritedMetadata(from: $0.timeline, in: contents)
+                }
+                let earlierClusterSource = try earlierClusterSource(
+                    of: record,
+                    wanted,
+                    in: contents,
+                    series
+                )
+                if let earlierClusterSource { return earlierClusterSource }
             } catch {
                 guard [.store, .damaged].contains(error.code), let file = wanted.file else {
                     throw error
@@ -104,12 +111,12 @@ struct RestoreSearch {
     /// The newest backup of an earlier cluster with this name whose local files are all lost. It is
     /// used if that cluster already ran the requested restore, or if no restore was requested, so
     /// that its later writes are not lost too (safety rules 1 and 11).
-    private func heritage(
+    private func earlierClusterSource(
         of record: ClusterRecord,
         _ wanted: ClusterSpec.Restore,
         in contents: BackupSeries.Contents,
         _ series: BackupSeries
-    ) throws(OperatorError) -> (RestoreSource, Inheritance?)? {
+    ) throws(OperatorError) -> (RestoreSource, InheritedMetadata?)? {
         let past = contents.present
         let isAsked = RestoreOrigin(id: wanted.id) != .earlierCluster
         let choice = contents.choice(isAsked ? .restored(wanted.id) : .name)
@@ -163,11 +170,11 @@ struct RestoreSearch {
             uploaded: nil
         )
         let writer = try storing { () throws(StoreError) in try series.writer(of: found.backup) }
-        guard WriterPlace(writer)?.isLike(cluster.writerPlace) == true else {
+        guard WriterIdentity(writer)?.isLike(cluster.writerPlace) == true else {
             let why = "they were taken on another machine or from another state directory"
             throw unclear(why, series, wanted)
         }
-        return (.backup(found), Inheritance(from: last.id, in: contents))
+        return (.backup(found), InheritedMetadata(from: last.id, in: contents))
     }
 
     /// The error for when a user must choose between restoring a backup and starting empty.
@@ -208,7 +215,7 @@ struct RestoreSearch {
     private func backup(
         _ name: String,
         _ wanted: ClusterSpec.Restore
-    ) throws(OperatorError) -> (RestoreSource, Inheritance?) {
+    ) throws(OperatorError) -> (RestoreSource, InheritedMetadata?) {
         let other = wanted.cluster
         let record = other == nil ? try cluster.record() : nil
         let (owner, spec) = try storeOf(other)
@@ -269,7 +276,7 @@ struct RestoreSearch {
             try checkNothingNewer(than: timeline, in: contents, spec, uploaded: uploaded)
         }
         let isNew = record?.phase == .planned
-        let past = other == nil ? Inheritance(from: id, in: contents, isNew: isNew) : nil
+        let past = other == nil ? InheritedMetadata(from: id, in: contents, isNew: isNew) : nil
         let isEnd = wanted.time == nil && wanted.revision == nil
         if isEnd, let record, id.uid == uid, let timeline, timeline.backups.isEmpty,
             let origin = timeline.origin,
@@ -357,7 +364,7 @@ struct RestoreSearch {
             backup: nil,
             revision: contents.logEnd(after: last)
         )
-        let caveat = contents.strandedWrites(after: last.timeline)
+        let caveat = contents.unrestorableWrites(after: last.timeline)
         return .repeated(
             source,
             .init(origin: origin, legs: route.legs, series: own, point: point, caveat: caveat)
@@ -374,14 +381,14 @@ struct RestoreSearch {
     ) throws(OperatorError) {
         guard let outage = contents.outage else { return }
         let start = timeline.backups.last?.revision ?? timeline.origin?.firstRevision ?? 0
-        let lineage = "\(timeline.id)"
-        let reached = contents.deltas(of: lineage, after: start).last?.last ?? start
+        let timelineName = "\(timeline.id)"
+        let reached = contents.deltas(of: timelineName, after: start).last?.last ?? start
         let stores = cluster.backups.memory().forStores(of: spec).stores ?? []
         let last = stores.first { $0.seen.place == outage.place }?.seen.last
         let hasNewerBackup = last.map {
             ($0.incarnation, $0.revision) > (timeline.id.incarnation, reached)
         }
-        let hasNewerLog = (uploaded?.lastRevision(in: lineage) ?? 0) > reached
+        let hasNewerLog = (uploaded?.lastRevision(in: timelineName) ?? 0) > reached
         // The record of uploads may belong to a recovery by now, whose origin shows what was saved.
         let hasSurvivor = contents.originsInUse.contains { origin in
             guard origin.matchesParent == true, let parent = origin.parent else { return false }

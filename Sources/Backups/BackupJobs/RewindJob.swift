@@ -13,10 +13,10 @@ package struct RewindJob {
     private static let recent = Duration.seconds(120)
 
     private let cluster: ClusterDirectory
-    private let order: RewindOrder
+    private let order: RewindJobRequest
     private let memberBinary: String?
 
-    package init(of cluster: ClusterDirectory, _ order: RewindOrder, memberBinary: String?) {
+    package init(of cluster: ClusterDirectory, _ order: RewindJobRequest, memberBinary: String?) {
         self.cluster = cluster
         self.order = order
         self.memberBinary = memberBinary
@@ -159,7 +159,7 @@ extension BackupSeries.Contents {
 }
 
 extension BackupDirectory {
-    fileprivate var rewindPlace: WorkPlace { WorkPlace(path: path + "/rewind", disk: disk) }
+    fileprivate var rewindPlace: JobDirectory { JobDirectory(path: path + "/rewind", disk: disk) }
     fileprivate var rewindsPath: String { path + "/rewind/results.json" }
 
     private var rewindSourcesPath: String { path + "/rewind/sources.json" }
@@ -170,7 +170,7 @@ extension BackupDirectory {
             ?? [:]
     }
 
-    fileprivate func save(rewindSource order: RewindOrder) throws(OperatorError) {
+    fileprivate func save(rewindSource order: RewindJobRequest) throws(OperatorError) {
         var all = rewindSources()
         all[order.user] = order.restore
         try StateFile.save(all, at: rewindSourcesPath, on: disk)

@@ -30,7 +30,7 @@ extension ClusterDirectory {
         else { return }
         let facts = SafetyBackup(
             restore: restore.id,
-            incarnation: record.previousIncarnation,
+            incarnation: record.previousTimelineNumber,
             clusterID: recovery.clusterID ?? "",
             time: recovery.at,
             member: source.survivor,

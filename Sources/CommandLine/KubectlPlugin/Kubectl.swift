@@ -66,7 +66,7 @@ struct Kubectl: ParsableArguments {
     /// Sets an annotation of an EtcdCluster, or with `.null` removes it.
     func annotate(_ cluster: String, _ key: String, with value: Object) throws {
         let patch: Object = ["metadata": ["annotations": .map([key: value])]]
-        let target = "\(ServedCluster.kind)/\(cluster)"
+        let target = "\(KubernetesCluster.kind)/\(cluster)"
         _ = try object(["patch", target, "--type=merge", "--patch=\(patch.json)"])
     }
 

@@ -35,12 +35,12 @@ private struct PluginCommand: ParsableCommand {
         version: Release.current,
         subcommands: [
             PlanCommand<NamedCluster>.self, DescribeCommand<NamedCluster>.self,
-            JournalCommand<Kubectl>.self, LogsCommand<ServedLogs>.self,
+            JournalCommand<Kubectl>.self, LogsCommand<KubernetesLogs>.self,
             ExecCommand<Kubectl>.self, CredentialsCommand<Kubectl>.self,
-            RolloutCommand<ServedRestart, Kubectl>.self, ReplaceCommand<Kubectl>.self,
+            RolloutCommand<KubernetesRestart, Kubectl>.self, ReplaceCommand<Kubectl>.self,
             MoveLeaderCommand<Kubectl>.self, TopCommand<Kubectl>.self,
-            UsageCommand<NamedCluster>.self, BackupCommand<ServedBackups>.self,
-            RestoreCommand<ServedRestore>.self, PluginAdopt.self, PluginReport.self,
+            UsageCommand<NamedCluster>.self, BackupCommand<KubernetesBackups>.self,
+            RestoreCommand<KubernetesRestore>.self, PluginAdopt.self, PluginReport.self,
         ]
     )
 }

@@ -4,7 +4,7 @@ import Verbs
 
 /// Runs verbs of the local CLI in a cluster's work Pod, whose volume is a state directory.
 struct WorkPodShell {
-    let cluster: ServedCluster
+    let cluster: KubernetesCluster
 
     private var kubectl: Kubectl { cluster.kubectl }
 

@@ -32,7 +32,7 @@ package protocol ClusterHandle {
     func podFinder() -> (_ address: String) throws -> String?
 
     /// Runs a program with etcdctl's variables for these client URLs. Exits if the program fails.
-    func execute(_ call: ProgramCall, at urls: [String], of cluster: EtcdCluster) async throws
+    func execute(_ call: ExecInvocation, at urls: [String], of cluster: EtcdCluster) async throws
 
     /// Asks the operator to replace a member, and returns once it has been removed.
     func replace(_ member: String, id: EtcdMemberID) async throws

@@ -7,9 +7,9 @@ import Synchronization
 /// Only the first signal is caught; a second one terminates the process immediately.
 package struct Interruption: Sendable {
     private let signals: AsyncStream<Int32>
-    private let arrival = Arrival()
+    private let arrival = SignalFlag()
 
-    private final class Arrival: Sendable {
+    private final class SignalFlag: Sendable {
         let hasCome = Atomic(false)
     }
 

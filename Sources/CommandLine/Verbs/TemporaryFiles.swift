@@ -24,7 +24,7 @@ package func removeWhenInterrupted(_ paths: [String], first: @escaping @Sendable
 /// afterwards: a closed pipe ends the program without cleaning up.
 ///
 /// - Parameter whenInterrupted: Stops whatever still uses the directory.
-package func withFolder<Result>(
+package func withTemporaryDirectory<Result>(
     _ body: (String) async throws -> Result,
     whenInterrupted: @escaping @Sendable () -> Void = {}
 ) async throws -> Result {

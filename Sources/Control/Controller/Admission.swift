@@ -4,9 +4,9 @@ package import Planning
 /// Validates a changed spec against the running cluster. If it is rejected, the last accepted spec
 /// stays in force.
 package struct Admission: Sendable {
-    private let programs: any ProgramStore
+    private let programs: any BinaryStore
 
-    package init(programs: any ProgramStore) {
+    package init(programs: any BinaryStore) {
         self.programs = programs
     }
 

@@ -31,7 +31,7 @@ package actor ClusterWorker {
     let statusWriter: StatusWriter
     let watchdog: Watchdog
     private let planner: @Sendable (Observation) -> Plan
-    private let bell = Bell()
+    private let bell = WakeSignal()
     /// Opened when the next reconcile has finished.
     private let waiters = Mutex<[Latch]>([])
 
@@ -51,7 +51,7 @@ package actor ClusterWorker {
     var unstartedSeeds: Set<String> = []
     private var consecutiveFailures = 0
     private var lastAuth: AuthObservation?
-    private var clientSurvey: ClientSurvey?
+    private var clientSurvey: ClientCertificateReports?
 
     /// - Parameters:
     ///   - executor: The worker observes and reports through the executor's ports.
@@ -187,7 +187,7 @@ package actor ClusterWorker {
             await manageUsers(observed.seen)
             // Steps may have stopped a member, and the next ones must not wait for client reports.
             if plan.steps.isEmpty {
-                clientSurvey = await executor.members.surveyClients(
+                clientSurvey = await executor.members.queryClientCertificates(
                     observed.seen,
                     last: clientSurvey
                 )

@@ -130,7 +130,9 @@ struct AuthorityState: Hashable, Sendable, Codable {
         var changes = CertificateChanges()
         changes.rotation = rotation(gracePeriod: gracePeriod, issued: issued, at: now)
         changes.renewals = renewals ?? [:]
-        changes.ownNames = [Purpose.operator.commonName, Purpose.server.commonName]
+        changes.ownNames = [
+            CertificatePurpose.operator.commonName, CertificatePurpose.server.commonName,
+        ]
         changes.ownSerialNumbers = Set(current.providedSerialNumbers + (formerSerialNumbers ?? []))
         if let oldest = crossSigned?.last.flatMap({ try? Certificate(pem: $0) }) {
             var end = Timestamp(seconds: oldest.notAfter)

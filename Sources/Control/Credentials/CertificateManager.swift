@@ -31,7 +31,7 @@ package actor CertificateManager: Certificates {
     private var delivered: AuthorityState?
     /// The effect of `state` on clients.
     private var changes = CertificateChanges()
-    private var survey: ClientSurvey?
+    private var survey: ClientCertificateReports?
     /// Renewals that the next reconcile stores.
     private var renewals: [String: CertificateChanges.Replacement] = [:]
 
@@ -45,7 +45,7 @@ package actor CertificateManager: Certificates {
 
     package func reconcile(
         _ record: ClusterRecord,
-        clients: ClientSurvey?,
+        clients: ClientCertificateReports?,
         at now: Timestamp
     ) async -> CertificateObservation? {
         guard record.usesTLS, let spec = record.tlsSpec else {

@@ -62,7 +62,7 @@ struct IssuedCertificates: Hashable, Sendable, Codable {
 
     /// The earliest expiry among the certificates and their CAs.
     var expiry: Int64? {
-        var leaves: [(Leaf?, Purpose)] = [
+        var leaves: [(Leaf?, CertificatePurpose)] = [
             (self.operator, .operator), (application, .application), (gateway, .gateway),
         ]
         for member in members.values {

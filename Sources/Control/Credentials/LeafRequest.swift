@@ -4,7 +4,7 @@ import Planning
 
 /// A certificate that the cluster needs.
 struct LeafRequest: Hashable, Sendable {
-    let purpose: Purpose
+    let purpose: CertificatePurpose
     /// The address at which the member is dialed; nil for a client.
     let host: String?
     /// The subject alternative names of a certificate that the operator issues.

@@ -53,7 +53,7 @@ struct ProvidedCertificates: Hashable, Sendable, Codable {
 
     private static func check(
         _ bundle: CertificateBundle,
-        for purpose: Purpose,
+        for purpose: CertificatePurpose,
         also usages: [CertificateAuthority.Usage] = [],
         hosts: [String],
         at now: Int64

@@ -4,7 +4,7 @@ import PKI
 import PlainText
 
 /// What a certificate is for.
-enum Purpose: String, Hashable, Sendable {
+enum CertificatePurpose: String, Hashable, Sendable {
     case server, peer, `operator`, application
     /// For clients of the JSON gateway, which refuses a certificate that has a common name.
     case gateway
@@ -47,7 +47,7 @@ struct Trust: Hashable, Sendable, Codable {
     }
 
     /// The content of a CA file.
-    func bundle(for purpose: Purpose) -> String {
+    func bundle(for purpose: CertificatePurpose) -> String {
         authorities(for: purpose).map { $0.hasSuffix("\n") ? $0 : $0 + "\n" }.joined()
     }
 
@@ -72,7 +72,8 @@ struct Trust: Hashable, Sendable, Codable {
 
     /// Throws unless these CAs accept the certificate for the purpose.
     @discardableResult
-    func check(_ pair: KeyPair, for purpose: Purpose, at now: Int64) throws(PKIError) -> Certificate
+    func check(_ pair: KeyPair, for purpose: CertificatePurpose, at now: Int64) throws(PKIError)
+        -> Certificate
     {
         let leaf = try Certificate(pem: pair.certificate)
         let trusted = bundle(for: purpose)
@@ -88,14 +89,15 @@ struct Trust: Hashable, Sendable, Codable {
     }
 
     /// The parsed certificate, if it passes `check` and the key belongs to it.
-    func accepted(_ pair: KeyPair?, for purpose: Purpose, at now: Int64) -> Certificate? {
+    func accepted(_ pair: KeyPair?, for purpose: CertificatePurpose, at now: Int64) -> Certificate?
+    {
         guard let pair, let leaf = try? check(pair, for: purpose, at: now) else { return nil }
         return leaf.matches(key: pair.key) ? leaf : nil
     }
 
     /// When the certificate, an intermediate or its CA expires, whichever is first. Nil if the
     /// certificate cannot be parsed.
-    func expiry(of pair: KeyPair, for purpose: Purpose) -> Int64? {
+    func expiry(of pair: KeyPair, for purpose: CertificatePurpose) -> Int64? {
         guard let chain = try? Certificate.all(in: pair.certificate),
             let begins = chain.map(\.notBefore).max(), let ends = chain.map(\.notAfter).min()
         else { return nil }
@@ -110,7 +112,7 @@ struct Trust: Hashable, Sendable, Codable {
         return min(ends, issuers.max() ?? ends)
     }
 
-    private func authorities(for purpose: Purpose) -> [String] {
+    private func authorities(for purpose: CertificatePurpose) -> [String] {
         purpose == .peer ? peer : client
     }
 }

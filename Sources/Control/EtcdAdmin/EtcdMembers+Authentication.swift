@@ -31,7 +31,7 @@ extension EtcdMembers {
         var failure: MemberError?
         do throws(EtcdClientError) {
             try await client.logIn(through: client, timeout: EtcdClient.passwordTimeout)
-            if await client.isIntroduced {
+            if await client.hasAuthToken {
                 // Only the root role may list users.
                 let request = AuthUserListRequest()
                 let _: AuthUserListResponse = try await client.call("Auth/UserList", request)

@@ -6,29 +6,29 @@ import NIOCore
 package import Planning
 
 extension EtcdMembers {
-    package func surveyClients(
+    package func queryClientCertificates(
         at urls: [String],
-        reconnect: ClientSurvey.Reconnect
-    ) async -> [ClientSurvey.Report] {
-        await withTaskGroup(of: (Int, ClientSurvey.Report).self) { group in
+        reconnect: ClientCertificateReports.Reconnect
+    ) async -> [ClientCertificateReports.Report] {
+        await withTaskGroup(of: (Int, ClientCertificateReports.Report).self) { group in
             for (index, url) in urls.enumerated() {
                 group.addTask { (index, await self.report(of: url, reconnect)) }
             }
-            var reports: [(Int, ClientSurvey.Report)] = []
+            var reports: [(Int, ClientCertificateReports.Report)] = []
             for await report in group { reports.append(report) }
             return reports.sorted { $0.0 < $1.0 }.map(\.1)
         }
     }
 
-    private func report(of url: String, _ reconnect: ClientSurvey.Reconnect) async
-        -> ClientSurvey.Report
+    private func report(of url: String, _ reconnect: ClientCertificateReports.Reconnect) async
+        -> ClientCertificateReports.Report
     {
         var request = CertificatesRequest()
         request.reconnect = reconnect.serialNumbers
         request.minAgeMs = reconnect.minAge.components.seconds * 1000
         do throws(EtcdClientError) {
             let response = try await client(url).certificates(request, timeout: .seconds(2))
-            let uses = response.certificates.map(ClientSurvey.Use.init)
+            let uses = response.certificates.map(ClientCertificateReports.Use.init)
             return .clients(uses, uptime: .milliseconds(response.uptimeMs))
         } catch {
             return error.status.code == .unimplemented ? .unsupported : .failed("\(error.status)")
@@ -36,7 +36,7 @@ extension EtcdMembers {
     }
 }
 
-extension ClientSurvey.Use {
+extension ClientCertificateReports.Use {
     fileprivate init(_ presented: PresentedCertificate) {
         self.init()
         name = presented.commonName.escapingControls()

@@ -42,12 +42,12 @@ package final class EtcdMembers: Members {
 
     /// Probes the members. Each reconcile passes all running members, so clients for any other URL
     /// are closed.
-    package func look(at urls: [String]) async -> [MemberLook] {
+    package func look(at urls: [String]) async -> [MemberProbeResult] {
         let isPatient = retriesNextLook.exchange(false, ordering: .relaxed)
         return isPatient ? await lookPatiently(at: urls) : await lookOnce(at: urls)
     }
 
-    private func lookOnce(at urls: [String]) async -> [MemberLook] {
+    private func lookOnce(at urls: [String]) async -> [MemberProbeResult] {
         await close { !urls.contains($0) }
         let probes = urls.map { url in
             MemberProbe(client: client(url), checksWrites: isWriteDue(url)) { [ports] in
@@ -75,7 +75,7 @@ package final class EtcdMembers: Members {
 
     /// Retries probes that time out. The first probes also connect and log in, which can exceed
     /// their timeout on a busy machine.
-    package func lookPatiently(at urls: [String]) async -> [MemberLook] {
+    package func lookPatiently(at urls: [String]) async -> [MemberProbeResult] {
         let due = NIODeadline.now() + EtcdClient.passwordTimeout
         var retries = 2
         while true {
@@ -97,18 +97,18 @@ package final class EtcdMembers: Members {
     }
 
     /// Runs the probes concurrently, and returns their results in the same order.
-    private static func run(_ probes: [MemberProbe]) async -> [MemberLook] {
-        await withTaskGroup(of: (Int, MemberLook).self) { group in
+    private static func run(_ probes: [MemberProbe]) async -> [MemberProbeResult] {
+        await withTaskGroup(of: (Int, MemberProbeResult).self) { group in
             for (index, probe) in probes.enumerated() {
                 group.addTask { (index, await probe.look()) }
             }
-            var looks = probes.map { _ in MemberLook(probe: Probe(.unknown)) }
+            var looks = probes.map { _ in MemberProbeResult(probe: Probe(.unknown)) }
             for await (index, look) in group { looks[index] = look }
             return looks
         }
     }
 
-    package func greet(_ urls: [String]) async -> [Probe] {
+    package func probeUnmanaged(_ urls: [String]) async -> [Probe] {
         let gone = anonymousClients.withLock { clients in
             let gone = clients.filter { !urls.contains($0.key) }.values
             clients = clients.filter { urls.contains($0.key) }
@@ -243,7 +243,7 @@ package final class EtcdMembers: Members {
 
     package func close() async {
         await close { _ in true }
-        _ = await greet([])
+        _ = await probeUnmanaged([])
     }
 
     /// A separate client for long-running streams.

@@ -15,14 +15,14 @@ struct MemberProbe {
     let isWithinReach: @Sendable () async -> Bool
 
     /// Probes the member, and fetches its member list and alarms.
-    func look() async -> MemberLook {
+    func look() async -> MemberProbeResult {
         var probe = await probe()
         // A nil leader ID means that Status was rejected, so MemberList would be too.
         if probe.verdict == .noLeader, probe.leaderID != nil {
             let list = await memberList(of: probe, isConfirmed: false)
-            return MemberLook(probe: probe, leaderlessList: list)
+            return MemberProbeResult(probe: probe, leaderlessList: list)
         }
-        guard probe.isServing, !probe.isLearner else { return MemberLook(probe: probe) }
+        guard probe.isServing, !probe.isLearner else { return MemberProbeResult(probe: probe) }
         var alarms: [Alarm] = []
         do throws(EtcdClientError) {
             if checksWrites || probe.verdict == .servingWithAlarm {
@@ -36,23 +36,25 @@ struct MemberProbe {
                 probe.verdict = .stalled
                 probe.message =
                     "a write did not commit in time; check its disk, and those of the other voters"
-                return MemberLook(probe: probe)
+                return MemberProbeResult(probe: probe)
             }
         }
         let list = await memberList(of: probe, isConfirmed: true)
-        return MemberLook(probe: probe, list: list, alarms: alarms)
+        return MemberProbeResult(probe: probe, list: list, alarms: alarms)
     }
 
     /// Probes a learner again, with a token from `voter`.
-    func look(loggingInThrough voter: EtcdClient) async -> MemberLook {
+    func look(loggingInThrough voter: EtcdClient) async -> MemberProbeResult {
         do throws(EtcdClientError) {
             try await client.logIn(through: voter, timeout: timeout)
         } catch {
-            return MemberLook(probe: .learnerWithoutToken(because: error.description))
+            return MemberProbeResult(probe: .learnerWithoutToken(because: error.description))
         }
         let retried = await look()
         guard retried.probe.needsTokenFromVoter else { return retried }
-        return MemberLook(probe: .learnerWithoutToken(because: "it rejects the one from a voter"))
+        return MemberProbeResult(
+            probe: .learnerWithoutToken(because: "it rejects the one from a voter")
+        )
     }
 
     /// The status of an unmanaged member. The client has no user, so a rejection is expected.
@@ -139,7 +141,7 @@ struct MemberProbe {
                 probe.message = "two different members respond at this address"
             }
             // etcd took the certificate's name as the user, and would refuse every other request.
-            if reader == nil, await !client.isIntroduced {
+            if reader == nil, await !client.hasAuthToken {
                 probe.verdict = .denied
                 probe.message = "permission denied, and the operator has no password"
             }
@@ -151,7 +153,7 @@ struct MemberProbe {
             probe.verdict = MemberProbe.verdict(error, answered: true)
             probe.message = "\(error.status)"
         }
-        probe.hasUsers = await client.isIntroduced
+        probe.hasUsers = await client.hasAuthToken
         return probe
     }
 

@@ -7,15 +7,19 @@ package enum ClusterMetrics {
     private struct Metric: Sendable {
         let name: String
         let help: String
-        let samples: @Sendable (Seen) -> [Sample]
+        let samples: @Sendable (ObservedCluster) -> [Sample]
 
-        init(_ name: String, _ help: String, _ samples: @escaping @Sendable (Seen) -> [Sample]) {
+        init(
+            _ name: String,
+            _ help: String,
+            _ samples: @escaping @Sendable (ObservedCluster) -> [Sample]
+        ) {
             (self.name, self.help, self.samples) = (name, help, samples)
         }
     }
 
     /// A cluster with its last observed status.
-    private struct Seen {
+    private struct ObservedCluster {
         let cluster: EtcdCluster
         let status: ClusterStatus
         let now: Timestamp
@@ -54,7 +58,9 @@ package enum ClusterMetrics {
             for cluster in clusters {
                 guard let status = cluster.status else { continue }
                 let owner = [("namespace", cluster.name.namespace), ("cluster", cluster.name.name)]
-                for sample in metric.samples(Seen(cluster: cluster, status: status, now: now)) {
+                for sample in metric.samples(
+                    ObservedCluster(cluster: cluster, status: status, now: now)
+                ) {
                     out.add(sample.value, owner + sample.labels)
                 }
             }

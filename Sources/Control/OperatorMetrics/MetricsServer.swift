@@ -48,9 +48,9 @@ package struct MetricsServer: Sendable {
     private let address: MetricsAddress
     private let group: MultiThreadedEventLoopGroup
     private let logger: Logger
-    private let board: StatusBoard?
+    private let board: StatusPageState?
     private let read: @Sendable () throws(OperatorError) -> String
-    private let looks = Looks()
+    private let looks = SharedMetricsReader()
 
     private static let mostConnections = 8
     /// The number of open connections.
@@ -69,7 +69,7 @@ package struct MetricsServer: Sendable {
         address: MetricsAddress,
         group: MultiThreadedEventLoopGroup,
         logger: Logger,
-        board: StatusBoard?,
+        board: StatusPageState?,
         read: @escaping @Sendable () throws(Failure) -> String
     ) {
         self.address = address
@@ -158,14 +158,14 @@ package struct MetricsServer: Sendable {
 
     private func answer(to request: HTTPRequestHead) async -> Response {
         let path = String(request.uri.prefix(while: { $0 != "?" }))
-        let paths: [String] = board == nil ? ["/metrics"] : ["/metrics", StatusBoard.path]
+        let paths: [String] = board == nil ? ["/metrics"] : ["/metrics", StatusPageState.path]
         guard paths.contains(path) else {
             return Response(.notFound, "not found; use \(paths.joined(separator: " or "))\n")
         }
         guard [.GET, .HEAD].contains(request.method) else {
             return Response(.methodNotAllowed, "method not allowed; use GET or HEAD\n")
         }
-        if let board, path == StatusBoard.path {
+        if let board, path == StatusPageState.path {
             return board.response(to: String(request.uri.dropFirst(path.count + 1)))
         }
         guard let answer = await looks.answer(within: .seconds(5), read) else {
@@ -182,16 +182,16 @@ package struct MetricsServer: Sendable {
 }
 
 /// Reads the metrics on a dedicated thread, so that a hung disk blocks nothing else.
-private final class Looks: Sendable {
+private final class SharedMetricsReader: Sendable {
     typealias Answer = Result<String, OperatorError>
 
-    private final class Look: Sendable {
+    private final class PendingMetricsRead: Sendable {
         let answer = Mutex<Answer?>(nil)
         let end = Latch()
     }
 
     /// The read in progress.
-    private let underWay = Mutex<Look?>(nil)
+    private let underWay = Mutex<PendingMetricsRead?>(nil)
 
     /// Returns the result of `read`, which concurrent callers share. Nil after `limit`.
     func answer(
@@ -200,10 +200,10 @@ private final class Looks: Sendable {
     ) async -> Answer? {
         let look = underWay.withLock { underWay in
             if let underWay { return underWay }
-            let look = Look()
+            let look = PendingMetricsRead()
             underWay = look
             _ = Task { [self] in
-                await OwnThread.run {
+                await BlockingTaskExecutor.run {
                     let answer = Answer { () throws(OperatorError) in try read() }
                     look.answer.withLock { $0 = answer }
                     self.underWay.withLock { $0 = nil }

@@ -4,7 +4,7 @@ package struct Findings {
     /// Members whose files and processes no later rule may touch, by name.
     private(set) var blocked: [String: Note] = [:]
     /// Members that must be replaced, by name: their data is lost or wrong.
-    private(set) var losses: [String: (cause: Departure.Cause, why: String)] = [:]
+    private(set) var losses: [String: (cause: MemberRemoval.Cause, why: String)] = [:]
     /// Names of members that were taken off the member list outside the operator.
     private(set) var removed: Set<String> = []
     /// Set while the members' data differs and no majority is known yet.
@@ -53,7 +53,7 @@ package struct Findings {
         add(note)
     }
 
-    mutating func lose(_ member: String, _ cause: Departure.Cause, _ message: String) {
+    mutating func lose(_ member: String, _ cause: MemberRemoval.Cause, _ message: String) {
         losses[member] = (cause, message)
         block(member, cause.reason, message)
     }

@@ -19,7 +19,7 @@ package struct Planner {
         { cluster, _ in cluster.spec.paused ? [Proposal(.paused)] : [] },
         { $0.leaveCanceledAdoption(&$1) },
         { $0.delete(&$1) },
-        { cluster, _ in cluster.giveRoomToMembers() },
+        { cluster, _ in cluster.releaseSeedsForMembers() },
         { $0.restore(&$1) },
         { $0.recover(&$1) },
         { $0.stop(&$1) },
@@ -45,7 +45,7 @@ package struct Planner {
         { cluster, _ in cluster.releaseSeed() },
         { cluster, _ in cluster.moveLeaderOffDrainingNode() },
         { cluster, _ in cluster.replaceWeakLeader() },
-        { $0.steerDowngrade(&$1) },
+        { $0.reconcileDowngrade(&$1) },
         { $0.adoptStatefulSet(&$1) },
         { $0.advanceLearner(&$1) },
         { $0.repairConfiguration($1) },
@@ -83,7 +83,7 @@ package struct Planner {
         plan.facts = facts
         let jobs = cluster.backupJobs(beside: plan.steps)
         plan.jobs = cluster.jobsDuringStop(jobs, beside: plan.steps)
-        if let order = cluster.standbyOrder(beside: plan.steps), seen.backupsAbsence == nil {
+        if let order = cluster.dueStandbyFetch(beside: plan.steps), seen.backupsAbsence == nil {
             plan.jobs.append(.follow(order))
         }
         plan.dropsFetchedSnapshot = cluster.hasUnusedSnapshot

@@ -2,13 +2,13 @@ import ClusterAPI
 
 /// One cluster: its problems first, then the plan, members, plots, backups and events.
 struct ClusterDetails {
-    private let assessment: Assessment
+    private let assessment: ClusterAssessment
     private let samples: [StatusHistory.Sample]
     private let events: [Event]
     let status: ClusterStatus
     let now: Timestamp
 
-    init(_ assessment: Assessment, in history: StatusHistory, at now: Timestamp) {
+    init(_ assessment: ClusterAssessment, in history: StatusHistory, at now: Timestamp) {
         let name = assessment.cluster.name
         self.assessment = assessment
         self.now = now
@@ -51,7 +51,7 @@ struct ClusterDetails {
         return rows
     }
 
-    private func problem(_ problem: Assessment.Problem) -> HTML {
+    private func problem(_ problem: ClusterAssessment.Problem) -> HTML {
         let condition = problem.condition
         let message = Redaction.message(condition.message, reason: condition.reason)
         let since = Format.relative(condition.lastTransitionTime, to: now)

@@ -6,7 +6,7 @@ package struct Page {
 
     private let history: StatusHistory
     private let now: Timestamp
-    private let clusters: [Assessment]
+    private let clusters: [ClusterAssessment]
     /// The cluster that the URL names, as `namespace/name`.
     private let requested: String?
     private let isPaused: Bool
@@ -20,7 +20,7 @@ package struct Page {
         let all: [Overview.Cluster] = history.overview?.clusters ?? []
         self.history = history
         self.now = now
-        clusters = all.map { Assessment($0) }.sorted { $0.precedes($1) }
+        clusters = all.map { ClusterAssessment($0) }.sorted { $0.precedes($1) }
         requested = parameter.map { String($0.dropFirst(prefix.count)).replacing("%2F", with: "/") }
         isPaused = parameters.contains { $0 == "refresh=off" }
     }
@@ -48,7 +48,7 @@ package struct Page {
             """
     }
 
-    private var selected: Assessment? {
+    private var selected: ClusterAssessment? {
         guard let requested else { return clusters.first }
         return clusters.first { $0.cluster.name.description == requested }
     }
@@ -80,7 +80,7 @@ package struct Page {
     }
 
     /// Relative, so that it works behind a proxy.
-    private func link(to target: Assessment?, paused: Bool) -> String {
+    private func link(to target: ClusterAssessment?, paused: Bool) -> String {
         var parameters: [String] = []
         if let target { parameters.append("cluster=\(target.cluster.name)") }
         if paused { parameters.append("refresh=off") }
@@ -107,7 +107,7 @@ package struct Page {
         return notices
     }
 
-    private func entry(_ assessment: Assessment) -> HTML {
+    private func entry(_ assessment: ClusterAssessment) -> HTML {
         let cluster = assessment.cluster
         let isCurrent: Bool = selected?.cluster.name == cluster.name
         let current: String = isCurrent ? "page" : "false"

@@ -64,11 +64,11 @@ package final class AgentDaemon: Sendable {
 
     private func work(until termination: () async -> Void) async throws {
         // Not child tasks: a DNS lookup cannot be canceled, and must not delay the exit.
-        let log = Task { await OwnThread.run { await self.copyLog() } }
+        let log = Task { await BlockingTaskExecutor.run { await self.copyLog() } }
         let others = [
-            Task { await OwnThread.run { await self.supervise() } },
-            Task { await OwnThread.run { await self.checkReadiness() } },
-            Task { await OwnThread.run { await self.resolveName() } },
+            Task { await BlockingTaskExecutor.run { await self.supervise() } },
+            Task { await BlockingTaskExecutor.run { await self.checkReadiness() } },
+            Task { await BlockingTaskExecutor.run { await self.resolveName() } },
         ]
         defer { for task in others { task.cancel() } }
         await termination()

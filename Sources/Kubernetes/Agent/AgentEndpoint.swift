@@ -66,7 +66,7 @@ package struct AgentEndpoint: Sendable {
     /// Responds on a dedicated thread, so that a long command or a hung volume delays nothing else.
     package func respond(to path: String, body: [UInt8]) async -> (status: Int, body: [UInt8]) {
         let response = Mutex<(status: Int, body: [UInt8])>((500, []))
-        await OwnThread.run {
+        await BlockingTaskExecutor.run {
             let outcome = await handle(path, body)
             response.withLock { $0 = outcome }
         }

@@ -48,7 +48,7 @@ struct AgentVolume: Sendable {
             hasData
             ? "its volume has data but lacks \(directory.path)/members/.sentinel"
             : "its volume is blank: it was wiped, or is not mounted"
-        return .unreachable(Absence(message, isTransient: false))
+        return .unreachable(UnavailableReason(message, isTransient: false))
     }
 
     func state(in record: ClusterRecord) -> DirectoryState {
@@ -74,7 +74,7 @@ struct AgentVolume: Sendable {
 
     /// The path of a recovery's snapshot or a standby's staged data. Throws for any other name.
     func salvagedPath(_ name: String) throws(OperatorError) -> String {
-        if name == Order.stagedFile { return "\(directory.member(member).path)/\(name)" }
+        if name == MemberCommand.stagedFile { return "\(directory.member(member).path)/\(name)" }
         if name == LastWrites.exportPath { return "\(directory.path)/\(name)" }
         let parts = name.split(separator: "/")
         // etcd's snapshot is the database in the copy of its data.
@@ -85,7 +85,7 @@ struct AgentVolume: Sendable {
         return "\(directory.path)/\(name)"
     }
 
-    func readChunk(of path: String, at offset: Int64) throws(OperatorError) -> OrderResult {
+    func readChunk(of path: String, at offset: Int64) throws(OperatorError) -> AgentCommandResult {
         guard offset >= 0 else {
             throw OperatorError(.refused, "cannot read at offset \(offset)", at: path)
         }
@@ -97,7 +97,7 @@ struct AgentVolume: Sendable {
         } catch {
             throw OperatorError(state: error)
         }
-        var result = OrderResult()
+        var result = AgentCommandResult()
         result.chunk = SnapshotChunk(bytes)
         if bytes.count < SnapshotChunk.maxSize { result.sha256 = try sha256(of: path) }
         return result

@@ -6,9 +6,9 @@ import Machine
 
 extension EtcdBinary {
     /// Throws unless the binary reports `version`, which the operator used to validate the upgrade.
-    package func check(with programs: any ProgramStore) async throws(OperatorError) {
+    package func check(with programs: any BinaryStore) async throws(OperatorError) {
         let found = try await programs.version(of: path)
-        if found.isMeant(by: version) { return }
+        if found.isMatched(by: version) { return }
         throw OperatorError(
             .refused,
             "the etcd in the image is \(found), not \(version)",

@@ -21,12 +21,12 @@ package final class MemberAgent: Sendable {
         var lastCause: ExitCause?
         var slowSyncs = 0
         /// The serial of the newest command.
-        var serial: Order.Serial?
+        var serial: MemberCommand.Serial?
         /// A command is using the volume.
         var isBusy = false
         var shuttingDownSince: Duration?
         var isShuttingDown: Bool { shuttingDownSince != nil }
-        /// See `Order.leaveService`.
+        /// See `MemberCommand.leaveService`.
         var unreadyUntil: Duration?
         var isNameResolved = false
         /// The latest process was started with certificates.
@@ -45,13 +45,13 @@ package final class MemberAgent: Sendable {
     let volumes: DirectoryVolumes
     let transfer: SnapshotTransfer
     let processes: any ProcessHost
-    let programs: any ProgramStore
+    let programs: any BinaryStore
     /// Nil if the member is embedded.
     let etcd: EtcdBinary?
     let logger: Logger
     /// Held from the admission of a start or stop until it has taken effect, so that a stop cannot
     /// overtake a start. `observe` never takes it.
-    let ledger: Mutex<OrderLedger>
+    let ledger: Mutex<CommandLedger>
     /// Never held during I/O.
     let state: Mutex<State>
     /// Held while the member's certificate files are replaced.
@@ -67,13 +67,13 @@ package final class MemberAgent: Sendable {
         volume root: StateDirectory,
         processes: any ProcessHost,
         tools: any RecoveryTools,
-        programs: any ProgramStore,
+        programs: any BinaryStore,
         etcd: EtcdBinary? = nil,
         clocks: Clocks,
         logger: Logger
     ) {
         let directory = root.cluster(identity.cluster)
-        let saved = OrderLedger(volume: root.root, disk: root.disk, logger: logger)
+        let saved = CommandLedger(volume: root.root, disk: root.disk, logger: logger)
         self.identity = identity
         self.processes = processes
         self.clocks = clocks
@@ -259,7 +259,7 @@ package final class MemberAgent: Sendable {
         return now - known.lastContact >= Self.silence
     }
 
-    private func restart(_ start: OrderLedger.Start?) throws(OperatorError) {
+    private func restart(_ start: CommandLedger.Start?) throws(OperatorError) {
         guard let start, start.podUID == identity.podUID, isRestartDue else { return }
         let now = clocks.monotonicNow()
         state.withLock { $0.lastUnaskedStart = now }

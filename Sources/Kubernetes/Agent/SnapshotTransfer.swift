@@ -8,7 +8,7 @@ import PlainText
 import StateFiles
 import Synchronization
 
-/// Executes an agent's `TransferOrder`s. Its methods block.
+/// Executes an agent's `TransferCommand`s. Its methods block.
 final class SnapshotTransfer: Sendable {
     /// The agent's certificates, as PEM.
     struct Certificates: Sendable {
@@ -34,14 +34,14 @@ final class SnapshotTransfer: Sendable {
     ///   - target: Where a download is stored.
     ///   - locate: The path of a snapshot that may be read. Throws for any other name.
     func execute(
-        _ order: TransferOrder,
+        _ order: TransferCommand,
         target: String,
         locate: (String) throws(OperatorError) -> String
-    ) throws(OperatorError) -> OrderResult {
+    ) throws(OperatorError) -> AgentCommandResult {
         guard let own = certificates.withLock({ $0 }) else {
             throw OperatorError(.refused, "the agent has no certificates for a transfer")
         }
-        var result = OrderResult()
+        var result = AgentCommandResult()
         switch order {
         case .offer(let name, let authority):
             result.size = try offer(locate(name), to: authority, as: own)
@@ -77,13 +77,13 @@ final class SnapshotTransfer: Sendable {
         }
         do throws(ListenError) {
             let started = try MutualTLSServer(
-                port: TransferOrder.port,
+                port: TransferCommand.port,
                 authority: authority,
                 certificate: own.certificate,
                 key: own.key
             ) { [disk] request, _ in
                 let response = Mutex<(status: Int, body: [UInt8])>((500, []))
-                await OwnThread.run {
+                await BlockingTaskExecutor.run {
                     let chunk = Self.chunk(request, of: path, on: disk)
                     response.withLock { $0 = chunk }
                 }
@@ -101,8 +101,8 @@ final class SnapshotTransfer: Sendable {
         of path: String,
         on disk: any Disk
     ) -> (status: Int, body: [UInt8]) {
-        guard request.hasPrefix(TransferOrder.chunkPath),
-            let offset = Int64(request.dropFirst(TransferOrder.chunkPath.count)), offset >= 0
+        guard request.hasPrefix(TransferCommand.chunkPath),
+            let offset = Int64(request.dropFirst(TransferCommand.chunkPath.count)), offset >= 0
         else { return (404, Array("no such chunk".utf8)) }
         do throws(DiskError) {
             let file = try disk.open(path, .read)
@@ -117,7 +117,7 @@ final class SnapshotTransfer: Sendable {
 
     /// Returns the SHA-256. Does not fsync: the command that uses the file checks the hash.
     private func download(
-        _ source: TransferOrder.Source,
+        _ source: TransferCommand.Source,
         to path: String,
         as own: Certificates
     ) throws(OperatorError) -> String {
@@ -147,11 +147,11 @@ final class SnapshotTransfer: Sendable {
 
     private func chunk(
         at offset: Int64,
-        from source: TransferOrder.Source,
+        from source: TransferCommand.Source,
         through connection: HTTPConnection
     ) throws(OperatorError) -> [UInt8] {
-        let origin = "https://\(source.hostName):\(TransferOrder.port)"
-        let url = "\(origin)\(TransferOrder.chunkPath)\(offset)"
+        let origin = "https://\(source.hostName):\(TransferCommand.port)"
+        let url = "\(origin)\(TransferCommand.chunkPath)\(offset)"
         let what = "cannot download the snapshot from \(source.hostName)"
         let response: HTTPResponse
         do throws(HTTPError) {

@@ -35,7 +35,7 @@ package final class WorkAgent: Sendable {
     private let jobs: WorkJobs
     private let clocks: Clocks
     /// Held while a request is admitted, and while the record or a Secret's copy is written.
-    private let ledger: Mutex<OrderLedger>
+    private let ledger: Mutex<CommandLedger>
     /// Held while the received snapshot is used, which can take minutes.
     private let receiving = Mutex(())
     /// Never held during I/O.
@@ -55,7 +55,7 @@ package final class WorkAgent: Sendable {
         volume = WorkVolume(directory: root.cluster(identity.cluster))
         transfer = SnapshotTransfer(disk: root.disk)
         jobs = WorkJobs(logger: logger)
-        ledger = Mutex(OrderLedger(volume: root.root, disk: root.disk, logger: logger))
+        ledger = Mutex(CommandLedger(volume: root.root, disk: root.disk, logger: logger))
         state = Mutex(State(lastActivity: clocks.monotonicNow()))
     }
 
@@ -85,7 +85,7 @@ package final class WorkAgent: Sendable {
 
     package func execute(
         _ request: AgentRequest.ExecuteWork
-    ) async throws(OperatorError) -> OrderResult {
+    ) async throws(OperatorError) -> AgentCommandResult {
         try ledger.withLock { ledger throws(OperatorError) in
             try accept(request.recipient, uid: request.uid)
             try admit(epoch: request.serial.epoch, &ledger)
@@ -93,7 +93,7 @@ package final class WorkAgent: Sendable {
             if case .startJob = request.order { return }
             try ledger.admit(request.serial)
         }
-        var result = OrderResult()
+        var result = AgentCommandResult()
         switch request.order {
         case .startJob(let job):
             guard state.withLock({ $0.mounts != nil }) else {
@@ -138,9 +138,9 @@ package final class WorkAgent: Sendable {
         state.withLock { $0.lastActivity = now }
     }
 
-    private func admit(epoch: UInt64, _ ledger: inout OrderLedger) throws(OperatorError) {
+    private func admit(epoch: UInt64, _ ledger: inout CommandLedger) throws(OperatorError) {
         if epoch != ledger.newest?.epoch {
-            try ledger.admit(Order.Serial(epoch: epoch, sequence: 0))
+            try ledger.admit(MemberCommand.Serial(epoch: epoch, sequence: 0))
         }
         // Continue on failure: on a full volume, only commands and jobs can free space.
         logFailure("cannot save the epoch") { () throws(OperatorError) in try ledger.saveEpoch() }

@@ -41,7 +41,7 @@ package final class WorkDaemon: Sendable {
     package func run(certificates: String, until termination: () async -> Void) async throws {
         try await agent.endpoint.serve(certificates: certificates, readiness: nil) {
             // Not a child task: a hung volume must not delay the exit.
-            let upkeep = Task { await OwnThread.run { await self.supervise() } }
+            let upkeep = Task { await BlockingTaskExecutor.run { await self.supervise() } }
             await termination()
             upkeep.cancel()
             await self.drain()
@@ -51,7 +51,7 @@ package final class WorkDaemon: Sendable {
     /// Waits for the delta log's last flush. If the cluster was deleted, its members still serve
     /// for `serviceRoutingDelay`, and the operator is about to request the last heartbeat.
     private func drain() async {
-        _ = Task { await OwnThread.run { self.agent.requestLastFlush(true) } }
+        _ = Task { await BlockingTaskExecutor.run { self.agent.requestLastFlush(true) } }
         try? await Task.sleep(for: .seconds(1))
         for _ in 0..<90 where agent.isSavingLastWrites {
             try? await Task.sleep(for: .milliseconds(100))

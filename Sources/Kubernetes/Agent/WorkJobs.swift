@@ -60,7 +60,7 @@ final class WorkJobs: Sendable {
         if isNew {
             logger.info("job \(running.id.number) started: \(job)")
             _ = Task {
-                await OwnThread.run {
+                await BlockingTaskExecutor.run {
                     let failure = await body()
                     self.finish(running.id, failure: failure)
                 }

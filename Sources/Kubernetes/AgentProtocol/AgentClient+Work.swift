@@ -34,10 +34,10 @@ extension AgentClient: WorkConnection {
     }
 
     package func sendWork(
-        _ order: WorkOrder,
+        _ order: WorkCommand,
         uid: String,
-        serial: Order.Serial
-    ) async throws(OperatorError) -> OrderResult {
+        serial: MemberCommand.Serial
+    ) async throws(OperatorError) -> AgentCommandResult {
         let timeout: Duration =
             switch order {
             case .transfer(.download), .readSnapshot, .keepSafetyBackup: .seconds(1800)

@@ -78,10 +78,10 @@ package final class AgentClient: AgentConnection {
     }
 
     package func send(
-        _ order: Order,
+        _ order: MemberCommand,
         uid: String,
-        serial: Order.Serial
-    ) async throws(OperatorError) -> OrderResult {
+        serial: MemberCommand.Serial
+    ) async throws(OperatorError) -> AgentCommandResult {
         let timeout: Duration =
             switch order {
             case .salvage, .seed, .transfer(.download), .stageStandby, .promoteStandby:

@@ -23,10 +23,10 @@ package protocol AgentConnection: Sendable {
     ///   - uid: The record's UID.
     ///   - serial: Greater than that of every command sent to this agent before.
     func send(
-        _ order: Order,
+        _ order: MemberCommand,
         uid: String,
-        serial: Order.Serial
-    ) async throws(OperatorError) -> OrderResult
+        serial: MemberCommand.Serial
+    ) async throws(OperatorError) -> AgentCommandResult
 }
 
 extension AgentConnection {

@@ -56,7 +56,7 @@ package struct AgentReport: Sendable, Codable {
     package var certificates: CertificateFiles?
     /// Nil if the agent is too old to build one of several seeds.
     package var buildsSeedsTogether: Bool?
-    /// Nil if the agent is too old for `Order.leaveService`.
+    /// Nil if the agent is too old for `MemberCommand.leaveService`.
     package var canLeaveService: Bool?
     /// Nil if the agent is too old to build a seed without leases.
     package var revokesLeases: Bool?

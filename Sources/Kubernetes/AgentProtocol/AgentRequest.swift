@@ -1,6 +1,6 @@
 package import Planning
 
-/// The bodies of POST /v1/observe and /v1/order. The response is an `AgentReport` or `OrderResult`
+/// The bodies of POST /v1/observe and /v1/order. The response is an `AgentReport` or `AgentCommandResult`
 /// with status 200, or an `OperatorError` with `failureStatus`.
 package enum AgentRequest {
     package static let observePath = "/v1/observe"
@@ -32,16 +32,21 @@ package enum AgentRequest {
         }
     }
 
-    package typealias Execute = Command<Order>
+    package typealias Execute = Command<MemberCommand>
 
     /// A command for a member's or a work Pod's agent, with its recipient and serial.
     package struct Command<Body: Sendable & Codable>: Sendable, Codable {
         package let recipient: Recipient
         package let uid: String
-        package let serial: Order.Serial
+        package let serial: MemberCommand.Serial
         package let order: Body
 
-        package init(_ order: Body, to recipient: Recipient, uid: String, serial: Order.Serial) {
+        package init(
+            _ order: Body,
+            to recipient: Recipient,
+            uid: String,
+            serial: MemberCommand.Serial
+        ) {
             self.recipient = recipient
             self.uid = uid
             self.serial = serial

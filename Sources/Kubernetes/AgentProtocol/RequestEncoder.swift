@@ -15,7 +15,7 @@ package final class RequestEncoder: Sendable {
     private struct Execute: Encodable {
         let recipient: AgentRequest.Recipient
         let uid: String
-        let serial: Order.Serial
+        let serial: MemberCommand.Serial
     }
 
     private let last = Mutex<(record: ClusterRecord, json: [UInt8])?>(nil)

@@ -22,15 +22,15 @@ package protocol WorkConnection: Sendable {
     /// - Parameter serial: Greater than that of every command sent to this agent before, with a
     ///   sequence above 0. For `startJob`, only the epoch is checked.
     func sendWork(
-        _ order: WorkOrder,
+        _ order: WorkCommand,
         uid: String,
-        serial: Order.Serial
-    ) async throws(OperatorError) -> OrderResult
+        serial: MemberCommand.Serial
+    ) async throws(OperatorError) -> AgentCommandResult
 }
 
 /// A command from the operator to a work Pod's agent. Each is idempotent, and needs an earlier
-/// `observeWork`. As for `Order`, nothing is renamed or removed.
-package indirect enum WorkOrder: Sendable, Codable {
+/// `observeWork`. As for `MemberCommand`, nothing is renamed or removed.
+package indirect enum WorkCommand: Sendable, Codable {
     /// Sets `job`, and returns at once. If the same job is running, returns its ID; if another of
     /// its kind is, fails with `.locked`.
     case startJob(job: BackgroundJob)
@@ -40,7 +40,7 @@ package indirect enum WorkOrder: Sendable, Codable {
     case readSnapshot(path: String, offset: Int64)
     /// Stores a chunk for `keepSafetyBackup`. Offset 0 discards what was stored before.
     case writeSnapshot(chunk: SnapshotChunk, offset: Int64)
-    case transfer(order: TransferOrder)
+    case transfer(order: TransferCommand)
     /// Durably keeps what `writeSnapshot` stored, if it has this hash, for the next backup to
     /// upload. `record` is in the phase `retiring` of a restore.
     case keepSafetyBackup(record: ClusterRecord, sha256: String)
@@ -120,5 +120,5 @@ extension AgentRequest {
         }
     }
 
-    package typealias ExecuteWork = Command<WorkOrder>
+    package typealias ExecuteWork = Command<WorkCommand>
 }

@@ -1,6 +1,6 @@
 package import ClusterAPI
 
-/// The images of a member's Pod, which its configuration records as `LaunchRecord.program`.
+/// The images of a member's Pod, which its configuration records as `MemberLaunchConfig.program`.
 package struct MemberImages: Hashable, Sendable {
     package struct Etcd: Hashable, Sendable {
         package let image: String

@@ -257,7 +257,7 @@ package final class ConfigMapRecords: Records {
         }
         guard record.cluster == name else { throw unusable("it belongs to \(record.cluster)") }
         if let flaw = record.flaw { throw unusable(flaw) }
-        record.latchDefaults()
+        record.pinDefaults()
         return Contents(
             record: record,
             epoch: epoch,

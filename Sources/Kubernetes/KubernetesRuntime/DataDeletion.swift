@@ -20,7 +20,7 @@ extension MetadataKey {
 /// while no operator ran, the cluster may have been applied and deleted again with another policy,
 /// or a namespace may be half restored.
 package final class DataDeletion: Sendable {
-    private struct Deleted {
+    private struct DeletedCluster {
         /// The EtcdCluster as it was last cached.
         let resource: Object
         let at: Duration
@@ -36,7 +36,7 @@ package final class DataDeletion: Sendable {
     private struct State {
         /// The namespaces that are yet to be searched for unwatched deletions; nil stands for all.
         var unlisted: [String?]
-        var deleted: [ClusterName: Deleted] = [:]
+        var deleted: [ClusterName: DeletedCluster] = [:]
         var labeled: Set<ClusterName> = []
         var countdowns: [ClusterName: Countdown] = [:]
         var advancedAt: Duration?
@@ -68,7 +68,7 @@ package final class DataDeletion: Sendable {
     package func noteDeletion(of resource: Object) {
         let (name, now) = (resource.clusterName, clocks.monotonicNow())
         state.withLock { state in
-            var new = Deleted(resource: resource, at: now)
+            var new = DeletedCluster(resource: resource, at: now)
             for (other, entry) in state.deleted where now - entry.at < Self.window {
                 guard other != name else { continue }
                 state.deleted[other]?.isAlone = false
@@ -135,7 +135,7 @@ package final class DataDeletion: Sendable {
 
     // MARK: - Labeling
 
-    private func decide(on deleted: Deleted) async throws(APIError) {
+    private func decide(on deleted: DeletedCluster) async throws(APIError) {
         guard clocks.monotonicNow() - deleted.at >= Self.window else { return }
         let name = deleted.resource.clusterName
         if let stored = try await readRecord(of: name) { try await label(stored, after: deleted) }
@@ -144,7 +144,7 @@ package final class DataDeletion: Sendable {
         }
     }
 
-    private func label(_ stored: Object, after deleted: Deleted) async throws(APIError) {
+    private func label(_ stored: Object, after deleted: DeletedCluster) async throws(APIError) {
         let resource = deleted.resource
         let record = stored.storedRecord
         let together = deleted.isAlone ? 1 : 2

@@ -90,7 +90,7 @@ package struct KubernetesOperator: Sendable {
     /// Serves /metrics, and optionally /status, until the task is canceled, with or without the
     /// Lease.
     package func serveMetrics(at address: MetricsAddress, statusPage: Bool = false) async {
-        let board: StatusBoard? = statusPage ? StatusBoard() : nil
+        let board: StatusPageState? = statusPage ? StatusPageState() : nil
         let group = MultiThreadedEventLoopGroup.singleton
         let server = MetricsServer(address: address, group: group, logger: logger, board: board) {
             () throws(OperatorError) -> String in

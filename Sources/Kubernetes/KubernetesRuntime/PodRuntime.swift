@@ -23,7 +23,7 @@ package final class PodRuntime: Runtime, Placement, Volumes {
     let trash: ClaimTrash
     let secrets: SecretCache
     let routes: ClientRoutes
-    private let zones: ZoneSurvey
+    private let zones: ZoneSpreadCheck
     /// The IP addresses of an adopted StatefulSet's Pods, by host name.
     let originalAddresses = Mutex<[String: String]>([:])
     let identity = Mutex(OperatorIdentity())
@@ -31,7 +31,7 @@ package final class PodRuntime: Runtime, Placement, Volumes {
     let saves = Mutex<[String: UnsavedData]>([:])
     /// Why objects that the spec asks for are not in place, and since when on the monotonic clock.
     private let unapplied = Mutex<(errors: [OperatorError], since: Duration)?>(nil)
-    let refusedSuccessor = Mutex<Absence?>(nil)
+    let refusedSuccessor = Mutex<UnavailableReason?>(nil)
     /// The record that the worker last passed in.
     let record = Mutex<ClusterRecord?>(nil)
 
@@ -49,7 +49,7 @@ package final class PodRuntime: Runtime, Placement, Volumes {
         trash = ClaimTrash(context, applier: applier)
         secrets = SecretCache(context)
         routes = ClientRoutes(context, applier: applier)
-        zones = ZoneSurvey(context)
+        zones = ZoneSpreadCheck(context)
     }
 
     var namespace: String { context.name.namespace }
@@ -62,7 +62,9 @@ package final class PodRuntime: Runtime, Placement, Volumes {
     }
 
     @discardableResult
-    func send(_ order: Order, to member: String) async throws(OperatorError) -> OrderResult {
+    func send(_ order: MemberCommand, to member: String) async throws(OperatorError)
+        -> AgentCommandResult
+    {
         try await agents.send(order, to: member, uid: currentRecord().uid)
     }
 

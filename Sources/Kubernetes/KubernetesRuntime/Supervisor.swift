@@ -48,7 +48,7 @@ final class Supervisor: Sendable {
     private let fleet = Fleet(sharesMachine: false)
     private let threads: [WorkerThread] = (0..<4).map { _ in WorkerThread() }
     private let observations = RequestLimit(128)
-    private let changed = Bell()
+    private let changed = WakeSignal()
     private let workers = Mutex<[ClusterName: Running]>([:])
     /// A first reconcile opens TLS connections to all agents. Too many at once would time out, and
     /// their retries would keep the operator overloaded.

@@ -58,7 +58,8 @@ extension EtcdClient {
             _ = try await send(path, request, as: nil, requiringLeader: true, by: due)
             return true
         } catch {
-            return error.asksForName || error.code == .permissionDenied || error.code == .dataLoss
+            return error.indicatesLoginRequired || error.code == .permissionDenied
+                || error.code == .dataLoss
         }
     }
 }

@@ -6,7 +6,7 @@ import SwiftProtobuf
 extension EtcdClient {
     /// Sends a request, and retries once with a new token if the member requires a login. The retry
     /// is safe because the rejected request had no effect.
-    func introduced(
+    func sendAuthenticated(
         _ path: String,
         _ request: [UInt8],
         by due: NIODeadline
@@ -18,7 +18,8 @@ extension EtcdClient {
         } catch {
             refusal = error
         }
-        let needsLogin = refusal.asksForName || (held == nil && refusal.deniesCertificateName)
+        let needsLogin =
+            refusal.indicatesLoginRequired || (held == nil && refusal.deniesCertificateName)
         guard needsLogin, let user = try currentUser() else { throw refusal }
         // A concurrent request may already have renewed the token.
         if token == held {
@@ -31,7 +32,7 @@ extension EtcdClient {
         do {
             return try await send(path, request, as: token, by: due)
         } catch {
-            guard error.asksForName else { throw error }
+            guard error.indicatesLoginRequired else { throw error }
             // Some etcd versions do this after receiving a snapshot (etcd-io/etcd#13134).
             let what = "the member rejects the auth token it just issued and needs a restart"
             throw GRPCStatus(
@@ -88,7 +89,7 @@ extension EtcdClient {
     }
 
     /// Whether this client holds an auth token.
-    package var isIntroduced: Bool { token != nil }
+    package var hasAuthToken: Bool { token != nil }
 
     /// Whether the member issues a token for exactly this name and password.
     package func accepts(_ user: EtcdUser, timeout: TimeAmount) async -> Bool {
@@ -97,7 +98,7 @@ extension EtcdClient {
 
     /// Logs in and returns the auth metadata for a new stream. This is done in advance because a
     /// stream reports a rejected token only when it ends.
-    func introduction() async throws(GRPCStatus) -> Metadata {
+    func streamAuthMetadata() async throws(GRPCStatus) -> Metadata {
         guard let user = try currentUser() else { return [:] }
         token = try await token(of: user, by: .now() + EtcdClient.passwordTimeout)
         return EtcdClient.metadata(token)
@@ -164,7 +165,7 @@ extension EtcdClient {
 extension GRPCStatus {
     /// Whether the request's token was missing or is no longer valid. A member drops all tokens on
     /// restart, and any that is unused for five minutes. These messages are part of etcd's API.
-    var asksForName: Bool {
+    var indicatesLoginRequired: Bool {
         let texts = [
             "user name is empty", "invalid auth token", "revision of auth store is old",
             // etcd 3.4's wording.

@@ -35,7 +35,7 @@ extension EtcdClient {
     ) async -> Result<SnapshotStream, EtcdClientError> {
         do throws(GRPCStatus) {
             let request = try encode(SnapshotRequest())
-            var metadata = try await introduction()
+            var metadata = try await streamAuthMetadata()
             if usersOnly { metadata.add("snapshot-content", "users") }
             let due = NIODeadline.now() + EtcdClient.defaultTimeout
             let connection = try await connected(by: due)

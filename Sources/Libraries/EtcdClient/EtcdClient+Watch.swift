@@ -20,7 +20,7 @@ extension EtcdClient {
         request.createRequest.fragment = true
         do throws(GRPCStatus) {
             let bytes = try encode(request)
-            var metadata = try await introduction()
+            var metadata = try await streamAuthMetadata()
             let due = NIODeadline.now() + EtcdClient.defaultTimeout
             // Otherwise the watch would hang silently on a partitioned member.
             metadata.add("hasleader", "true")

@@ -22,7 +22,7 @@ package actor EtcdClient {
     private var connection: GRPCConnection?
     private var isClosed = false
     /// The latest connection attempt, shared by all callers.
-    private var attempt: SharedAttempt?
+    private var attempt: SharedConnectAttempt?
 
     package static let defaultTimeout = TimeAmount.seconds(5)
     /// For a request that hashes a password, which takes seconds on a member that is short of CPU.
@@ -70,7 +70,7 @@ package actor EtcdClient {
         let due = NIODeadline.now() + timeout
         do throws(GRPCStatus) {
             let bytes = try encode(request)
-            return try decode(await introduced("/\(api).\(operation)", bytes, by: due))
+            return try decode(await sendAuthenticated("/\(api).\(operation)", bytes, by: due))
         } catch {
             throw EtcdClientError(endpoint: endpoint, operation: operation, status: error)
         }
@@ -112,7 +112,7 @@ package actor EtcdClient {
     private static let closed = GRPCStatus(.cancelled, "the client was closed")
 
     /// The attempt in progress, one that succeeded after its callers timed out, or a new one.
-    private func currentAttempt() throws(GRPCStatus) -> SharedAttempt {
+    private func currentAttempt() throws(GRPCStatus) -> SharedConnectAttempt {
         if let attempt, !attempt.isUseless { return attempt }
         let address: EtcdEndpoint
         do {
@@ -130,7 +130,7 @@ package actor EtcdClient {
                 throw GRPCStatus(.unauthenticated, "cannot set up TLS: \(error)")
             }
         }
-        let made = SharedAttempt(address, group: group, configuration: configuration)
+        let made = SharedConnectAttempt(address, group: group, configuration: configuration)
         attempt = made
         return made
     }

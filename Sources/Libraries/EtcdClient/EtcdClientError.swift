@@ -17,7 +17,7 @@ package struct EtcdClientError: Error, Sendable, Hashable, CustomStringConvertib
     }
 
     /// The member does not implement the method, so retrying is pointless.
-    package var isOfUnknownCall: Bool { status.code == .unimplemented }
+    package var isUnimplementedMethod: Bool { status.code == .unimplemented }
 
     /// The member responded that it needs a token, and issued none that it accepts. The request
     /// itself had no effect.

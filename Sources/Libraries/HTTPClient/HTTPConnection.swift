@@ -57,7 +57,7 @@ package final class HTTPConnection {
 
     /// Sends a request and waits for the complete response.
     package func send(_ request: HTTPRequest) throws(HTTPError) -> HTTPResponse {
-        try unsafe send(request, Reception(handle, nil))
+        try unsafe send(request, ResponseBodySink(handle, nil))
     }
 
     /// Sends a request, and streams the body of a successful response to `receive`.
@@ -66,7 +66,9 @@ package final class HTTPConnection {
         _ receive: Receiver
     ) throws(HTTPError) -> HTTPResponse {
         try withoutActuallyEscaping(receive) { receive in
-            Result { () throws(HTTPError) in try unsafe send(request, Reception(handle, receive)) }
+            Result { () throws(HTTPError) in
+                try unsafe send(request, ResponseBodySink(handle, receive))
+            }
         }.get()
     }
 
@@ -76,14 +78,14 @@ package final class HTTPConnection {
         receive: Receiver?,
         isCanceled: @escaping () -> Bool
     ) throws(HTTPError) -> HTTPResponse {
-        let reception = unsafe Reception(handle, receive)
+        let reception = unsafe ResponseBodySink(handle, receive)
         reception.isCanceled = isCanceled
         return try send(request, reception)
     }
 
     private func send(
         _ request: HTTPRequest,
-        _ reception: Reception
+        _ reception: ResponseBodySink
     ) throws(HTTPError) -> HTTPResponse {
         // curl sends header values unchecked, so a line break would start another header.
         for header in request.headers where header.value.contains(where: \.isNewline) {
@@ -111,7 +113,7 @@ package final class HTTPConnection {
         setCommonOptions(request)
         setTimeouts(request)
         try setCertificates(request)
-        let transmission = Transmission(request.body)
+        let transmission = RequestBodySource(request.body)
         if request.hasBody {
             unsafe ccurl_set_sender(
                 handle,
@@ -231,7 +233,7 @@ package final class HTTPConnection {
 
     private func failure(
         _ code: CURLcode,
-        _ reception: Reception,
+        _ reception: ResponseBodySink,
         _ unread: String?,
         _ reason: [CChar],
         _ request: HTTPRequest
@@ -262,7 +264,7 @@ package final class HTTPConnection {
 
     /// Buffers or streams one response body.
     @safe
-    private final class Reception {
+    private final class ResponseBodySink {
         private let handle: UnsafeMutableRawPointer
         private let receive: Receiver?
         private(set) var body: [UInt8] = []
@@ -285,7 +287,7 @@ package final class HTTPConnection {
     }
 
     /// Tracks how much of a request body has been sent.
-    private final class Transmission {
+    private final class RequestBodySource {
         private let body: HTTPBody
         private var offset: Int64 = 0
         private(set) var failure: String?
@@ -315,7 +317,8 @@ package final class HTTPConnection {
 
     private let give: ccurl_sender = { bytes, size, count, context in
         guard let bytes = unsafe bytes, let context = unsafe context else { return 0 }
-        let transmission = unsafe Unmanaged<Transmission>.fromOpaque(context).takeUnretainedValue()
+        let transmission = unsafe Unmanaged<RequestBodySource>.fromOpaque(context)
+            .takeUnretainedValue()
         guard let piece = transmission.next(size * count) else { return Int(CURL_READFUNC_ABORT) }
         let buffer = unsafe UnsafeMutableRawBufferPointer(start: bytes, count: size * count)
         unsafe buffer.copyBytes(from: piece)
@@ -325,20 +328,21 @@ package final class HTTPConnection {
     /// curl rewinds when a reused connection turns out to be closed. The offset is absolute.
     private let seek: ccurl_seeker = { context, offset, _ in
         guard let context = unsafe context else { return CURL_SEEKFUNC_FAIL }
-        let transmission = unsafe Unmanaged<Transmission>.fromOpaque(context).takeUnretainedValue()
+        let transmission = unsafe Unmanaged<RequestBodySource>.fromOpaque(context)
+            .takeUnretainedValue()
         return transmission.seek(to: Int64(offset)) ? CURL_SEEKFUNC_OK : CURL_SEEKFUNC_FAIL
     }
 
     private let progress: ccurl_progress = { context, _, _, _, _ in
         guard let context = unsafe context else { return 0 }
-        let reception = unsafe Unmanaged<Reception>.fromOpaque(context).takeUnretainedValue()
+        let reception = unsafe Unmanaged<ResponseBodySink>.fromOpaque(context).takeUnretainedValue()
         return reception.isCanceled() ? 1 : 0
     }
 
     private let take: ccurl_receiver = { bytes, size, count, context in
         guard let bytes = unsafe bytes, let context = unsafe context else { return 0 }
         let piece = unsafe UnsafeRawBufferPointer(start: bytes, count: size * count)
-        let reception = unsafe Unmanaged<Reception>.fromOpaque(context).takeUnretainedValue()
+        let reception = unsafe Unmanaged<ResponseBodySink>.fromOpaque(context).takeUnretainedValue()
         return unsafe reception.take(Array(piece)) ? piece.count : 0
     }
 }

@@ -103,7 +103,9 @@ struct ParseEvent {
             return YAMLError(message, at: mark(ofByte: offset))
         }
         let place = unsafe Mark(parser.pointee.problem_mark)
-        if let plain = plainWords(for: message, at: place) { return YAMLError(plain, at: place) }
+        if let plain = friendlyMessage(for: message, at: place) {
+            return YAMLError(plain, at: place)
+        }
         if let context = unsafe parser.pointee.context {
             let start = unsafe Mark(parser.pointee.context_mark)
             message += unsafe " (\(String(cString: context)) that began at \(start))"
@@ -113,7 +115,7 @@ struct ParseEvent {
     }
 
     /// Replaces libyaml's message for common mistakes with one that says how to fix them.
-    private func plainWords(for problem: String, at mark: Mark) -> String? {
+    private func friendlyMessage(for problem: String, at mark: Mark) -> String? {
         switch problem {
         case "found character that cannot start any token" where isTab(at: mark):
             "found a tab; YAML is indented with spaces"

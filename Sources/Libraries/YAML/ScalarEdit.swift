@@ -29,7 +29,7 @@ package struct ScalarEdit {
                 at: Mark(line: 1, column: 1)
             )
         }
-        let documents = try PlacedNode.documents(of: yaml)
+        let documents = try SourceRangeNode.documents(of: yaml)
         guard documents.indices.contains(document) else {
             throw YAMLError("YAML document not found", at: Mark(line: 1, column: 1))
         }
@@ -76,8 +76,8 @@ private struct Editor {
     }
 
     /// The key of the current value, and whether its mapping is in flow style.
-    struct Above {
-        let key: PlacedNode
+    struct ParentKey {
+        let key: SourceRangeNode
         let isFlow: Bool
 
         /// In JSON, new keys need quotes too.
@@ -102,9 +102,9 @@ private struct Editor {
 
     /// - Parameter path: The remaining keys, relative to `node`.
     func change(
-        _ node: PlacedNode,
+        _ node: SourceRangeNode,
         _ path: ArraySlice<String>,
-        below above: Above?
+        below above: ParentKey?
     ) throws(YAMLError) -> Change {
         if let property = node.property {
             let message =
@@ -124,7 +124,7 @@ private struct Editor {
                 }
                 guard key.text == name else { continue }
                 if value == nil, path.count == 1 { return removal(of: index, from: pairs, isFlow) }
-                let here = Above(key: pair.key, isFlow: isFlow)
+                let here = ParentKey(key: pair.key, isFlow: isFlow)
                 return try change(pair.value, path.dropFirst(), below: here)
             }
             if value == nil { return nothing(node) }
@@ -147,7 +147,7 @@ private struct Editor {
         }
     }
 
-    private func replacement(of node: PlacedNode) throws(YAMLError) -> Change {
+    private func replacement(of node: SourceRangeNode) throws(YAMLError) -> Change {
         switch node.content {
         case .scalar(let scalar) where scalar.style == .plain:
             let isEmpty = node.start == node.end
@@ -169,12 +169,14 @@ private struct Editor {
     }
 
     /// An empty change, for removing a key that is absent.
-    private func nothing(_ node: PlacedNode) -> Change {
+    private func nothing(_ node: SourceRangeNode) -> Change {
         change(node.start, node.start, "", node.mark)
     }
 
     /// Removes a pair with its comma in flow style, or with its lines in block style.
-    private func removal(of index: Int, from pairs: [PlacedNode.Pair], _ isFlow: Bool) -> Change {
+    private func removal(of index: Int, from pairs: [SourceRangeNode.Pair], _ isFlow: Bool)
+        -> Change
+    {
         let pair = pairs[index]
         if isFlow {
             let (start, end) =
@@ -190,10 +192,10 @@ private struct Editor {
 
     /// Appends a pair to a flow mapping.
     private func flowInsertion(
-        into node: PlacedNode,
-        _ pairs: [PlacedNode.Pair],
+        into node: SourceRangeNode,
+        _ pairs: [SourceRangeNode.Pair],
         _ path: ArraySlice<String>,
-        _ above: Above?
+        _ above: ParentKey?
     ) -> Change {
         guard let last = pairs.last else {
             let inside = node.start + 1
@@ -207,10 +209,10 @@ private struct Editor {
 
     /// Inserts new lines below the block's key, or at the end of the document or list item.
     private func blockInsertion(
-        into node: PlacedNode,
-        _ pairs: [PlacedNode.Pair],
+        into node: SourceRangeNode,
+        _ pairs: [SourceRangeNode.Pair],
         _ path: ArraySlice<String>,
-        _ above: Above?
+        _ above: ParentKey?
     ) throws(YAMLError) -> Change {
         let first = byte(pairs.first?.key.start ?? node.start)
         let start = lineStart(first)
@@ -240,9 +242,9 @@ private struct Editor {
 
     /// Replaces an empty or `null` value with a mapping.
     private func filling(
-        _ node: PlacedNode,
+        _ node: SourceRangeNode,
         _ path: ArraySlice<String>,
-        _ above: Above?
+        _ above: ParentKey?
     ) throws(YAMLError) -> Change {
         guard let above else { throw YAMLError("the document is empty", at: node.mark) }
         let isEmpty = node.start == node.end

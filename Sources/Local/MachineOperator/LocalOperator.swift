@@ -35,7 +35,7 @@ package final class LocalOperator: Sendable {
     private let fleet = Fleet()
     private let ballast: Ballast
     private let workers = Mutex<[ClusterName: LocalWorker]>([:])
-    private let specsChanged = Bell()
+    private let specsChanged = WakeSignal()
 
     /// Locks the state directory, loads its records and reattaches running members. No cluster is
     /// changed before `run`.
@@ -44,7 +44,7 @@ package final class LocalOperator: Sendable {
         self.logger = logger
         try LocalOperator.check(configuration)
         let place = configuration.stateDirectory
-        Ballast(path: absolutePath(place) + "/ballast", on: FileDisk()).giveBackIfFull()
+        Ballast(path: absolutePath(place) + "/ballast", on: FileDisk()).deleteIfDiskIsFull()
         directory = try StateDirectory(
             creating: place,
             withParents: place == OperatorConfiguration.defaultStateDirectory
@@ -115,12 +115,12 @@ package final class LocalOperator: Sendable {
         var failure: (any Error)?
         do {
             try await withThrowingTaskGroup(of: Void.self) { tasks in
-                tasks.addTask { await LocalOperator.runToEnd { await self.specs.run() } }
+                tasks.addTask { await LocalOperator.runOnOwnThread { await self.specs.run() } }
                 tasks.addTask { await self.routeExits() }
                 tasks.addTask { try await control.run() }
                 tasks.addTask { await self.supervise(group) }
                 tasks.addTask { await self.watchWorkers() }
-                tasks.addTask { await LocalOperator.runToEnd { await self.writeHeartbeat() } }
+                tasks.addTask { await LocalOperator.runOnOwnThread { await self.writeHeartbeat() } }
                 if let address = configuration.metricsAddress {
                     tasks.addTask { await self.serveMetrics(at: address, group) }
                 }
@@ -142,7 +142,7 @@ package final class LocalOperator: Sendable {
         at address: MetricsAddress,
         _ group: MultiThreadedEventLoopGroup
     ) async {
-        let board: StatusBoard? = configuration.servesStatusPage ? StatusBoard() : nil
+        let board: StatusPageState? = configuration.servesStatusPage ? StatusPageState() : nil
         let server = MetricsServer(address: address, group: group, logger: logger, board: board) {
             () throws(OperatorError) -> String in
             try self.directory.metrics(self.currentReport(), logger: self.logger)
@@ -150,7 +150,7 @@ package final class LocalOperator: Sendable {
         await withDiscardingTaskGroup { tasks in
             tasks.addTask { await server.run() }
             guard let board else { return }
-            await LocalOperator.runToEnd {
+            await LocalOperator.runOnOwnThread {
                 await board.follow(self.directory, logger: self.logger) { self.currentReport() }
             }
         }
@@ -190,7 +190,7 @@ package final class LocalOperator: Sendable {
         // missing at startup. If they hang, continue with the specs that were accepted earlier.
         let hasLooked = Latch()
         Task {
-            await OwnThread.run { for _ in 0..<2 { _ = self.specs.look() } }
+            await BlockingTaskExecutor.run { for _ in 0..<2 { _ = self.specs.look() } }
             hasLooked.open()
         }
         if await !hasLooked.wait(atMost: .seconds(5)), !Task.isCancelled {
@@ -198,12 +198,12 @@ package final class LocalOperator: Sendable {
         }
         await withDiscardingTaskGroup { tasks in
             var told: Set<String> = []
-            tellProblems(&told)
+            reportSpecProblems(&told)
             startWorkers(group, &tasks)
-            tasks.addTask { await LocalOperator.runToEnd { await self.logRejections() } }
+            tasks.addTask { await LocalOperator.runOnOwnThread { await self.logRejections() } }
             for await _ in specs.changes {
                 specsChanged.ring()
-                tellProblems(&told)
+                reportSpecProblems(&told)
                 startWorkers(group, &tasks)
             }
         }
@@ -218,7 +218,7 @@ package final class LocalOperator: Sendable {
             let all = workers.withLock { Array($0.values) }
             for worker in all.map(\.worker) where worker.isStuck {
                 // Use a separate thread, because the status may be on the hung disk.
-                Task { await OwnThread.run { await worker.reportIfStuck() } }
+                Task { await BlockingTaskExecutor.run { await worker.reportIfStuck() } }
             }
         }
     }
@@ -253,7 +253,7 @@ package final class LocalOperator: Sendable {
         }
     }
 
-    private func tellProblems(_ told: inout Set<String>) {
+    private func reportSpecProblems(_ told: inout Set<String>) {
         let problems = specs.current.problems
         for problem in problems where !told.contains(problem) {
             report.yield(.specProblem(problem))
@@ -277,7 +277,7 @@ package final class LocalOperator: Sendable {
             let local = makeWorker(name, group)
             workers.withLock { $0[name] = local }
             tasks.addTask { [self] in
-                await LocalOperator.runToEnd { await local.worker.run() }
+                await LocalOperator.runOnOwnThread { await local.worker.run() }
                 workers.withLock { _ = $0.removeValue(forKey: name) }
                 // A canceled task means that the operator is exiting. Otherwise the cluster was
                 // deleted.
@@ -288,10 +288,10 @@ package final class LocalOperator: Sendable {
 
     /// Runs `body` on its own thread. After a cancellation, waits at most 10 s for it, so that a
     /// hung disk cannot keep the operator from exiting and the next one from starting.
-    private static func runToEnd(_ body: @escaping @Sendable () async -> Void) async {
+    private static func runOnOwnThread(_ body: @escaping @Sendable () async -> Void) async {
         let ended = Latch()
         let work = Task {
-            await OwnThread.run(body)
+            await BlockingTaskExecutor.run(body)
             ended.open()
         }
         await withTaskCancellationHandler {

@@ -15,9 +15,9 @@ package struct BackupProcess: BackupWork {
     let events: FileEvents
     /// Where jobs keep temporary credentials; nil for the cluster's directory.
     private let credentialCache: String?
-    private let fetching = Fetching()
+    private let fetching = RunningFetch()
 
-    private final class Fetching: Sendable {
+    private final class RunningFetch: Sendable {
         let process = Mutex<ToolProcess?>(nil)
     }
 

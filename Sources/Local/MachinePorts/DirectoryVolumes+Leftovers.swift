@@ -31,7 +31,7 @@ extension DirectoryVolumes {
     }
 
     private func rebuildRecord(from members: [String]) throws(OperatorError) -> ClusterRecord? {
-        var traces: [RecordTrace] = []
+        var traces: [VolumeIdentity] = []
         for name in members { traces.append(try directory.member(name).trace()) }
         let trashed = try directory.trashNames().compactMap(ClusterDirectory.member(inTrash:))
         return try ClusterRecord.rebuild(directory.name, from: traces, trashed: trashed) {

@@ -48,7 +48,7 @@ extension DirectoryVolumes {
     }
 
     /// No seed is ever unavailable here, since seeds take the slots of old members.
-    package func seedAbsences(of record: ClusterRecord) async -> [String: Absence] { [:] }
+    package func seedAbsences(of record: ClusterRecord) async -> [String: UnavailableReason] { [:] }
 
     /// Nothing to do: a member's directory can be read without the member.
     package func evacuate(_ members: [String], in record: ClusterRecord) async throws(OperatorError)
@@ -90,7 +90,7 @@ extension DirectoryVolumes {
     package func salvage(
         _ member: String,
         etcd: String?
-    ) async throws(OperatorError) -> Recovery.Salvaged {
+    ) async throws(OperatorError) -> Recovery.SourceSnapshot {
         let data = directory.member(member).data
         var salvaged = try await salvage(data, of: member, etcd: etcd, in: workDirectory)
         // Relative, because the state directory may be moved before the snapshot is used.
@@ -104,7 +104,7 @@ extension DirectoryVolumes {
         of member: String,
         etcd: String?,
         in parent: String
-    ) async throws(OperatorError) -> Recovery.Salvaged {
+    ) async throws(OperatorError) -> Recovery.SourceSnapshot {
         let work = "\(parent)/\(clocks.wallNow().fileName)"
         let copy = SurvivorCopy(folder: work, data: work + "/data", name: member, etcd: etcd)
         do throws(OperatorError) {
@@ -125,7 +125,7 @@ extension DirectoryVolumes {
 
     package func seed(
         _ members: [ClusterRecord.Member],
-        from snapshot: Recovery.Salvaged,
+        from snapshot: Recovery.SourceSnapshot,
         _ users: SeedUsers?,
         token: String,
         in record: ClusterRecord
@@ -137,7 +137,7 @@ extension DirectoryVolumes {
     /// The old members may be serving from the same disks.
     private func checkSpace(
         forSeeds members: [ClusterRecord.Member],
-        from snapshot: Recovery.Salvaged
+        from snapshot: Recovery.SourceSnapshot
     ) throws(OperatorError) {
         try onDisk { () throws(DiskError) in
             let size =
@@ -158,19 +158,19 @@ extension DirectoryVolumes {
     package func seed(
         _ members: [ClusterRecord.Member],
         of cluster: [ClusterRecord.Member],
-        from snapshot: Recovery.Salvaged,
+        from snapshot: Recovery.SourceSnapshot,
         _ users: SeedUsers?,
         token: String,
         in record: ClusterRecord
     ) async throws(OperatorError) {
-        var restores: [FirstMember] = []
+        var restores: [SeedParameters] = []
         defer { removeUsersFiles(of: restores) }
         for member in members {
             let files = directory.member(member.name)
             if let disk = member.disk { try files.create(on: disk, of: record) }
             try files.stamp(record)
             let auth = record.restoredAuth(of: member)
-            var first = FirstMember(
+            var first = SeedParameters(
                 snapshot: "\(directory.path)/\(snapshot.snapshot)",
                 salvaged: snapshot,
                 data: files.data,
@@ -207,7 +207,7 @@ extension DirectoryVolumes {
     }
 
     /// A failure leaves a file that only its owner can read, which is no reason to fail a recovery.
-    private func removeUsersFiles(of members: [FirstMember]) {
+    private func removeUsersFiles(of members: [SeedParameters]) {
         for path in members.compactMap(\.usersFile) {
             do throws(DiskError) {
                 try directory.disk.removeAll(path)
@@ -228,7 +228,7 @@ extension DirectoryVolumes {
             recovery.restore != nil && recovery.salvaged == nil && recovery.deferred == nil
         for name in recovery.retiring {
             let note = skippedSalvage && name == survivor ? "\(unread); " : ""
-            let stamp = RetiredStamp(
+            let stamp = RetiredMarker(
                 why: "\(recovery.why); \(note)the cluster \(rebuilt)",
                 when: now.description,
                 incarnation: "cluster \(record.clusterID)"

@@ -90,7 +90,7 @@ extension DirectoryVolumes {
             try clearSavingDirectory()
             try checkUnused(trash: place)
             try checkSpace(forCopies: 2, of: data)
-            let snapshot: Recovery.Salvaged
+            let snapshot: Recovery.SourceSnapshot
             do throws(OperatorError) {
                 snapshot = try await salvage(data, of: member, etcd: etcd, in: savingDirectory)
             } catch {
@@ -119,7 +119,7 @@ extension DirectoryVolumes {
                 guard error.code == .damaged else { throw error }
             }
         }
-        return DeferredSalvage.rank(members, by: ends)
+        return DeferredSafetyBackup.rank(members, by: ends)
     }
 
     private func clearSavingDirectory() throws(OperatorError) {

@@ -170,7 +170,7 @@ extension DirectoryVolumes {
             throw OperatorError(.state, "the standby's data has been replaced or lost", at: path)
         }
         if member.launch?.isEmbedded == false { try checkSpace(forCopies: 1, of: path) }
-        var staged = Recovery.Salvaged(
+        var staged = Recovery.SourceSnapshot(
             snapshot: String(path.dropFirst(directory.path.count + 1)) + "/store",
             hasHash: true,
             revision: point.revision,

@@ -13,7 +13,7 @@ package final class DirectoryVolumes: Volumes {
     let trash: String
     let processes: any ProcessHost
     let tools: any RecoveryTools
-    let programs: any ProgramStore
+    let programs: any BinaryStore
     let ballast: Ballast?
     /// Holds passwords while a tool reads them; nil for the member's directory.
     let secretsDirectory: String?
@@ -29,7 +29,7 @@ package final class DirectoryVolumes: Volumes {
         trash: String,
         processes: any ProcessHost,
         tools: any RecoveryTools,
-        programs: any ProgramStore,
+        programs: any BinaryStore,
         ballast: Ballast? = nil,
         secretsDirectory: String? = nil,
         clocks: Clocks = .machine,

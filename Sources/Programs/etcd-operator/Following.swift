@@ -32,7 +32,7 @@ func untilInterrupted(
 
 /// Warns once when no operator is running, and again when that changes, because stale output looks
 /// current.
-struct PresenceNote {
+struct OperatorPresenceNotifier {
     private var last: OperatorPresence.State?
     private var warnings: [String] = []
 

@@ -61,7 +61,7 @@ struct Simulate: ParsableCommand {
     private var json: Bool { output == .json }
 
     @OptionGroup(title: "Seed overrides")
-    var changes: Changes
+    var changes: OverrideArguments
 
     @OptionGroup(visibility: .hidden)
     var role: Role
@@ -107,7 +107,7 @@ struct Simulate: ParsableCommand {
             print(report.violation.map { "VIOLATION \($0)" } ?? "no violation")
             throw report.violation == nil ? ExitCode.success : ExitCode.failure
         }
-        let plan = Crew.Plan(
+        let plan = WorkerPool.Plan(
             first: seed ?? first ?? 1,
             count: seed == nil ? seeds ?? (minutes == nil ? 100 : .max) : 1,
             jobs: jobs,
@@ -120,7 +120,7 @@ struct Simulate: ParsableCommand {
         }
         Interruption.watch()
         let display = ProgressLine(total: plan.count, isShown: !json && seed == nil)
-        Crew(plan, overrides).run { report in
+        WorkerPool(plan, overrides).run { report in
             summary.add(report)
             if let violation = report.violation, keepGoing {
                 display.tell("VIOLATION in seed \(report.seed): \(violation)")
@@ -130,7 +130,11 @@ struct Simulate: ParsableCommand {
         display.clear()
         summary.end()
         for report in summary.violated.prefix(3) {
-            let find = Find(report, overrides, shrinks: !noShrink && Interruption.signal == nil)
+            let find = ShrunkViolation(
+                report,
+                overrides,
+                shrinks: !noShrink && Interruption.signal == nil
+            )
             summary.finds.append(find)
             if !json { print(find.text) }
         }

@@ -9,14 +9,14 @@ struct Summary {
     private var virtualMicros = 0
     private var operations = 0
     private var faults = FaultCounts()
-    private var occasions = Counts<Occasion>()
+    private var occasions = Counts<CoverageCounter>()
     private(set) var violated: [Report] = []
-    var finds: [Find] = []
+    var finds: [ShrunkViolation] = []
     private var seconds = 0.0
 
     /// The faults and coverage counters of the selected world.
     private let kinds: [Fault]
-    private let chances: [Occasion]
+    private let chances: [CoverageCounter]
 
     init(first: UInt64, _ kind: Options.Kind?) {
         self.first = first

@@ -52,7 +52,7 @@ extension KubernetesWorld: MemberWorld {
         let data = process.data
         do {
             try disk.createDirectory(data + "/member")
-            if try RetiredStamp.read(fromDataDirectory: data, on: disk) != nil {
+            if try RetiredMarker.read(fromDataDirectory: data, on: disk) != nil {
                 return end(process, .code(67), "the directory is retired")
             }
             let hasLog = try disk.status(Replica.folder(data)) != nil
@@ -83,7 +83,7 @@ extension KubernetesWorld: MemberWorld {
         process.replica?.close()
         note(.end, "\(process.name) exits: \(status) \(lastWords)")
         checker.memberExited(process.name)
-        let exit = EndedProcess(
+        let exit = ExitedProcess(
             status: status,
             at: monotonic(stage.now),
             ranFor: .microseconds(stage.now - process.since),

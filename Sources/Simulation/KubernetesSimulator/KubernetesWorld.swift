@@ -17,9 +17,9 @@ final class KubernetesWorld: @unchecked Sendable {  // because one thread drives
     static let workPodName = "db-work"
     static let logger = Logger(label: "world") { _ in SwiftLogNoOpLogHandler() }
 
-    let stage: Stage
+    let stage: SimulationScheduler
     let options: KubernetesOptions
-    let stagehand = Stagehand()
+    let taskExecutor = DeterministicExecutor()
     let store = ObjectStore()
     lazy var checker = KubernetesChecker(self)
     lazy var tenants = SimulatedTenants(self)
@@ -60,7 +60,7 @@ final class KubernetesWorld: @unchecked Sendable {  // because one thread drives
 
     init(_ seed: Seed, _ options: KubernetesOptions, trace: Trace) {
         self.options = options
-        stage = Stage(seed, Network.Options(), trace)
+        stage = SimulationScheduler(seed, Network.Options(), trace)
         store.now = { [unowned self] in wallNow }
         store.onChange = { [unowned self] resource, name, object in
             objectChanged(resource, name, object)
@@ -94,7 +94,7 @@ final class KubernetesWorld: @unchecked Sendable {  // because one thread drives
 
     func latency() -> Int { stage.generator.within(500...options.slowest) }
 
-    func sleep(_ micros: Int) async { await stagehand.sleep(micros, on: stage) }
+    func sleep(_ micros: Int) async { await taskExecutor.sleep(micros, on: stage) }
 
     func repeatEvery(_ interval: Int, _ action: @escaping () -> Void) {
         stage.plan(in: interval) { [unowned self] in
@@ -104,14 +104,14 @@ final class KubernetesWorld: @unchecked Sendable {  // because one thread drives
     }
 
     func spawnTask(_ body: @escaping @Sendable () async -> Void) {
-        _ = Task(executorPreference: stagehand) { await body() }
+        _ = Task(executorPreference: taskExecutor) { await body() }
     }
 
     /// Runs until the condition holds; returns false on timeout.
     @discardableResult
     func run(atMost micros: Int, until condition: () -> Bool) -> Bool {
         stage.run(atMost: micros) {
-            stagehand.drain()
+            taskExecutor.drain()
             return condition()
         }
     }
@@ -132,7 +132,7 @@ final class KubernetesWorld: @unchecked Sendable {  // because one thread drives
     /// Shuts down, leaving no suspended tasks or reference cycles.
     func close() {
         for process in operators { process.kill("at the end of the run") }
-        stagehand.close()
+        taskExecutor.close()
         for container in containers { stop(container) }
     }
 

@@ -60,7 +60,7 @@ extension AuthState {
     ///
     /// - Parameter bug: An injected bug that skips part of the work.
     package func restored(
-        for member: FirstMember,
+        for member: SeedParameters,
         on disk: any Disk,
         bug: SiteBug? = nil,
         alias: (Account) -> Account

@@ -4,14 +4,14 @@ import Planning
 /// Checks that a cluster at rest has the client ports that it had when it was last at rest, unless
 /// its size or network was edited, its record was lost, or another process took a vacated port.
 struct ClientPortChecker {
-    private struct Promise {
+    private struct PortBaseline {
         let uid: String
         let replicas: Int
         let network: ClusterSpec.Network
         let ports: [Int]
     }
 
-    private var promise: Promise?
+    private var promise: PortBaseline?
 
     /// Returns the violation, if there is one.
     ///
@@ -39,7 +39,7 @@ struct ClientPortChecker {
             ports.allSatisfy(isListening)
         else { return nil }
         let before = promise?.ports ?? ports
-        promise = Promise(
+        promise = PortBaseline(
             uid: record.uid,
             replicas: spec.replicas,
             network: spec.network,

@@ -84,7 +84,7 @@ extension Command {
 }
 
 /// The membership of a simulated cluster, as one member has applied it.
-package struct Roster: Hashable {
+package struct SimulatedMembership: Hashable {
     package struct Member: Hashable {
         package let id: UInt64
         package var name: String

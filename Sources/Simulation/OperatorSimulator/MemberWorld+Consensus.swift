@@ -23,7 +23,7 @@ extension MemberWorld {
             let heard = spread(replica)
             replica.missed = heard < replica.roster.quorum ? replica.missed + 1 : 0
             if replica.missed > 2, replica.isLeader { replica.leader = 0 }
-            if process.active === replica, replica.isLeader { steerVersion(replica) }
+            if process.active === replica, replica.isLeader { updateClusterVersion(replica) }
         } else if stage.now - replica.heardAt > patience + stage.generator.below(2_000_000) {
             // Only a member that campaigns forgets its leader, as in etcd's raft.
             if !replica.isLearner { replica.leader = 0 }
@@ -43,7 +43,7 @@ extension MemberWorld {
     }
 
     /// The running replica of `member`, if it and `other` can reach each other.
-    func partner(_ member: Roster.Member, of other: Replica) -> Replica? {
+    func partner(_ member: SimulatedMembership.Member, of other: Replica) -> Replica? {
         guard let process = process(of: other), !process.isStopped else { return nil }
         let found = processes.first { $0.peerURL == member.url && $0.active != nil }
         guard let found, let replica = found.active, replica.clusterID == other.clusterID,
@@ -52,7 +52,7 @@ extension MemberWorld {
         return replica.id == member.id ? replica : nil
     }
 
-    func answers(_ member: Roster.Member, to leader: Replica) -> Bool {
+    func answers(_ member: SimulatedMembership.Member, to leader: Replica) -> Bool {
         member.id == leader.id || partner(member, of: leader) != nil
     }
 
@@ -212,7 +212,7 @@ extension MemberWorld {
 
     func campaign(_ candidate: Replica, isForced: Bool = false) {
         guard !candidate.isLearner, !candidate.roster.removed.contains(candidate.id) else {
-            return askAround(candidate)
+            return exitIfRemoved(candidate)
         }
         let peers = candidate.roster.voters.compactMap { partner($0, of: candidate) }
             .filter { $0.id != candidate.id }
@@ -258,7 +258,7 @@ extension MemberWorld {
 
     /// Handles the election timeout of a learner or removed member: it exits if it learns that it
     /// was removed.
-    private func askAround(_ replica: Replica) {
+    private func exitIfRemoved(_ replica: Replica) {
         let others = replica.roster.members.compactMap { partner($0, of: replica) }
         if replica.roster.removed.contains(replica.id)
             || others.contains(where: { $0.roster.removed.contains(replica.id) })

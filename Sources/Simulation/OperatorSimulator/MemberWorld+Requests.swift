@@ -28,7 +28,7 @@ extension MemberWorld {
     package func memberToRemove(
         _ id: EtcdMemberID,
         on leader: Replica
-    ) throws(MemberError) -> Roster.Member {
+    ) throws(MemberError) -> SimulatedMembership.Member {
         let member = try memberToChange(id, on: leader)
         let others = leader.roster.voters.filter { $0.id != member.id }
         let healthy = others.count { answers($0, to: leader) }
@@ -55,7 +55,7 @@ extension MemberWorld {
     private func memberToChange(
         _ id: EtcdMemberID,
         on leader: Replica
-    ) throws(MemberError) -> Roster.Member {
+    ) throws(MemberError) -> SimulatedMembership.Member {
         try mayReconfigure(leader)
         guard let number = id.number, let member = leader.roster.member(number) else {
             throw MemberError(.notFound, "etcdserver: member not found")
@@ -105,7 +105,7 @@ extension Replica {
     }
 
     /// The members as this one knows them.
-    package func memberList(clientURL: (Roster.Member) -> String?) -> MemberList {
+    package func memberList(clientURL: (SimulatedMembership.Member) -> String?) -> MemberList {
         var entries: [MemberList.Entry] = []
         for member in roster.members {
             let entry = MemberList.Entry(

@@ -5,7 +5,7 @@ import Planning
 /// The cluster version and downgrades, as in etcd's `version.Monitor`.
 extension MemberWorld {
     /// Raises the version once all members run a newer one, and ends a finished downgrade.
-    func steerVersion(_ leader: Replica) {
+    func updateClusterVersion(_ leader: Replica) {
         let story = leader.story
         guard story.downgrade != nil || processes.contains(where: { $0.minor > story.version }),
             leader.pending.isEmpty

@@ -3,7 +3,7 @@ package import SimulationKit
 
 /// A world with modeled members. Its extensions implement their consensus and their API.
 package protocol MemberWorld: AnyObject {
-    var stage: Stage { get }
+    var stage: SimulationScheduler { get }
     var processes: [SimulatedProcess] { get }
     /// The share of rounds in which a follower accepts no entries.
     var lag: Double { get }

@@ -34,7 +34,7 @@ extension OperatorChecker {
     }
 
     /// The membership according to the running members, or else the newest WAL on disk.
-    private func membership() -> (clusterID: UInt64, Roster)? {
+    private func membership() -> (clusterID: UInt64, SimulatedMembership)? {
         // A rebuilt cluster supersedes all running members, even before its seed has started.
         if let record = world.record, let id = UInt64(record.clusterID, radix: 16),
             successors[id] != nil

@@ -20,7 +20,7 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
     private var newest = 0
     private(set) var acknowledged: [String: String] = [:]
     /// Rebuilt clusters that have not started yet, by cluster ID.
-    private(set) var successors: [UInt64: Successor] = [:]
+    private(set) var successors: [UInt64: PendingCluster] = [:]
     /// The puts of the seeds that were built before their restores began, by cluster ID.
     private var preparedSeeds: [UInt64: [Command]] = [:]
     /// The expected key-value pairs, by restore ID.
@@ -103,7 +103,7 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
 
     /// Reports an alarm disarmed while a diverged member still votes. If all voters diverged alike,
     /// the operator cannot detect it.
-    func disarmsCorrupt(_ roster: Roster) {
+    func disarmsCorrupt(_ roster: SimulatedMembership) {
         let voters = roster.voters.map(\.id)
         let sound = world.processes.compactMap(\.replica).filter { !$0.isRotten }.map(\.id)
         guard let wrong = voters.first(where: rotten.contains),
@@ -239,7 +239,7 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
             record.phase == .bootstrapped,
             let generation = record.rollout?.target.metadata.generation,
             // Some members are started with the previous rollout's configuration.
-            record.member(next.name).map({ !record.isLaunchedOtherwise($0) }) ?? true
+            record.member(next.name).map({ !record.hasOutdatedConfig($0) }) ?? true
         else { return }
         // A member that was scaled down, or that a user removed, had not failed often enough.
         let isForgotten = record.departed.contains { departed in
@@ -296,11 +296,11 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         if kept == .up, record.desired == .down {
             report(Self.obedience, "\(process.name) was stopped after `up` completed")
         }
-        if let recovery = record.recovery, recovery.restore == nil { checkHaste(record) }
+        if let recovery = record.recovery, recovery.restore == nil { checkRecoveryIsNeeded(record) }
         guard record.desired == .up, record.accepted.spec.replicas > 0, record.recovery == nil,
             let roster = world.newestRoster, roster.voters.contains(where: { $0.id == replica.id })
         else { return }
-        takesAway(replica.id, Self.restarted, run)
+        disruptsVoter(replica.id, Self.restarted, run)
         let voters = run.voters.isEmpty ? Set(roster.voters.map(\.id)) : run.voters
         // A rollout restarts a cluster of one or two members in place if it is healthy, and rolls
         // back a member that is not.
@@ -313,7 +313,12 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
             // Both falsely report no leader, which the operator cannot tell from an outage.
             if voters.count == 2, run.said.isEmpty, world.lies.count == 2 { return }
         }
-        weakens(replica.id, run, leaving: voters.subtracting([replica.id]), of: voters.count)
+        checkQuorumLeft(
+            replica.id,
+            run,
+            leaving: voters.subtracting([replica.id]),
+            of: voters.count
+        )
     }
 
     /// Records a mutating request to the members.
@@ -321,20 +326,20 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         acts("the operator sent a mutating request to the members")
     }
 
-    func removes(_ member: Roster.Member, from leader: Replica, _ run: OperatorRun) {
+    func removes(_ member: SimulatedMembership.Member, from leader: Replica, _ run: OperatorRun) {
         guard !member.isLearner else { return }
-        takesAway(member.id, "removed", run)
+        disruptsVoter(member.id, "removed", run)
         let rest = Set(leader.roster.voters.map(\.id)).subtracting([member.id])
-        weakens(member.id, run, leaving: rest, of: rest.count)
+        checkQuorumLeft(member.id, run, leaving: rest, of: rest.count)
     }
 
     func deposes(_ leader: Replica, _ run: OperatorRun) {
-        takesAway(leader.id, "replaced as leader", run)
+        disruptsVoter(leader.id, "replaced as leader", run)
     }
 
     func defragments(_ replica: Replica, _ run: OperatorRun) {
         guard !replica.isLearner else { return }
-        takesAway(replica.id, "defragmented", run)
+        disruptsVoter(replica.id, "defragmented", run)
         let voters = run.voters
         let rest = voters.subtracting([replica.id])
         // If all other voters are healthy, waiting would not help.
@@ -349,7 +354,7 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
     }
 
     /// Rule 13: disrupt one voter at a time, until it is healthy again or no longer a voter.
-    private func takesAway(_ id: UInt64, _ how: String, _ run: OperatorRun) {
+    private func disruptsVoter(_ id: UInt64, _ how: String, _ run: OperatorRun) {
         notices()
         let name = String(id, radix: 16)
         let isServing = world.isServing(id)
@@ -385,7 +390,7 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
 
     /// Checks quorum against the health reported in this reconcile, which is all the operator can
     /// know.
-    private func weakens(
+    private func checkQuorumLeft(
         _ id: UInt64,
         _ run: OperatorRun,
         leaving rest: Set<UInt64>,
@@ -405,7 +410,7 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
     // MARK: - Rebuilt clusters
 
     /// The initial state of a rebuilt cluster, kept until its seed runs.
-    struct Successor {
+    struct PendingCluster {
         let store: [String: String]
         /// The restore's ID, or nil for a recovery from quorum loss.
         let restore: String?
@@ -436,7 +441,7 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         let known = acknowledged.keys.filter { key in
             logs.contains { $0.story.store[key] != nil }
         }
-        successors[clusterID] = Successor(
+        successors[clusterID] = PendingCluster(
             store: store,
             restore: restore?.id,
             revision: revision,
@@ -446,7 +451,7 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         if let lost = known.sorted().first(where: { saved[$0] == nil }) {
             report(Self.loss, "key \(lost) is on a surviving member, but was not saved")
         }
-        guard let restore else { return checkHaste(record) }
+        guard let restore else { return checkRecoveryIsNeeded(record) }
         if let wanted = wanted[restore.id], wanted != store {
             let count = "\(store.count) instead of \(wanted.count) keys"
             report(Self.target, "restore \(restore.id) contains \(count)")
@@ -483,7 +488,7 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         report(Self.consent, "recovery of cluster \(id) was planned without approval")
     }
 
-    private func checkHaste(_ record: ClusterRecord) {
+    private func checkRecoveryIsNeeded(_ record: ClusterRecord) {
         let kept = record.voters.compactMap(world.log).count + world.startedVisitors
         let count = record.voters.count + world.visitors.count
         if kept > count / 2 {
@@ -503,7 +508,7 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         guard let next = successors.removeValue(forKey: replica.clusterID) else { return }
         clusters.append(replica.clusterID)
         // Adopted members that never learned of their removal now have no peer to learn it from.
-        world.dismissGuests()
+        world.killAdoptedMembers()
         if replica.story.revision <= next.revision {
             report(
                 Self.revisions,
@@ -557,7 +562,7 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         if let newest = newestLog(record) { check(newest.story, of: "the newest WAL") }
     }
 
-    private func check(_ story: Replica.Story, of whom: String) {
+    private func check(_ story: Replica.AppliedState, of whom: String) {
         let missing = acknowledged.filter { story.store[$0.key] != $0.value }.keys.sorted()
         guard let first = missing.first else { return }
         report(Self.end, "\(missing.count) writes such as \(first) are missing from \(whom)")

@@ -12,7 +12,7 @@ final class OperatorRun: @unchecked Sendable {  // because one thread drives the
     private(set) var isDead = false
     /// The PIDs of the member processes it supervises, by data directory.
     var held: [String: Int32] = [:]
-    var ended: [String: [EndedProcess]] = [:]
+    var ended: [String: [ExitedProcess]] = [:]
     /// The IDs of the members that reported healthy in the last probe.
     var said: Set<EtcdMemberID> { saidOwn.union(saidOthers) }
     var saidOwn: Set<EtcdMemberID> = []
@@ -49,7 +49,7 @@ final class OperatorRun: @unchecked Sendable {  // because one thread drives the
     /// Triggers the next reconcile at once.
     func ring() { sleeper.ring() }
 
-    func sleep(_ micros: Int, on stage: Stage) async {
+    func sleep(_ micros: Int, on stage: SimulationScheduler) async {
         if !isDead { await sleeper.sleep(micros, on: stage) }
     }
 }

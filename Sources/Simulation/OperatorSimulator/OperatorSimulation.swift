@@ -11,22 +11,26 @@ package final class OperatorSimulation {
 
     private let options: Options
     private let world: OperatorWorld
-    private let mischief: OperatorMischief
+    private let mischief: OperatorFaultInjector
     private var clients: Generator
     private var writes = 0
 
     package init(_ seed: Seed, _ options: Options, _ trace: Trace) {
         self.options = options
-        world = OperatorWorld(Stage(seed, Network.Options(), trace), Stagehand(), options.operators)
+        world = OperatorWorld(
+            SimulationScheduler(seed, Network.Options(), trace),
+            DeterministicExecutor(),
+            options.operators
+        )
         world.stage.ignored = options.ignored
-        mischief = OperatorMischief(world, options.faults)
+        mischief = OperatorFaultInjector(world, options.faults)
         clients = seed.generator(for: 5)
     }
 
     package func run() -> Report {
-        world.beginBeating()
+        world.startTicking()
         if options.operators.guests > 0 {
-            world.invite(options.operators.guests)
+            world.startExternalCluster(options.operators.guests)
             world.run(atMost: 60_000_000) {
                 world.processes.contains { $0.active?.isLeader == true }
             }

@@ -75,7 +75,7 @@ extension OperatorWorld {
 
     /// Resets the world's state after the cluster was deleted.
     func forgetCluster() {
-        if !launches.isEmpty { dismissGuests() }
+        if !launches.isEmpty { killAdoptedMembers() }
         alarms = []
         sizes = [:]
         removedByOthers = 0

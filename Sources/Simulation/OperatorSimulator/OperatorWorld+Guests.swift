@@ -12,7 +12,7 @@ extension OperatorWorld {
     }
 
     /// Starts a cluster of `count` members.
-    func invite(_ count: Int) {
+    func startExternalCluster(_ count: Int) {
         let cluster = (0..<count).map { "guest\($0)=\(Self.guestPeerURL($0))" }
         for number in 0..<count {
             guests["/guests/\(number)/data"] = [
@@ -35,11 +35,11 @@ extension OperatorWorld {
     }
 
     /// Kills the adopted cluster's remaining members and stops restarting them.
-    func dismissGuests() {
+    func killAdoptedMembers() {
         let left = processes.filter { guests[$0.data] != nil }
         guests = [:]
         for process in left { end(process, .signal(9)) }
-        forgetVisitors()
+        forgetAddedVoters()
     }
 
     private func look() {

@@ -6,7 +6,7 @@ import StorageDoubles
 
 extension OperatorWorld: MemberWorld {
     /// The member list of the replica with the highest commit index.
-    var newestRoster: Roster? {
+    var newestRoster: SimulatedMembership? {
         processes.compactMap(\.replica).filter(checker.isOfNewest)
             .max { $0.commit < $1.commit }?.roster
     }
@@ -20,11 +20,11 @@ extension OperatorWorld: MemberWorld {
     }
 
     /// Ticks the members every 500 ms for the rest of the simulation.
-    func beginBeating() {
+    func startTicking() {
         stage.plan(in: 500_000) { [unowned self] in
             tickMembers()
             checker.notices()
-            beginBeating()
+            startTicking()
         }
     }
 
@@ -49,7 +49,7 @@ extension OperatorWorld: MemberWorld {
                 let name = DeclaredSettings.nonsense
                 return end(process, .code(64), "flag provided but not defined: -\(name)")
             }
-            if try RetiredStamp.read(fromDataDirectory: data, on: disk) != nil {
+            if try RetiredMarker.read(fromDataDirectory: data, on: disk) != nil {
                 return end(process, .code(67), "the directory is retired")
             }
             let hasLog = try disk.status(Replica.folder(data)) != nil

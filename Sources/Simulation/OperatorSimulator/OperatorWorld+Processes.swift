@@ -87,7 +87,7 @@ extension OperatorWorld {
         run.held[process.data] = nil
         let isChild = process.parent == run.number
         run.ended[process.data, default: []].append(
-            EndedProcess(
+            ExitedProcess(
                 status: isChild ? status : .unseen,
                 at: monotonic(stage.now),
                 ranFor: .microseconds(stage.now - process.since),

@@ -8,7 +8,7 @@ import StorageDoubles
 
 extension OperatorWorld {
     /// Injects a pending `Fault.lostSeed`. One seed of each cluster is always spared.
-    func mayLose(_ seed: FirstMember) throws(OperatorError) {
+    func mayLose(_ seed: SeedParameters) throws(OperatorError) {
         stage.count(.seedBuiltTogether)
         guard doomedSeeds > 0, seed.name != seed.cluster.keys.max() else { return }
         doomedSeeds -= 1

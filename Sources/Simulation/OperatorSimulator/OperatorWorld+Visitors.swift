@@ -7,7 +7,7 @@ import StorageDoubles
 /// Unmanaged voters that a user adds by hand. Some are kept running until the user removes them;
 /// others are never started.
 extension OperatorWorld {
-    struct Visitor {
+    struct AddedVoter {
         let id: UInt64
         let url: String
         /// The data directory, or nil if the member is never started.
@@ -20,11 +20,11 @@ extension OperatorWorld {
     }
 
     /// Records that a user added an unmanaged voter.
-    func welcome(_ id: UInt64, at url: String, isStarted: Bool) {
+    func recordAddedVoter(_ id: UInt64, at url: String, isStarted: Bool) {
         visitorCount += 1
         let data = isStarted ? "/visitors/\(visitorCount)/data" : nil
-        visitors.append(Visitor(id: id, url: url, data: data))
-        if visitors.count == 1 { tendVisitors() }
+        visitors.append(AddedVoter(id: id, url: url, data: data))
+        if visitors.count == 1 { runAddedVoters() }
     }
 
     /// The number of unmanaged voters that have a WAL.
@@ -37,7 +37,7 @@ extension OperatorWorld {
     /// The peer URL of the next unmanaged voter.
     var nextVisitorURL: String { "http://127.0.0.1:\(12_380 + 100 * visitorCount)" }
 
-    private func tendVisitors() {
+    private func runAddedVoters() {
         let removed = newestRoster?.removed ?? []
         for visitor in visitors where removed.contains(visitor.id) { forget(visitor) }
         for visitor in visitors {
@@ -60,12 +60,12 @@ extension OperatorWorld {
         }
         if visitors.isEmpty { return }
         stage.plan(in: stage.generator.within(1_000_000...10_000_000)) { [unowned self] in
-            tendVisitors()
+            runAddedVoters()
         }
     }
 
     /// Removes the started unmanaged voters one at a time, as their owner would.
-    func dismissVisitors() {
+    func removeAddedVoters() {
         if let visitor = visitors.first(where: { $0.data != nil }),
             let leader = processes.compactMap(\.active).first(where: \.isLeader), confirms(leader),
             (try? mayReconfigure(leader)) != nil
@@ -85,16 +85,16 @@ extension OperatorWorld {
             }
         }
         if visitors.allSatisfy({ $0.data == nil }) { return }
-        stage.plan(in: 3_000_000) { [unowned self] in dismissVisitors() }
+        stage.plan(in: 3_000_000) { [unowned self] in removeAddedVoters() }
     }
 
-    private func forget(_ visitor: Visitor) {
+    private func forget(_ visitor: AddedVoter) {
         visitors.removeAll { $0.id == visitor.id }
         if let data = visitor.data, let process = process(using: data) { end(process, .signal(9)) }
     }
 
     /// Kills and forgets all unmanaged voters.
-    func forgetVisitors() {
+    func forgetAddedVoters() {
         for visitor in visitors { forget(visitor) }
     }
 }

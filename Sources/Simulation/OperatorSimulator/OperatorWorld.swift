@@ -13,9 +13,9 @@ import StorageDoubles
 /// A simulated machine that runs the real operator (planner, observer, executor and state files) on
 /// a disk that can lose power, with simulated members and processes.
 final class OperatorWorld: @unchecked Sendable {  // because one thread drives the world
-    let stage: Stage
+    let stage: SimulationScheduler
     let options: OperatorOptions
-    let stagehand: Stagehand
+    let taskExecutor: DeterministicExecutor
     /// Set if this machine is one of several that share backup stores.
     unowned var site: Site?
     private(set) var disk = MemoryDisk()
@@ -26,8 +26,8 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
     /// Processes started by the operator, other than members.
     private var helpers: [OperatorRun] = []
     var lastProcess: Int32 = 100
-    private var lastRecord = FileMemo<ClusterRecord>()
-    private var lastStatus = FileMemo<ClusterStatus>()
+    private var lastRecord = DecodedFileCache<ClusterRecord>()
+    private var lastStatus = DecodedFileCache<ClusterStatus>()
     private var isRestartDue = false
     lazy var checker = OperatorChecker(self)
 
@@ -62,7 +62,7 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
     /// they leave the cluster.
     var guests: [String: [String]] = [:]
     /// Unmanaged voters, added from outside the operator.
-    var visitors: [Visitor] = []
+    var visitors: [AddedVoter] = []
     var visitorCount = 0
     /// The most recent arguments of each member, by name.
     var launches: [String: [String]] = [:]
@@ -97,9 +97,13 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
     var membersFolder: String { root + "/members" }
     var trash: String { membersFolder + "/trash" }
 
-    init(_ stage: Stage, _ stagehand: Stagehand, _ options: OperatorOptions) {
+    init(
+        _ stage: SimulationScheduler,
+        _ taskExecutor: DeterministicExecutor,
+        _ options: OperatorOptions
+    ) {
         self.stage = stage
-        self.stagehand = stagehand
+        self.taskExecutor = taskExecutor
         self.options = options
         for folder in DeclaredSettings.allDisks { try? disk.createDirectory(folder) }
     }
@@ -119,20 +123,20 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
     }
 
     func delay() async {
-        await sleep(delayOfAnswer())
+        await sleep(responseDelay())
     }
 
-    func delayOfAnswer() -> Int { stage.generator.within(delays) }
+    func responseDelay() -> Int { stage.generator.within(delays) }
 
     func sleep(_ micros: Int) async {
-        await stagehand.sleep(micros, on: stage)
+        await taskExecutor.sleep(micros, on: stage)
     }
 
     /// Advances time until the condition holds; returns false on timeout.
     @discardableResult
     func run(atMost micros: Int, until condition: () -> Bool = { false }) -> Bool {
         stage.run(atMost: micros) {
-            stagehand.drain()
+            taskExecutor.drain()
             return condition()
         }
     }
@@ -175,11 +179,11 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
         )
         let (told, progress) = AsyncStream<Progress>.makeStream()
         next.progress = progress
-        _ = Task(executorPreference: stagehand) { [self] in
+        _ = Task(executorPreference: taskExecutor) { [self] in
             for await word in told { count(word) }
         }
         next.worker = makeWorker(next, directory, ports, progress)
-        _ = Task(executorPreference: stagehand) { [self] in
+        _ = Task(executorPreference: taskExecutor) { [self] in
             let host = host(of: next)
             while !next.isDead, let worker = next.worker {
                 lookAtSpecs(next)
@@ -228,8 +232,8 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
             newUID: { [unowned self] in
                 String(firstUID &+ UInt64(stage.now), radix: 16)
             },
-            background: { [stagehand] body in
-                _ = Task(executorPreference: stagehand) {
+            background: { [taskExecutor] body in
+                _ = Task(executorPreference: taskExecutor) {
                     await body()
                     next.ring()
                 }
@@ -254,14 +258,14 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
     /// Counts the steps that the operator reports as completed, rather than those it planned.
     private func count(_ word: Progress) {
         guard case .event(let event) = word, event.type == .normal,
-            let occasion = Occasion(rawValue: "step" + event.reason)
+            let occasion = CoverageCounter(rawValue: "step" + event.reason)
         else { return }
         stage.count(occasion)
     }
 
     private func decide(_ seen: Observation) -> Plan {
         if options.mistake == .clearsLeftovers, seen.record == .absent { clearLeftovers() }
-        if options.mistake == .putsAwayEarly { putAwayEarly(seen) }
+        if options.mistake == .putsAwayEarly { trashEarly(seen) }
         let seen = isFull ? seen.withInventedBackup : seen
         var plan = Planning.plan(seen)
         if let mistake = options.mistake {
@@ -282,7 +286,7 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
     }
 
     /// The injected bug `putsAwayEarly`: trashes a member before its peers know of its removal.
-    private func putAwayEarly(_ seen: Observation) {
+    private func trashEarly(_ seen: Observation) {
         guard let run, case .read(let record) = seen.record else { return }
         for member in seen.members
         where !member.isRunning && record.member(member.name)?.departure != nil {
@@ -329,7 +333,7 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
     func close() {
         operatorDies("at the end of the run")
         for process in processes { end(process, .signal(9)) }
-        stagehand.close()
+        taskExecutor.close()
     }
 
     /// Issues a user command.
@@ -338,7 +342,7 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
         note(.ask, "`\(command.rawValue)` is requested")
         let run = run
         let order = checker.asks(command)
-        _ = Task(executorPreference: stagehand) { [self] in
+        _ = Task(executorPreference: taskExecutor) { [self] in
             do throws(OperatorError) {
                 try await worker.perform(command)
                 note(.answer, "`\(command.rawValue)` completed")
@@ -353,7 +357,7 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
     /// Unlike `order`, this promises the checker nothing about the desired state.
     func requestReplacement(of id: EtcdMemberID) -> Bool {
         guard let worker = run?.worker else { return false }
-        _ = Task(executorPreference: stagehand) { [self] in
+        _ = Task(executorPreference: taskExecutor) { [self] in
             do throws(OperatorError) {
                 try await worker.perform(.replace(id))
                 note(.answer, "member \(id) was removed on request")
@@ -419,7 +423,7 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
     private func lookAtSpecs(_ run: OperatorRun) {
         let age = Duration.microseconds(stage.now - specChangedAt)
         var readings = userSpecs.mapValues { file in
-            SpecCatalog.Reading.content(
+            SpecCatalog.FileReadResult.content(
                 file.content,
                 age: .microseconds(stage.now - file.changedAt)
             )
@@ -448,7 +452,7 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
         operatorDies("by a power loss")
         for helper in helpers { helper.die() }
         for process in processes { end(process, .signal(9)) }
-        let tear = stage.generator.pick([MemoryDisk.Tear.nothing, .sectors, .bytes])
+        let tear = stage.generator.pick([MemoryDisk.TornWriteMode.nothing, .sectors, .bytes])
         disk = disk.afterPowerLoss(seed: stage.generator.next(), tear: tear)
     }
 

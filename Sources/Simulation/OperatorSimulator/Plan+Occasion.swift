@@ -3,7 +3,7 @@ package import SimulationKit
 
 extension Plan {
     /// How this plan responds to a request to replace a member; nil if it does not.
-    package var replacementOccasion: Occasion? {
+    package var replacementOccasion: CoverageCounter? {
         for case .markForRemoval(_, let departure) in steps where departure.isRequested == true {
             return .replacementGranted
         }

@@ -9,8 +9,8 @@ import SwiftProtobuf
 /// interaction with peers is in `MemberWorld+Consensus`.
 package final class Replica {
     /// The state that results from applying a log.
-    package struct Story {
-        package var roster = Roster()
+    package struct AppliedState {
+        package var roster = SimulatedMembership()
         package var store: [String: String] = [:]
         package var revision: Int64 = 1
         package var auth = AuthState()
@@ -57,7 +57,7 @@ package final class Replica {
     private(set) var log: [Entry]
     private(set) var state: HardState
     package private(set) var applied = 0
-    package private(set) var story = Story()
+    package private(set) var story = AppliedState()
     /// The leader's ID, which may be its own; 0 if it knows no leader.
     package var leader: UInt64 = 0
     /// When it last heard from the leader, in microseconds.
@@ -145,7 +145,7 @@ package final class Replica {
         package let clusterID: UInt64
         let lastTerm: Term
         let lastIndex: Int
-        package private(set) var story = Story()
+        package private(set) var story = AppliedState()
 
         package init(_ data: String, on disk: any Disk) throws(WALError) {
             let contents = try WAL.read(on: disk, directory: Replica.folder(data))
@@ -162,7 +162,7 @@ package final class Replica {
     var lastTerm: Term { log.last?.term ?? .zero }
     var term: Term { state.term }
     package var commit: Int { Int(state.commit.rawValue) }
-    package var roster: Roster { story.roster }
+    package var roster: SimulatedMembership { story.roster }
     package var isLeader: Bool { leader == id }
     package var isLearner: Bool { roster.member(id)?.isLearner ?? true }
     /// The applied commands, after skipping the first few.
@@ -225,7 +225,7 @@ package final class Replica {
     }
 
     private func hash(ofAllUpTo revision: Int64) -> UInt32 {
-        var past = Story()
+        var past = AppliedState()
         for entry in log[..<applied] {
             if past.revision >= revision { break }
             past.apply(Command(entry.data))

@@ -18,7 +18,7 @@ struct SimulatedBackups: BackupWork {
     func run(_ job: BackgroundJob) async throws(OperatorError) {
         let process = world.startHelper()
         defer { world.endHelper(process) }
-        await world.sleep(world.delayOfAnswer())
+        await world.sleep(world.responseDelay())
         let failure = await JobHost.$current.withValue(world.host(of: process)) {
             () -> OperatorError? in
             do throws(OperatorError) {
@@ -47,7 +47,7 @@ struct SimulatedBackups: BackupWork {
         )
         switch job {
         case .take(let request):
-            var order = BackupJob.Order()
+            var order = BackupJob.BackupOptions()
             order.cause = .scheduled
             order.isAutomatic = !request.isScheduled
             _ = try await BackupJob(of: cluster, memberBinary: nil) { _ in }.run(order)
@@ -78,7 +78,7 @@ extension OperatorWorld {
         return await JobHost.$current.withValue(host(of: process)) { () -> Backup? in
             do throws(OperatorError) {
                 let state = try StateDirectory(existing: "/state", on: SimulatedDisk(self, process))
-                var order = BackupJob.Order()
+                var order = BackupJob.BackupOptions()
                 order.seizes = takingOver
                 let job = try BackupJob(of: state.cluster(Self.name), memberBinary: nil) { _ in }
                 return try await job.run(order)
@@ -101,7 +101,9 @@ extension OperatorWorld {
             if process.isDead { unsafe withUnsafeCurrentTask { unsafe $0?.cancel() } }
         }
         host.block = { _ in }
-        host.offload = { [stagehand] work in _ = Task(executorPreference: stagehand) { work() } }
+        host.offload = { [taskExecutor] work in
+            _ = Task(executorPreference: taskExecutor) { work() }
+        }
         host.throttles = false
         host.store = { [unowned self] spec in
             guard let site, let path = spec.folder else { fatalError("this world has no store") }

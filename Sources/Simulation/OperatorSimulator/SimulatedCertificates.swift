@@ -13,7 +13,7 @@ final class SimulatedCertificates: Certificates, @unchecked Sendable {  // becau
 
     func reconcile(
         _ record: ClusterRecord,
-        clients: ClientSurvey?,
+        clients: ClientCertificateReports?,
         at now: Timestamp
     ) async -> CertificateObservation? {
         guard record.usesTLS, let spec = record.tlsSpec else { return nil }

@@ -6,7 +6,7 @@ import Raft
 import SimulationKit
 
 extension SimulatedMembers: JobMembers {
-    func lookPatiently(at urls: [String]) async -> [MemberLook] { await look(at: urls) }
+    func lookPatiently(at urls: [String]) async -> [MemberProbeResult] { await look(at: urls) }
 
     func connect(to url: String) -> any JobClient { SimulatedJobClient(members: self, url: url) }
 }
@@ -49,7 +49,7 @@ private struct SimulatedJobClient: JobClient {
         _ receive: ([WatchResponse]) async -> Bool
     ) async throws(MemberError) {
         let replica = try members.voter(url)
-        var story = Replica.Story()
+        var story = Replica.AppliedState()
         var position = 0
         while !Task.isCancelled, try members.voter(url) === replica {
             world.site?.world.history.observe(replica)

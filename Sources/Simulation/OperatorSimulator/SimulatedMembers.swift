@@ -15,11 +15,11 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
 
     /// Probes all members concurrently. Each responds at a different time, so the combined result
     /// may show a state that never existed.
-    func look(at urls: [String]) async -> [MemberLook] {
-        var looks = urls.map { _ in MemberLook(probe: Probe(.unknown)) }
+    func look(at urls: [String]) async -> [MemberProbeResult] {
+        var looks = urls.map { _ in MemberProbeResult(probe: Probe(.unknown)) }
         var silent: Set<UInt64> = []
         var passed = 0
-        let moments = urls.indices.map { (after: world.delayOfAnswer(), index: $0) }
+        let moments = urls.indices.map { (after: world.responseDelay(), index: $0) }
         for (after, index) in moments.sorted(by: <) {
             await world.sleep(after - passed)
             passed = after
@@ -37,10 +37,10 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
         return looks
     }
 
-    func surveyClients(
+    func queryClientCertificates(
         at urls: [String],
-        reconnect: ClientSurvey.Reconnect
-    ) async -> [ClientSurvey.Report] {
+        reconnect: ClientCertificateReports.Reconnect
+    ) async -> [ClientCertificateReports.Report] {
         urls.map { url in
             guard look(at: url).probe.isServing, let process = world.listener(url) else {
                 return .failed("no response")
@@ -49,31 +49,31 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
         }
     }
 
-    func greet(_ urls: [String]) async -> [Probe] {
+    func probeUnmanaged(_ urls: [String]) async -> [Probe] {
         if !urls.isEmpty { await world.delay() }
         let probes = urls.map { look(at: $0).probe }
         run.saidOthers = Set(probes.filter(\.isServing).compactMap(\.memberID))
         return probes
     }
 
-    private func look(at url: String) -> MemberLook {
+    private func look(at url: String) -> MemberProbeResult {
         guard !run.isDead, let process = world.listener(url), process.replica != nil else {
             var probe = Probe(.unreachable, message: "connection refused")
             probe.isWithinReach = !run.isDead
-            return MemberLook(probe: probe)
+            return MemberProbeResult(probe: probe)
         }
         if world.isDeaf(process.data) {
-            return MemberLook(probe: Probe(.unreachable, message: "timed out"))
+            return MemberProbeResult(probe: Probe(.unreachable, message: "timed out"))
         }
         if process.isOnHungDisk, process.terminatedAt == nil, let replica = process.replica {
             var probe = Probe(.stalled, message: "its disk is stalled")
             replica.describe(in: &probe)
-            return MemberLook(probe: probe)
+            return MemberProbeResult(probe: probe)
         }
         guard let replica = process.active, !process.isBusy(at: world.stage.now) else {
             var probe = Probe(.unreachable, message: "no answer")
             probe.isWithinReach = true
-            return MemberLook(probe: probe)
+            return MemberProbeResult(probe: probe)
         }
         var probe = Probe(.noLeader, message: "it knows no leader")
         let isServing =
@@ -87,16 +87,16 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
         replica.describe(in: &probe)
         process.describeVersions(in: &probe)
         probe.hasUsers = replica.story.auth.isEnabled
-        if isDenied { return MemberLook(probe: probe) }
+        if isDenied { return MemberProbeResult(probe: probe) }
         probe.dbSize = world.sizes[process.data] ?? OperatorWorld.usualSize
         probe.dbSizeInUse = OperatorWorld.usualSize
         if probe.verdict == .noLeader {
-            return MemberLook(probe: probe, leaderlessList: world.list(of: replica))
+            return MemberProbeResult(probe: probe, leaderlessList: world.list(of: replica))
         }
         guard isServing, !replica.isLearner, let leader = world.leader(of: replica) else {
-            return MemberLook(probe: probe)
+            return MemberProbeResult(probe: probe)
         }
-        return MemberLook(probe: probe, list: world.list(of: leader), alarms: world.alarms)
+        return MemberProbeResult(probe: probe, list: world.list(of: leader), alarms: world.alarms)
     }
 
     func list(from url: String) async throws(MemberError) -> MemberList {

@@ -41,7 +41,7 @@ final class SimulatedRotation {
     func reconcile(
         _ record: ClusterRecord,
         _ spec: ClusterSpec.TLS,
-        _ survey: ClientSurvey?,
+        _ survey: ClientCertificateReports?,
         at now: Timestamp
     ) -> CertificateObservation {
         var spec = spec
@@ -85,17 +85,17 @@ final class SimulatedRotation {
     }
 
     /// Each client connects to a single member, so every member's report matters.
-    func report(of process: SimulatedProcess, _ reconnect: ClientSurvey.Reconnect)
-        -> ClientSurvey.Report
+    func report(of process: SimulatedProcess, _ reconnect: ClientCertificateReports.Reconnect)
+        -> ClientCertificateReports.Report
     {
         let isUpstream = process.flags["compatibility"] == nil
         if isUpstream { return .unsupported }
         let uptime = world.stage.now - process.since
         let names = world.record?.members.map(\.name) ?? []
-        var uses: [ClientSurvey.Use] = []
+        var uses: [ClientCertificateReports.Use] = []
         for (index, client) in clients.enumerated() where uptime >= Self.backoff {
             guard process.name == (client.reloads ? names.first : names.last) else { continue }
-            var use = ClientSurvey.Use()
+            var use = ClientCertificateReports.Use()
             (use.name, use.authority) = (client.name, "\(client.authority)")
             (use.serialNumber, use.notAfter) = (use.name + use.authority, Self.farFuture)
             uses.append(use)

@@ -41,7 +41,7 @@ final class SimulatedRuntime: ProcessHost, @unchecked Sendable {  // because one
         world.process(using: data)?.killedAt.map(world.monotonic)
     }
 
-    func takeEnded(_ data: String) -> [EndedProcess] {
+    func takeEnded(_ data: String) -> [ExitedProcess] {
         run.isDead ? [] : run.ended.removeValue(forKey: data) ?? []
     }
 

@@ -63,7 +63,7 @@ package struct SimulatedSnapshot {
 
     /// The snapshot truncated after `revision`.
     func upTo(_ revision: Int64) -> SimulatedSnapshot {
-        var story = Replica.Story()
+        var story = Replica.AppliedState()
         let kept = commands.prefix { command in
             story.apply(command)
             return story.revision <= revision
@@ -73,7 +73,7 @@ package struct SimulatedSnapshot {
 
     /// The revision at which each key was last written.
     var modRevisions: [String: Int64] {
-        var story = Replica.Story()
+        var story = Replica.AppliedState()
         var revisions: [String: Int64] = [:]
         for command in commands {
             story.apply(command)
@@ -82,5 +82,7 @@ package struct SimulatedSnapshot {
         return revisions.filter { story.store[$0.key] != nil }
     }
 
-    package var story: Replica.Story { commands.reduce(into: Replica.Story()) { $0.apply($1) } }
+    package var story: Replica.AppliedState {
+        commands.reduce(into: Replica.AppliedState()) { $0.apply($1) }
+    }
 }

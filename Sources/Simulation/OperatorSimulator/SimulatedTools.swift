@@ -10,29 +10,31 @@ import Storage
 import SwiftProtobuf
 
 /// Simulates the offline data tools and the store of binaries.
-package struct SimulatedTools: RecoveryTools, ProgramStore {
+package struct SimulatedTools: RecoveryTools, BinaryStore {
     private let disk: any Disk
-    private let mistake: OperatorMistake?
+    private let mistake: OperatorBug?
     private let willRestore: @Sendable (UInt64, [Command]) -> Void
 
     /// Takes the new cluster's ID and its snapshot, and returns its users.
     package var restoredUsers:
-        @Sendable (UInt64, SimulatedSnapshot, FirstMember) throws(OperatorError) -> AuthState? = {
-            _,
-            _,
-            _ in nil
-        }
+        @Sendable (UInt64, SimulatedSnapshot, SeedParameters) throws(OperatorError) -> AuthState? =
+            {
+                _,
+                _,
+                _ in nil
+            }
 
     /// The injected bug `SiteBug.keepsLeases`.
     var keepsLeases = false
 
     /// A fault injection hook, called after building one of several seeds.
-    package var builtOneOfSeveral: @Sendable (FirstMember) throws(OperatorError) -> Void = { _ in }
+    package var builtOneOfSeveral: @Sendable (SeedParameters) throws(OperatorError) -> Void = { _ in
+    }
 
     /// - Parameter willRestore: Takes the new cluster's ID and the puts of its snapshot.
     package init(
         disk: any Disk,
-        mistake: OperatorMistake?,
+        mistake: OperatorBug?,
         willRestore: @escaping @Sendable (UInt64, [Command]) -> Void
     ) {
         self.disk = disk
@@ -58,7 +60,9 @@ package struct SimulatedTools: RecoveryTools, ProgramStore {
         "/state/bin/\(pinned.program)"
     }
 
-    package func salvage(_ copy: SurvivorCopy) async throws(OperatorError) -> Recovery.Salvaged {
+    package func salvage(_ copy: SurvivorCopy) async throws(OperatorError)
+        -> Recovery.SourceSnapshot
+    {
         do throws(WALError) {
             let commands = try commands(in: copy.data)
             let snapshot = SimulatedSnapshot(commands)
@@ -68,7 +72,7 @@ package struct SimulatedTools: RecoveryTools, ProgramStore {
             } catch {
                 throw WALError.disk(error)
             }
-            return Recovery.Salvaged(
+            return Recovery.SourceSnapshot(
                 snapshot: path,
                 hasHash: false,
                 revision: snapshot.story.revision,
@@ -116,7 +120,7 @@ package struct SimulatedTools: RecoveryTools, ProgramStore {
     ) async throws(OperatorError) -> DatabaseEnd {
         do {
             let contents = try WAL.read(on: disk, directory: Replica.folder(data))
-            var story = Replica.Story()
+            var story = Replica.AppliedState()
             var delta = Delta()
             delta.first = (export?.after ?? 0) + 1
             for entry in contents.entries where entry.index <= contents.hardState.commit {
@@ -169,7 +173,7 @@ package struct SimulatedTools: RecoveryTools, ProgramStore {
         return data.story.revision
     }
 
-    package func restore(_ member: FirstMember) async throws(OperatorError) {
+    package func restore(_ member: SeedParameters) async throws(OperatorError) {
         let cluster = member.cluster.sorted { $0.key < $1.key }
         let identity = ExpectedIdentity(peerURLs: cluster.map(\.value), token: member.token)
         let ids = identity.memberIDs.compactMap(\.number)

@@ -18,7 +18,7 @@ package final class Sleeper: @unchecked Sendable {  // because one thread drives
         waiter.resume()
     }
 
-    package func sleep(_ micros: Int, on stage: Stage) async {
+    package func sleep(_ micros: Int, on stage: SimulationScheduler) async {
         if isRung {
             isRung = false
             return

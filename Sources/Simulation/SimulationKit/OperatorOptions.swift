@@ -20,7 +20,7 @@ package struct OperatorOptions: Sendable {
     /// Whether `quorumLoss.policy` is `Manual`.
     package var asksForConsent = false
     /// The bug to inject.
-    package var mistake: OperatorMistake?
+    package var mistake: OperatorBug?
 
     static func swarm(_ generator: inout Generator) -> OperatorOptions {
         var options = OperatorOptions()

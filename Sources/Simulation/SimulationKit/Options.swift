@@ -29,12 +29,12 @@ package struct Options: Sendable {
         }
 
         /// The world's coverage counters.
-        package var occasions: [Occasion] {
+        package var occasions: [CoverageCounter] {
             switch self {
-            case .members, .core: Occasion.ofMembers
-            case .operators: Occasion.ofOperators
-            case .kubernetes: Occasion.ofKubernetes
-            case .sites: Occasion.ofSites
+            case .members, .core: CoverageCounter.ofMembers
+            case .operators: CoverageCounter.ofOperators
+            case .kubernetes: CoverageCounter.ofKubernetes
+            case .sites: CoverageCounter.ofSites
             }
         }
     }
@@ -171,8 +171,8 @@ package struct Overrides: Hashable, Sendable {
     package var holders: Int?
     package var duration: Int?
     package var without: [Fault] = []
-    package var bugs: PlantedBugs = []
-    package var mistake: OperatorMistake?
+    package var bugs: InjectedBugs = []
+    package var mistake: OperatorBug?
     package var kubernetesBug: KubernetesBug?
     package var siteBug: SiteBug?
     package var ignored: [String] = []
@@ -209,7 +209,7 @@ package struct Overrides: Hashable, Sendable {
         if let holders { words += ["--holders", "\(holders)"] }
         if let duration { words += ["--duration", "\(duration)"] }
         for fault in without { words += ["--without", fault.rawValue] }
-        for (name, bug) in PlantedBugs.all where bugs.contains(bug) { words += ["--bug", name] }
+        for (name, bug) in InjectedBugs.all where bugs.contains(bug) { words += ["--bug", name] }
         if let mistake { words += ["--bug", mistake.rawValue] }
         if let kubernetesBug { words += ["--bug", kubernetesBug.rawValue] }
         if let siteBug { words += ["--bug", siteBug.rawValue] }

@@ -41,7 +41,7 @@ extension Overrides {
         if let mistake, kind != .operators {
             return noEffect("--bug \(mistake.rawValue)", outside: .operators)
         }
-        for (name, bug) in PlantedBugs.all where bugs.contains(bug) {
+        for (name, bug) in InjectedBugs.all where bugs.contains(bug) {
             if Self.coreOnlyBugs.contains(bug) {
                 if kind == nil || kind == .core { continue }
                 return noEffect("--bug \(name)", outside: .core)
@@ -72,12 +72,12 @@ extension Overrides {
     }
 
     /// The bugs that need a leader's replication progress or log, which `Member` does not expose.
-    private static let coreOnlyBugs: PlantedBugs = [
+    private static let coreOnlyBugs: InjectedBugs = [
         .commitsOldTerms, .countsLearners, .ignoresOutgoing,
     ]
 
     /// The bugs that the core world injects as well as the members world.
-    private static let coreBugs: PlantedBugs = [
+    private static let coreBugs: InjectedBugs = [
         .ignoresAppendTerm, .forgetsVote, .answersBeforeSync, .forgetsConfState,
     ]
 }

@@ -10,10 +10,10 @@ package struct Report: Hashable, Sendable {
     package let virtualMicros: Int
     package let operations: Int
     package let faults: FaultCounts
-    package let occasions: Counts<Occasion>
+    package let occasions: Counts<CoverageCounter>
     package let violation: Violation?
 
-    package init(_ stage: Stage, operations: Int) {
+    package init(_ stage: SimulationScheduler, operations: Int) {
         seed = stage.seed.value
         digest = stage.trace.digest
         events = stage.trace.count
@@ -31,7 +31,7 @@ package struct Report: Hashable, Sendable {
         virtualMicros: Int,
         operations: Int,
         faults: FaultCounts,
-        occasions: Counts<Occasion>,
+        occasions: Counts<CoverageCounter>,
         violation: Violation?
     ) {
         self.seed = seed

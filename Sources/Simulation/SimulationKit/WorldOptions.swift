@@ -32,7 +32,7 @@ package struct WorldOptions: Sendable {
     package var watchReport = 10_000
     /// The interval between lease checkpoints; nil disables them.
     package var checkpointSeconds: Int64?
-    package var bugs: PlantedBugs = []
+    package var bugs: InjectedBugs = []
 
     package init() {}
 }

@@ -2,7 +2,7 @@ import Storage
 
 extension MemoryDisk {
     /// How a power loss tears the unsynced writes.
-    package enum Tear: Hashable, Sendable, CaseIterable {
+    package enum TornWriteMode: Hashable, Sendable, CaseIterable {
         /// Nothing that was not synced survives.
         case nothing
         /// Everything survives: only the process was lost.
@@ -16,9 +16,9 @@ extension MemoryDisk {
 
     /// The disk after a power loss now. `seed` decides which unsynced writes and names survive, and
     /// also chooses `tear` if that is nil.
-    package func afterPowerLoss(seed: UInt64, tear: Tear? = nil) -> MemoryDisk {
-        var chance = Chance(state: seed)
-        let tear = tear ?? Tear.allCases[chance.below(Tear.allCases.count)]
+    package func afterPowerLoss(seed: UInt64, tear: TornWriteMode? = nil) -> MemoryDisk {
+        var chance = PowerLossRandom(state: seed)
+        let tear = tear ?? TornWriteMode.allCases[chance.below(TornWriteMode.allCases.count)]
         var after = tree.withLock { $0 }
         let namesKept = chance.below(after.nameChanges.count + 1)
         for (position, change) in after.nameChanges.enumerated() {
@@ -61,7 +61,7 @@ extension MemoryTree {
 }
 
 extension MemoryTree.Node {
-    fileprivate mutating func tearBySectors(_ chance: inout Chance) {
+    fileprivate mutating func tearBySectors(_ chance: inout PowerLossRandom) {
         var newest = durableContent
         changes.forEach { newest.apply($0) }
         let size = chance.below(2) == 0 ? durableContent.count : newest.count
@@ -76,7 +76,7 @@ extension MemoryTree.Node {
         durableContent = torn
     }
 
-    fileprivate mutating func tearByBytes(_ chance: inout Chance) {
+    fileprivate mutating func tearByBytes(_ chance: inout PowerLossRandom) {
         let whole = chance.below(changes.count + 1)
         changes.prefix(whole).forEach { durableContent.apply($0) }
         guard whole < changes.count, case .write(let offset, let bytes) = changes[whole] else {
@@ -88,7 +88,7 @@ extension MemoryTree.Node {
 }
 
 /// SplitMix64, so that a seed means the same on every toolchain.
-private struct Chance {
+private struct PowerLossRandom {
     var state: UInt64
 
     mutating func below(_ bound: Int) -> Int {

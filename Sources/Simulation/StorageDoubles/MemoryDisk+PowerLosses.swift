@@ -2,7 +2,7 @@ import Storage
 
 extension MemoryDisk {
     /// The granularity at which unsynced writes are cut.
-    package enum Grain: Hashable, Sendable {
+    package enum TearGranularity: Hashable, Sendable {
         /// At every boundary of a 512-byte sector.
         case sectors
         /// Also at every byte. A write of over 2048 bytes is cut only near its ends and sector
@@ -25,7 +25,7 @@ extension MemoryDisk {
     /// or none of their changes. A sector is never a mix of two versions, because the page cache
     /// writes it whole.
     package func forEachPowerLoss(
-        _ grain: Grain,
+        _ grain: TearGranularity,
         _ body: (MemoryDisk, String) throws -> Void
     ) rethrows {
         let now = tree.withLock { $0 }
@@ -52,7 +52,7 @@ private struct PowerLoss: CustomStringConvertible {
 private typealias Case<Value> = (label: String, value: Value)
 
 extension MemoryTree {
-    fileprivate func losses(_ grain: MemoryDisk.Grain) -> [PowerLoss] {
+    fileprivate func losses(_ grain: MemoryDisk.TearGranularity) -> [PowerLoss] {
         let names = subsets(nameChanges.count, enumeratedUpTo: 4).map { kept -> Case<[Bool]> in
             ("names " + kept.map { $0 ? "+" : "-" }.joined(), kept)
         }
@@ -137,7 +137,7 @@ extension MemoryTree.Node {
         content = durableContent
     }
 
-    fileprivate func outcomes(_ grain: MemoryDisk.Grain) -> [Case<[UInt8]>] {
+    fileprivate func outcomes(_ grain: MemoryDisk.TearGranularity) -> [Case<[UInt8]>] {
         var outcomes: [Case<[UInt8]>] = []
         var before = durableContent
         for (number, change) in changes.enumerated() {
@@ -175,7 +175,7 @@ extension MemoryTree.Node {
     }
 
     /// Where a write of `count` bytes at `offset` is cut, counted from its start.
-    private func cuts(_ offset: Int, _ count: Int, _ grain: MemoryDisk.Grain) -> [Int] {
+    private func cuts(_ offset: Int, _ count: Int, _ grain: MemoryDisk.TearGranularity) -> [Int] {
         guard count > 1 else { return [] }
         return (1..<count).filter { kept in
             let inSector = (offset + kept) % 512

@@ -26,7 +26,7 @@ package struct HashJob: Sendable {
         _ scan: (_ body: (_ key: Span<UInt8>, _ value: Span<UInt8>) -> Bool) throws(BackendError)
             -> Void
     ) throws(BackendError) -> KeyspaceHash {
-        var counted = CountedRows(compacted, rows.sorted(), deleted.sorted())
+        var counted = HashRowFilter(compacted, rows.sorted(), deleted.sorted())
         var checksum = CRC32C()
         var last: RecordKey?
         checksum.update(Array(Bucket.key.rawValue.utf8))
@@ -72,7 +72,7 @@ package struct KeyspaceHash: Hashable, Sendable {
 }
 
 /// Decides which rows are hashed. Rows must be queried in ascending order.
-private struct CountedRows {
+private struct HashRowFilter {
     private let compacted: Int64
     /// Rows up to the compacted revision that count, in order.
     private let rows: [Revision]

@@ -31,7 +31,7 @@ package final class Keyspace {
     /// Applies entries as releases without authentication did: unchecked, and without auth
     /// commands. Only for replaying the log of such a release.
     package var ignoresAuth = false
-    package var leaseRules = LeaseRules() {
+    package var leaseRules = LeaseSettings() {
         didSet {
             if leaseRules.minimumTTL > oldValue.minimumTTL {
                 leases.raise(to: leaseRules.minimumTTL)
@@ -53,7 +53,7 @@ package final class Keyspace {
 
     /// Rebuilds the index from the backend. Time and memory grow with the number of rows.
     package init(backend: any Backend) throws(KeyspaceError) {
-        let restored = try Restoration(backend)
+        let restored = try LoadedKeyspace(backend)
         var authRows: [Bucket: AuthStore.Rows] = [:]
         for bucket in AuthStore.buckets { authRows[bucket] = restored.buckets.entries(bucket) }
         auth = try AuthStore(rows: authRows)

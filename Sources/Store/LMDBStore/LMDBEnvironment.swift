@@ -12,14 +12,14 @@ final class LMDBEnvironment: @unchecked Sendable {  // LMDB does its own locking
     init(directory: String, mapSize: Int) throws(BackendError) {
         path = directory
         var opened = try unsafe Self.open(directory, mapSize)
-        let isInStep: Bool
+        let lockMatchesData: Bool
         do throws(BackendError) {
-            isInStep = try unsafe Self.isInStep(opened, directory)
+            lockMatchesData = try unsafe Self.lockMatchesData(opened, directory)
         } catch {
             unsafe mdb_env_close(opened)
             throw error
         }
-        if !isInStep {
+        if !lockMatchesData {
             // A reader opened the files just as they were being replaced, leaving a stale lock
             // file.
             unsafe mdb_env_close(opened)
@@ -121,7 +121,7 @@ final class LMDBEnvironment: @unchecked Sendable {  // LMDB does its own locking
 
     /// Whether `lock.mdb` records the last transaction of this `data.mdb`. With another file's
     /// lock, LMDB could take the older meta page for the newer and overwrite the newer.
-    private static func isInStep(
+    private static func lockMatchesData(
         _ environment: OpaquePointer,
         _ directory: String
     ) throws(BackendError) -> Bool {

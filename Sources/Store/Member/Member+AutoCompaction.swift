@@ -4,7 +4,7 @@ import Logging
 
 extension Member {
     /// Proposes an automatic compaction if one is due and this member leads.
-    func compactByItself() {
+    func runAutoCompaction() {
         guard
             let revision = autoCompaction?.revisionToCompact(
                 at: now,

@@ -5,7 +5,7 @@ package import Raft
 /// The leader's observed health, and the proposals that still wait for a former leader.
 struct Failover {
     /// Proposals that were given to Raft before the current term, and are not applied yet.
-    struct Stranded {
+    struct EarlierTermProposals {
         let ids: [UInt64]
         /// How long they may still wait once an entry of the current term is applied.
         let graceTicks: Int
@@ -14,7 +14,7 @@ struct Failover {
 
     /// The term in which proposals are given to Raft.
     var term = Term.zero
-    var stranded: Stranded?
+    var stranded: EarlierTermProposals?
     /// Ticks with a known leader since another member's last append or heartbeat.
     var silentTicks = 0
     /// The transport has reported a problem with the leader since its last append or heartbeat.
@@ -87,7 +87,7 @@ extension Member {
             failover.forwardedBytes < configuration.limits.pendingBytes / 4
         else { return false }
         if failover.forwarded.isEmpty { failover.forwardedSince = now }
-        failover.forwarded.append(message.asTaken)
+        failover.forwarded.append(message.normalizedForRaft)
         failover.forwardedBytes += message.encodedSize
         return true
     }
@@ -111,7 +111,7 @@ extension Member {
         // late proposals to its successor, and those succeed after the new term's first entry.
         let graceTicks = isLeaderSilent ? 0 : configuration.electionTicks
         let ids = waiters.ids.filter { !queued.contains($0) }
-        failover.stranded = Failover.Stranded(ids: ids, graceTicks: graceTicks)
+        failover.stranded = Failover.EarlierTermProposals(ids: ids, graceTicks: graceTicks)
     }
 
     /// Fails the proposals of earlier terms that the current leader has not committed.

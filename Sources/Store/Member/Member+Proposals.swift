@@ -104,7 +104,7 @@ extension Member {
 
     /// Fails the pending proposals that were made with `asLeader`.
     func withdrawLeaderProposals() {
-        for waiter in waiters.takeLeaders() { fail(waiter, with: .leaderChanged) }
+        for waiter in waiters.takeLeaderOnly() { fail(waiter, with: .leaderChanged) }
     }
 
     /// Fails the proposals and reads whose deadline has passed.

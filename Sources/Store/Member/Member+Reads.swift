@@ -41,7 +41,7 @@ extension Member {
     /// Resends the ReadIndex request after half a second, in case it or its response was lost.
     func repeatReadRound() {
         let patience = configuration.ticks(milliseconds: 500)
-        guard let context = reads.takeRepeat(at: now, after: patience) else { return }
+        guard let context = reads.takeRetry(at: now, after: patience) else { return }
         counters.slowReadIndexes += 1
         raft.readIndex(context: context)
     }

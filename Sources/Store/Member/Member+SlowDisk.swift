@@ -114,13 +114,13 @@ extension Member {
             slowDisk.commit.at > since + timeout, backendTicks.isMultiple(of: 2 * timeout)
         {
             // The commit index still advances, so the other members' disks work.
-            handOverForStalledBackend()
+            transferForStalledBackend()
         }
     }
 
     /// A leader cannot see the others' backends. So each member passes the leadership on once, and
     /// keeps it if it is passed back before its own backend has recovered.
-    private func handOverForStalledBackend() {
+    private func transferForStalledBackend() {
         let predecessor = slowDisk.transfer.flatMap {
             $0.term.rawValue == term.rawValue - 1 ? $0.from : nil
         }

@@ -16,7 +16,7 @@ extension Member {
         repeat {
             hasNewWork = false
             leases.demoteIfDeposed()
-            tendUpkeep()
+            runBackgroundTasks()
             flushOrHoldProposals()
             releaseForwardedProposals()
             beginReadRound()

@@ -3,7 +3,7 @@ import Logging
 import Raft
 
 /// The state of a member's background tasks.
-struct Upkeep {
+struct BackgroundTasks {
     enum Publication {
         case needed
         case underWay
@@ -24,7 +24,7 @@ struct Upkeep {
 
 extension Member {
     /// Runs the background tasks. Called in every turn, so they need no timers.
-    func tendUpkeep() {
+    func runBackgroundTasks() {
         campaignIfAlone()
         guard knownLeader != .none else { return }
         publish()

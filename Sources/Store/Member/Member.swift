@@ -59,7 +59,7 @@ package final class Member {
     var connections: [MemberID: Tick] = [:]
     private var hasHastenedElection = false
     var peerVersions: [MemberID: ServerVersion] = [:]
-    var upkeep = Upkeep()
+    var upkeep = BackgroundTasks()
     /// Nil if automatic compaction is disabled.
     var autoCompaction: AutoCompaction?
     private(set) lazy var leases = LeaseManager(member: self)
@@ -172,7 +172,7 @@ extension Member {
         raft.tick()
         expireRequests()
         repeatReadRound()
-        compactByItself()
+        runAutoCompaction()
         compactSurplusLog()
         watchDisk()
         leases.tick(missed: missed)
@@ -200,7 +200,7 @@ extension Member {
             return
         }
         if holdsProposal(message) || lacksRoom(for: message) { return }
-        step(message.asTaken)
+        step(message.normalizedForRaft)
         noteContact(message)
     }
 

@@ -116,10 +116,10 @@ package struct MemberConfiguration: Sendable {
     }
 
     /// A lease must outlive the election of a new leader.
-    func leaseRules(in clusterVersion: ServerVersion?) -> LeaseRules {
+    func leaseRules(in clusterVersion: ServerVersion?) -> LeaseSettings {
         let milliseconds = 3 * electionTicks / 2 * tickMilliseconds
         let isNew = clusterVersion.map { $0 >= ServerVersion(major: 3, minor: 6) } ?? false
-        return LeaseRules(
+        return LeaseSettings(
             minimumTTL: Int64((milliseconds + 999) / 1_000),
             persistsCheckpoints: leaseCheckpointPersist || isNew
         )

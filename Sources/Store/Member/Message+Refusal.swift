@@ -30,7 +30,7 @@ extension Message {
     /// the sender the new term. The new term's leader would mistake that for the response to its
     /// first probe and send a needless snapshot. It only shows that the follower is alive, so it is
     /// converted to a heartbeat response.
-    var asTaken: Message {
+    var normalizedForRaft: Message {
         guard kind == .appendResponse, index == .zero, !reject else { return self }
         var message = self
         message.kind = .heartbeatResponse

@@ -129,7 +129,7 @@ enum CheckCommands {
                 throw .backend(error)
             }
         }
-        let end = try OwnProgram.run(["check", "store", directory, "--in-process"])
+        let end = try SelfSubprocess.run(["check", "store", directory, "--in-process"])
         switch end {
         case .exited(let code): return ExitCode(rawValue: code) ?? .failure
         case .killed(let signal):

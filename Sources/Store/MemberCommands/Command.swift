@@ -53,7 +53,7 @@ package struct Command: Sendable {
     /// In the order in which `--help` lists them.
     static let all: [Command] = [
         SnapshotCommands.status, SnapshotCommands.restore, SalvageCommand.salvage,
-        PastCommand.snapshot, StageCommand.stage, ContentCommands.get, ContentCommands.diff,
+        SnapshotAtCommand.snapshot, StageCommand.stage, ContentCommands.get, ContentCommands.diff,
         UsageCommand.usage, UsersCommand.users,
         HashCommand.hashKV, InspectCommand.inspect, CheckCommands.log, CheckCommands.store,
         CheckCommands.snapshot, LogCommands.raiseCommit, TailCommand.tail,

@@ -65,7 +65,7 @@ enum ContentCommands {
         _ call: Command.Call
     ) throws(Fatal) -> Keyspace {
         let file = try call.open(path)
-        try PastCommand.refuseDamaged(file)
+        try SnapshotAtCommand.refuseDamaged(file)
         let view = try SnapshotCommands.damaged { () throws(SnapshotError) in
             try SnapshotView(of: file)
         }

@@ -31,7 +31,7 @@ enum HashCommand {
         do throws(KeyspaceError) {
             // Avoid building a key index, which may not fit into memory.
             if revision == 0 {
-                let rows = try SettledRows(of: view)
+                let rows = try KeyspaceSummary(of: view)
                 let values = rows.hash.row(keys: rows.keyCount).values + leases
                 StandardStream.output.write(OutputRow(values: values).text(call.format))
                 return .stopped

@@ -20,11 +20,11 @@ struct Restore {
     private let target: String
     /// Nil if the WAL goes into the data directory.
     private let walDirectory: String?
-    private let rewriting: Startup.Rewriting
+    private let rewriting: Startup.RestoreRewrites
     /// The database format to write.
-    private let form: Form
+    private let form: DatabaseFormat
 
-    enum Form: String, CaseIterable {
+    enum DatabaseFormat: String, CaseIterable {
         /// etcd-member's format.
         case lmdb
         /// Upstream etcd's format.
@@ -56,7 +56,7 @@ struct Restore {
                 remedy: "check --initial-cluster, --name and --initial-advertise-peer-urls"
             )
         }
-        var rewriting = Startup.Rewriting()
+        var rewriting = Startup.RestoreRewrites()
         guard let amount = Int64(flags.value("bump-revision")) else {
             throw Fatal(
                 .configuration,
@@ -105,7 +105,7 @@ struct Restore {
             let path = call.path(flags.value("set-root-users"))
             rewriting.rootUsers = try RootUsersFile.read(path, on: call.disk)
         }
-        form = Form(rawValue: flags.value("backend")) ?? .lmdb
+        form = DatabaseFormat(rawValue: flags.value("backend")) ?? .lmdb
         rewriting.raisesIndex = form == .bbolt && rewriting.bumpRevision > 0
         self.rewriting = rewriting
     }

@@ -33,8 +33,8 @@ enum SalvageCommand {
     ) { call throws(Fatal) in
         let path = try given("data-dir", call)
         let output = try given("output", call)
-        try NewFile.refuseExisting(output, on: call.disk)
-        let stamp = RetiredStamp(
+        try AtomicFile.refuseExisting(output, on: call.disk)
+        let stamp = RetiredMarker(
             why: "a snapshot was salvaged from this directory, treating its whole WAL as committed",
             when: WallClock.text(milliseconds: WallClock.milliseconds()),
             incarnation: "the snapshot \(output)"
@@ -42,7 +42,7 @@ enum SalvageCommand {
         let directory = try DataDirectory(salvaging: path, stamp: stamp, on: call.disk)
         let salvage = try salvaged(directory, call)
         defer { salvage.backend.close() }
-        let status = try NewFile.make(output, on: call.disk) { file throws(Fatal) in
+        let status = try AtomicFile.make(output, on: call.disk) { file throws(Fatal) in
             try SnapshotCommands.damaged { () throws(SnapshotError) in
                 try salvage.write(to: file)
             }
@@ -65,7 +65,7 @@ enum SalvageCommand {
     private static func salvaged(
         _ directory: DataDirectory,
         _ call: Command.Call
-    ) throws(Fatal) -> Salvage {
+    ) throws(Fatal) -> SurvivorReplay {
         let predatesAuth = try directory.predatesAuth()
         do throws(StartError) {
             // Map twice the current size, whatever the member's quota was: the WAL may hold as much
@@ -82,7 +82,7 @@ enum SalvageCommand {
                 directory throws(BackendError) in
                 try LMDBBackend(directory: directory, mapSize: mapSize)
             }
-            return try Salvage(
+            return try SurvivorReplay(
                 store,
                 on: call.disk,
                 log: directory.log,
@@ -97,7 +97,7 @@ enum SalvageCommand {
     }
 
     private static func row(
-        _ salvage: Salvage,
+        _ salvage: SurvivorReplay,
         _ status: SnapshotStatus
     ) throws(Fatal) -> OutputRow {
         let hash: KeyspaceHash

@@ -122,8 +122,8 @@ enum SnapshotCommands {
         ),
         Flag(
             "backend",
-            .oneOf(Restore.Form.allCases.map(\.rawValue)),
-            Restore.Form.lmdb.rawValue,
+            .oneOf(Restore.DatabaseFormat.allCases.map(\.rawValue)),
+            Restore.DatabaseFormat.lmdb.rawValue,
             "Data directory format: lmdb for etcd-member, bbolt for upstream etcd."
         ),
         Flag("wal-dir", .text, "", "Dedicated directory for the WAL; it must not contain one."),

@@ -26,7 +26,7 @@ enum StageCommand {
         ]
     ) { call throws(Fatal) in
         let path = call.path(call.operand)
-        let segments = try PastCommand.paths(of: call)
+        let segments = try SnapshotAtCommand.paths(of: call)
         let directory: StagedDirectory
         if let snapshot = call.flags.nonEmpty("load") {
             let file = try call.open(snapshot)
@@ -74,7 +74,7 @@ struct StagedDirectory {
     }
 
     init(_ path: String, loading file: any DiskFile, on disk: any Disk) throws(Fatal) {
-        try PastCommand.refuseDamaged(file)
+        try SnapshotAtCommand.refuseDamaged(file)
         let size = try onDisk { () throws(DiskError) in
             guard try disk.status(path) == nil else {
                 throw DiskError(.alreadyExists, "create", path, reason: "it already exists")

@@ -35,7 +35,7 @@ struct StoreReport {
     private mutating func look(at bucket: Bucket, _ view: any BackendView) {
         var rows = 0
         var bytes: Int64 = 0
-        var checker = RecordRows()
+        var checker = RecordValidator()
         var first: RecordKey?
         var wrong: [String] = []
         do throws(BackendError) {

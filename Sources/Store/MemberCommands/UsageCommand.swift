@@ -24,7 +24,7 @@ enum UsageCommand {
         examples: ["etcd-member snapshot usage backup.db --prefix /registry/ --depth 3"]
     ) { call throws(Fatal) in
         let file = try call.open(call.operand)
-        try PastCommand.refuseDamaged(file)
+        try SnapshotAtCommand.refuseDamaged(file)
         let view = try SnapshotCommands.damaged { () throws(SnapshotError) in
             try SnapshotView(of: file)
         }

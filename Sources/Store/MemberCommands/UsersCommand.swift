@@ -28,7 +28,7 @@ enum UsersCommand {
         }
         let file = try call.open(call.operand)
         defer { file.close() }
-        try PastCommand.refuseDamaged(file)
+        try SnapshotAtCommand.refuseDamaged(file)
         let view = try SnapshotCommands.damaged { () throws(SnapshotError) in
             try SnapshotView(of: file)
         }
@@ -36,7 +36,7 @@ enum UsersCommand {
         guard let bytes: [UInt8] = try? delta.serializedBytes() else {
             throw Fatal(.corruption, "the users exceed 2 GiB", remedy: "use another snapshot file")
         }
-        try NewFile.make(call.path(output), on: call.disk) { target throws(Fatal) in
+        try AtomicFile.make(call.path(output), on: call.disk) { target throws(Fatal) in
             try onDisk { () throws(DiskError) in
                 try target.write(bytes, at: 0)
                 try target.sync()

@@ -71,7 +71,7 @@ struct UsersFile: Decodable {
     static func read(
         _ path: String,
         on disk: any Disk,
-        into rewriting: inout Startup.Rewriting
+        into rewriting: inout Startup.RestoreRewrites
     ) throws(Fatal) {
         let file = try decode(path, on: disk)
         let users = file.users ?? []

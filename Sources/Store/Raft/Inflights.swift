@@ -1,14 +1,14 @@
 /// The in-flight appends to one follower, each with its last index and size. A ring buffer that
 /// grows on demand, limited in both messages and bytes.
 package struct Inflights: Sendable {
-    private struct Flight {
+    private struct InflightAppend {
         var last: LogIndex
         var bytes: Int
     }
 
     private let maxMessages: Int
     private let maxBytes: Int
-    private var ring: [Flight] = []
+    private var ring: [InflightAppend] = []
     private var start = 0
     package private(set) var count = 0
     private var bytes = 0
@@ -31,7 +31,10 @@ package struct Inflights: Sendable {
         invariant(!isFull, "cannot add to a full inflight window")
         if count == ring.count { grow() }
         let place = start + count
-        ring[place < ring.count ? place : place - ring.count] = Flight(last: last, bytes: size)
+        ring[place < ring.count ? place : place - ring.count] = InflightAppend(
+            last: last,
+            bytes: size
+        )
         count += 1
         bytes += size
     }
@@ -57,7 +60,7 @@ package struct Inflights: Sendable {
         let size = min(max(4, ring.count * 2), maxMessages)
         var larger = Array(ring[start...] + ring[..<start])
         larger.reserveCapacity(size)
-        while larger.count < size { larger.append(Flight(last: .zero, bytes: 0)) }
+        while larger.count < size { larger.append(InflightAppend(last: .zero, bytes: 0)) }
         ring = larger
         start = 0
     }

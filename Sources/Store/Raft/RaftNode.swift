@@ -63,7 +63,7 @@ package struct RaftNode {
     var timer: ElectionTimer
 
     /// The state reported by the last `Ready`.
-    var accepted: Accepted
+    var accepted: LastReady
 
     /// Starts or restarts a node from `configuration.log`.
     package init(_ configuration: Configuration) throws(ConfigurationError) {
@@ -79,7 +79,7 @@ package struct RaftNode {
             maxInflightBytes: configuration.maxInflightBytes
         )
         timer = ElectionTimer(seed: configuration.seed)
-        accepted = Accepted()
+        accepted = LastReady()
         do {
             (tracker.configuration, tracker.progress) = try ConfChanger.restoring(
                 configuration.log.snapshot.confState,

@@ -30,7 +30,7 @@ package struct Ready: ~Copyable {
 
 extension RaftNode {
     /// The state reported by the last `Ready`, and the messages that its `advance` will process.
-    struct Accepted {
+    struct LastReady {
         var softState = SoftState(leader: .none, role: .follower)
         var hardState = HardState()
         fileprivate var number: UInt64 = 0

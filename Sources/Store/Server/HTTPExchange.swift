@@ -11,18 +11,19 @@ final class HTTPExchange: ChannelInboundHandler {
     typealias OutboundOut = HTTPServerResponsePart
 
     /// How to handle a request, decided from its head.
-    enum Reception {
+    enum BodyHandling {
         case readBody(limit: Int)
         /// Respond at once, without reading the body.
-        case answer(HTTPAnswer)
+        case answer(BufferedHTTPResponse)
         /// Stream the body to a receiver as it arrives.
         case stream(to: SnapshotReceiver)
         /// The caller has taken over the connection and writes a streaming response.
         case takenOver
     }
 
-    private let onHead: (HTTPRequestHead, any Channel) -> Reception
-    private let onRequest: (HTTPRequestHead, ByteBuffer, @escaping (HTTPAnswer) -> Void) -> Void
+    private let onHead: (HTTPRequestHead, any Channel) -> BodyHandling
+    private let onRequest:
+        (HTTPRequestHead, ByteBuffer, @escaping (BufferedHTTPResponse) -> Void) -> Void
     private let onClosed: (any Channel) -> Void
 
     /// If false, the next whole response ends the connection.
@@ -38,8 +39,10 @@ final class HTTPExchange: ChannelInboundHandler {
     private static let patience = TimeAmount.seconds(5)
 
     init(
-        onHead: @escaping (HTTPRequestHead, any Channel) -> Reception,
-        onRequest: @escaping (HTTPRequestHead, ByteBuffer, @escaping (HTTPAnswer) -> Void) -> Void,
+        onHead: @escaping (HTTPRequestHead, any Channel) -> BodyHandling,
+        onRequest:
+            @escaping (HTTPRequestHead, ByteBuffer, @escaping (BufferedHTTPResponse) -> Void) ->
+            Void,
         onClosed: @escaping (any Channel) -> Void
     ) {
         self.onHead = onHead
@@ -70,7 +73,7 @@ final class HTTPExchange: ChannelInboundHandler {
             guard body.readableBytes + bytes.readableBytes <= limit else {
                 head = nil
                 deadline?.cancel()
-                let answer = HTTPAnswer.error(.payloadTooLarge, "request body too large")
+                let answer = BufferedHTTPResponse.error(.payloadTooLarge, "request body too large")
                 return write(answer, keepAlive: false, context)
             }
             body.writeBuffer(&bytes)
@@ -135,7 +138,11 @@ final class HTTPExchange: ChannelInboundHandler {
         context.close(promise: nil)
     }
 
-    private func write(_ answer: HTTPAnswer, keepAlive: Bool, _ context: ChannelHandlerContext) {
+    private func write(
+        _ answer: BufferedHTTPResponse,
+        keepAlive: Bool,
+        _ context: ChannelHandlerContext
+    ) {
         guard context.channel.isActive else { return }
         var head = HTTPResponseHead(
             version: .http1_1,

@@ -6,7 +6,7 @@ package import EtcdProto
 /// that the cluster had at a known time.
 package struct DeltaBuilder: Sendable {
     /// Why the log cannot continue until a full backup is taken.
-    package enum Flaw: Error, Hashable, Sendable, CustomStringConvertible {
+    package enum Discontinuity: Error, Hashable, Sendable, CustomStringConvertible {
         case gap(expected: Int64, found: Int64)
         /// The response came from the cluster with this different ID.
         case foreign(UInt64)
@@ -55,7 +55,7 @@ package struct DeltaBuilder: Sendable {
         Set(events.map(\.kv.lease)).filter { $0 != 0 && terms[$0] == nil }.sorted()
     }
 
-    package mutating func add(_ answer: WatchResponse) throws(Flaw) {
+    package mutating func add(_ answer: WatchResponse) throws(Discontinuity) {
         guard answer.header.clusterID == clusterID else { throw .foreign(answer.header.clusterID) }
         if answer.compactRevision != 0 { throw .compacted(first) }
         fragments += answer.events

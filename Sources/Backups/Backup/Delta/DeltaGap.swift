@@ -25,10 +25,10 @@ extension BackupSeries.Contents {
     ///
     /// - Parameter uploaded: The last revision that the operator uploaded before the store was
     ///   listed. The store alone cannot show that its last segments are missing.
-    package func gap(after reached: Int64, in lineage: String, uploaded: Int64?) -> DeltaGap? {
-        let lastSaved = max(segmentEnds(in: lineage).max() ?? 0, uploaded ?? 0)
+    package func gap(after reached: Int64, in timelineName: String, uploaded: Int64?) -> DeltaGap? {
+        let lastSaved = max(segmentEnds(in: timelineName).max() ?? 0, uploaded ?? 0)
         guard lastSaved > reached else { return nil }
-        let later = segments(of: lineage).first { $0.first > reached + 1 }
+        let later = segments(of: timelineName).first { $0.first > reached + 1 }
         let resumes = later?.first ?? (lastSaved + 1)
         return DeltaGap(revisions: (reached + 1)...(resumes - 1), lastSaved: lastSaved)
     }
@@ -36,18 +36,18 @@ extension BackupSeries.Contents {
     /// The first gap after each full backup of a timeline, oldest first. Only the last can be open.
     ///
     /// - Parameter uploaded: See `gap(after:in:uploaded:)`.
-    package func gaps(in lineage: String, uploaded: Int64? = nil) -> [DeltaGap] {
-        let fulls = trusted.filter { $0.lineage == lineage && $0.cause != .safety }
+    package func gaps(in timelineName: String, uploaded: Int64? = nil) -> [DeltaGap] {
+        let fulls = trusted.filter { $0.timelineName == timelineName && $0.cause != .safety }
             .sorted { $0.revision < $1.revision }
         // Once the cluster has diverged from its log, their revisions cannot be compared.
         guard let newest = fulls.last, !fulls.contains(where: { $0.isAstray == true }) else {
             return []
         }
-        let ends = segmentEnds(in: lineage)
+        let ends = segmentEnds(in: timelineName)
         var gaps: [DeltaGap] = []
         var reached: Int64 = 0
         for (base, next) in zip(fulls, fulls.dropFirst()) where reached < next.revision {
-            if let omitted = omitted[lineage], base.revision + 1 < omitted.before { continue }
+            if let omitted = omitted[timelineName], base.revision + 1 < omitted.before { continue }
             // Without any segment between two backups, the log was disabled or has been pruned.
             guard ends.contains(where: { base.revision < $0 && $0 <= next.revision }) else {
                 continue
@@ -55,21 +55,21 @@ extension BackupSeries.Contents {
             reached = replayEnd(from: base)
             // `uploaded` may be the revision of `next` while the log is still catching up with it.
             guard reached < next.revision,
-                var found = gap(after: reached, in: lineage, uploaded: nil)
+                var found = gap(after: reached, in: timelineName, uploaded: nil)
             else { continue }
             found.closedBy = next
             gaps.append(found)
         }
-        if let last = gap(after: replayEnd(from: newest), in: lineage, uploaded: uploaded) {
+        if let last = gap(after: replayEnd(from: newest), in: timelineName, uploaded: uploaded) {
             gaps.append(last)
         }
         return gaps
     }
 
     /// The last revision of each segment, damaged or not.
-    private func segmentEnds(in lineage: String) -> [Int64] {
-        segments(of: lineage).map(\.last)
-            + damagedDeltas.filter { $0.lineage == lineage }.map(\.last)
+    private func segmentEnds(in timelineName: String) -> [Int64] {
+        segments(of: timelineName).map(\.last)
+            + damagedDeltas.filter { $0.timelineName == timelineName }.map(\.last)
     }
 }
 

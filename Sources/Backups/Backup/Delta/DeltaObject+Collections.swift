@@ -2,15 +2,17 @@
 
 extension BackupSeries.Contents {
     /// The usable segments of one timeline, in the order of their first revisions.
-    package func segments(of lineage: String) -> ArraySlice<DeltaObject> {
-        deltas.inOrder.drop { $0.lineage != lineage }.prefix { $0.lineage == lineage }
+    package func segments(of timelineName: String) -> ArraySlice<DeltaObject> {
+        deltas.inOrder.drop { $0.timelineName != timelineName }.prefix {
+            $0.timelineName == timelineName
+        }
     }
 
     /// The last revision that replaying the log onto a backup reaches.
     package func replayEnd(from backup: Backup) -> Int64 {
         var reached = backup.revision
         if backup.isAstray == true { return reached }
-        segments(of: backup.lineage).replay(after: backup.revision) { reached = $0.last }
+        segments(of: backup.timelineName).replay(after: backup.revision) { reached = $0.last }
         return reached
     }
 }

@@ -15,8 +15,8 @@ import SwiftProtobuf
 ///
 /// A value takes only 64 bytes, because a listing may hold hundreds of thousands.
 package struct DeltaObject: Hashable, Sendable {
-    /// The timeline (`Backup.lineage`).
-    package let lineage: String
+    /// The timeline (`Backup.timelineName`).
+    package let timelineName: String
     package let first: Int64
     package let last: Int64
     private let milliseconds: Int64
@@ -45,10 +45,10 @@ package struct DeltaObject: Hashable, Sendable {
         _ delta: Delta,
         content: [UInt8],
         after previous: String,
-        lineage: String,
+        timelineName: String,
         isSealed: Bool
     ) {
-        self.lineage = lineage
+        self.timelineName = timelineName
         first = delta.first
         last = delta.last
         milliseconds = delta.moments.last?.ended ?? 0
@@ -65,7 +65,7 @@ package struct DeltaObject: Hashable, Sendable {
     ///
     /// - Parameters:
     ///   - name: The full name, starting with the namespace.
-    ///   - neighbor: A segment whose `lineage` string is reused if equal, to save memory.
+    ///   - neighbor: A segment whose `timelineName` string is reused if equal, to save memory.
     package init?(name: String, size: Int64, beside neighbor: DeltaObject? = nil) {
         let parts = name.utf8.split(separator: UInt8(ascii: "/"))
         guard parts.count == 4, parts[3].starts(with: "delta-".utf8) else { return nil }
@@ -82,16 +82,16 @@ package struct DeltaObject: Hashable, Sendable {
         (self.first, self.last, byteCount) = (first, last, UInt32(clamping: size))
         (milliseconds, digest, previousDigest) = (time, own, before)
         let folder = String(decoding: parts[2], as: UTF8.self)
-        if let neighbor, neighbor.lineage == folder {
-            lineage = neighbor.lineage
+        if let neighbor, neighbor.timelineName == folder {
+            timelineName = neighbor.timelineName
         } else {
-            lineage = folder
+            timelineName = folder
         }
     }
 
     /// Orders by timeline and revisions. Neither of two copies of a segment precedes the other.
     func precedes(_ other: DeltaObject) -> Bool {
-        if lineage != other.lineage { return lineage < other.lineage }
+        if timelineName != other.timelineName { return timelineName < other.timelineName }
         return rank < other.rank
     }
 
@@ -129,7 +129,7 @@ package struct DeltaObject: Hashable, Sendable {
     }
 
     private func seal(_ packed: [UInt8], _ key: KeyRing.Key, of cluster: ClusterName) -> [UInt8] {
-        var sealer = Sealer(key, context: name(in: cluster))
+        var sealer = StreamEncryptor(key, context: name(in: cluster))
         return sealer.header + sealer.add(packed) + sealer.finish()
     }
 
@@ -146,7 +146,7 @@ package struct DeltaObject: Hashable, Sendable {
     }
 
     fileprivate func name(in cluster: ClusterName) -> String {
-        "\(cluster.namespace)/\(cluster.name)/\(lineage)/\(fileName)"
+        "\(cluster.namespace)/\(cluster.name)/\(timelineName)/\(fileName)"
     }
 }
 
@@ -157,22 +157,22 @@ extension BackupSeries.Contents {
     /// - Parameter target: The revision at which the chain may end.
     package func deltas(after backup: Backup, upTo target: Int64 = .max) -> [DeltaObject] {
         backup.isAstray == true
-            ? [] : deltas(of: backup.lineage, after: backup.revision, upTo: target)
+            ? [] : deltas(of: backup.timelineName, after: backup.revision, upTo: target)
     }
 
     /// The segments that continue a timeline from a revision, in order and without a gap.
-    package func deltas(of lineage: String, after start: Int64, upTo target: Int64 = .max)
+    package func deltas(of timelineName: String, after start: Int64, upTo target: Int64 = .max)
         -> [DeltaObject]
     {
         var chain: [DeltaObject] = []
-        segments(of: lineage).replay(after: start, upTo: target) { chain.appendToLog($0) }
+        segments(of: timelineName).replay(after: start, upTo: target) { chain.appendToLog($0) }
         return chain
     }
 
     /// The last revision that a timeline can be restored to; nil if it has no backup. Gaps before
     /// the newest backup do not matter, and backups that are marked for deletion still count.
-    package func end(of lineage: String) -> Int64? {
-        let own = backups.filter { $0.lineage == lineage }
+    package func end(of timelineName: String) -> Int64? {
+        let own = backups.filter { $0.timelineName == timelineName }
         guard let newest = own.max(by: { $0.revision < $1.revision }) else { return nil }
         return replayEnd(from: newest)
     }
@@ -181,9 +181,9 @@ extension BackupSeries.Contents {
     /// nil if there is none.
     package func base(
         for revision: Int64,
-        in lineage: String
+        in timelineName: String
     ) -> (backup: Backup, deltas: [DeltaObject])? {
-        let own = trusted.filter { $0.lineage == lineage }
+        let own = trusted.filter { $0.timelineName == timelineName }
         // Try safety backups last: a surviving member's data may end with uncommitted writes that
         // differ from those in the log.
         let inOrder = own.filter { $0.cause == .safety } + own.filter { $0.cause != .safety }
@@ -288,7 +288,7 @@ extension BackupSeries {
     ) throws(StoreError) -> [UInt8] {
         var packed = stored
         if let context {
-            var unsealer = Unsealer(ring, context: context)
+            var unsealer = StreamDecryptor(ring, context: context)
             packed = try unsealer.add(stored) + unsealer.finish()
         }
         var content: [UInt8] = []

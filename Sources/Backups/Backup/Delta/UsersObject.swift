@@ -12,7 +12,7 @@ import SwiftProtobuf
 /// The second to fourth numbers are those of the last check before the change, so a restore can
 /// choose from the names alone.
 package struct UsersObject: Hashable, Sendable {
-    package let lineage: String
+    package let timelineName: String
     package let authRevision: UInt64
     /// The cluster still had this auth revision at `revision` and `time`.
     private let earlierAuthRevision: UInt64
@@ -26,10 +26,12 @@ package struct UsersObject: Hashable, Sendable {
         _ authRevision: UInt64,
         _ content: [UInt8],
         after check: (authRevision: UInt64, revision: Int64, time: Timestamp),
-        lineage: String,
+        timelineName: String,
         isSealed: Bool
     ) {
-        (self.lineage, self.authRevision, self.isSealed) = (lineage, authRevision, isSealed)
+        (self.timelineName, self.authRevision, self.isSealed) = (
+            timelineName, authRevision, isSealed
+        )
         (earlierAuthRevision, revision, time) = check
         digest = DeltaObject.digest(of: content)
     }
@@ -46,18 +48,18 @@ package struct UsersObject: Hashable, Sendable {
             let revision = Int64(words[3]), let milliseconds = Int64(words[4]),
             let digest = UInt64(words[5], radix: 16), words[6] == "\(object.size)"
         else { return nil }
-        (lineage, authRevision, earlierAuthRevision) = (String(path[2]), own, earlier)
+        (timelineName, authRevision, earlierAuthRevision) = (String(path[2]), own, earlier)
         (self.revision, time) = (revision, Timestamp(milliseconds: milliseconds))
         (self.digest, size) = (digest, Int(object.size))
     }
 
-    fileprivate func sealContext(in series: BackupSeries) -> String {
-        "\(series.folder)/\(lineage)/users-\(authRevision)-\(earlierAuthRevision)-\(revision)-"
+    fileprivate func encryptionContext(in series: BackupSeries) -> String {
+        "\(series.folder)/\(timelineName)/users-\(authRevision)-\(earlierAuthRevision)-\(revision)-"
             + "\(time.milliseconds)-\(paddedHexadecimal(digest))"
     }
 
     func name(in series: BackupSeries) -> String {
-        "\(sealContext(in: series))-\(size).zst\(isSealed ? ".sealed" : "")"
+        "\(encryptionContext(in: series))-\(size).zst\(isSealed ? ".sealed" : "")"
     }
 
     /// Of two copies with the same users, the one with the more exact time of change comes first.
@@ -85,7 +87,7 @@ package struct UsersObject: Hashable, Sendable {
     fileprivate func decode(_ stored: [UInt8], in series: BackupSeries, _ ring: KeyRing)
         throws(StoreError) -> Delta
     {
-        let context = isSealed ? sealContext(in: series) : nil
+        let context = isSealed ? encryptionContext(in: series) : nil
         let content = try BackupSeries.unpack(stored, digest: digest, sealedAs: context, ring)
         guard let delta = try? Delta(serializedBytes: content), !delta.authRows.isEmpty else {
             throw StoreError(.damaged, "it has no users")
@@ -115,7 +117,7 @@ package struct UsersChoice: Hashable, Sendable {
     package init(at point: Point, from base: Backup, in contents: BackupSeries.Contents) {
         authRevision = base.authRevision
         if base.isAstray == true { return }
-        let all = contents.users(of: base.lineage)
+        let all = contents.users(of: base.timelineName)
         let own = base.authRevision ?? 0
         let isBaseLater =
             switch point {
@@ -149,14 +151,15 @@ package struct UsersChoice: Hashable, Sendable {
 
 extension BackupSeries.Contents {
     /// Oldest first.
-    package func users(of lineage: String) -> [UsersObject] {
-        users.filter { $0.lineage == lineage }.sorted { $0.precedes($1) }
+    package func users(of timelineName: String) -> [UsersObject] {
+        users.filter { $0.timelineName == timelineName }.sorted { $0.precedes($1) }
     }
 
     /// The newest auth revision in a backup or the delta log; nil if none records one.
-    package func savedAuthRevision(of lineage: String) -> UInt64? {
-        let fulls = kept.filter { $0.lineage == lineage && $0.cause != .safety }
-        return (fulls.compactMap(\.authRevision) + users(of: lineage).map(\.authRevision)).max()
+    package func savedAuthRevision(of timelineName: String) -> UInt64? {
+        let fulls = kept.filter { $0.timelineName == timelineName && $0.cause != .safety }
+        return (fulls.compactMap(\.authRevision) + users(of: timelineName).map(\.authRevision))
+            .max()
     }
 }
 
@@ -170,20 +173,20 @@ extension BackupSeries {
         users content: [UInt8],
         authRevision: UInt64,
         after check: (authRevision: UInt64, revision: Int64, time: Timestamp),
-        to lineage: String,
+        to timelineName: String,
         _ ring: KeyRing
     ) throws(StoreError) {
         var object = UsersObject(
             authRevision,
             content,
             after: check,
-            lineage: lineage,
+            timelineName: timelineName,
             isSealed: !ring.isEmpty
         )
         var bytes: [UInt8] = []
         Compressor().add(content, isLast: true) { bytes.append(contentsOf: $0) }
         if let key = ring.keys.first {
-            var sealer = Sealer(key, context: object.sealContext(in: self))
+            var sealer = StreamEncryptor(key, context: object.encryptionContext(in: self))
             bytes = sealer.header + sealer.add(bytes) + sealer.finish()
         }
         object.size = bytes.count

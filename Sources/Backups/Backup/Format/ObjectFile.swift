@@ -9,7 +9,7 @@ import PlainText
 /// can restore it without the operator.
 package enum ObjectFile {
     /// The size and checksum of a file.
-    package struct Sum: Hashable, Sendable, Codable {
+    package struct FileDigest: Hashable, Sendable, Codable {
         package let size: Int64
         /// SHA-256 in lower-case hexadecimal.
         package let sha256: String
@@ -38,11 +38,11 @@ package enum ObjectFile {
         to object: any DiskFile,
         _ ring: KeyRing,
         context: String,
-        known: Sum? = nil,
+        known: FileDigest? = nil,
         progress: (Int64) -> Void = { _ in }
-    ) throws(StoreError) -> (snapshot: Sum, object: Sum) {
+    ) throws(StoreError) -> (snapshot: FileDigest, object: FileDigest) {
         let compressor = Compressor(workers: workers)
-        var sealer = ring.keys.first.map { Sealer($0, context: context) }
+        var sealer = ring.keys.first.map { StreamEncryptor($0, context: context) }
         var (snapshotHash, objectHash) = (SHA256(), SHA256())
         var (read, written): (Int64, Int64) = (0, 0)
         func write(_ bytes: [UInt8]) throws(DiskError) {
@@ -67,18 +67,18 @@ package enum ObjectFile {
             throw StoreError(error)
         }
         return (
-            known ?? Sum(size: read, sha256: hexadecimal(snapshotHash.finalize())),
-            Sum(size: written, sha256: hexadecimal(objectHash.finalize()))
+            known ?? FileDigest(size: read, sha256: hexadecimal(snapshotHash.finalize())),
+            FileDigest(size: written, sha256: hexadecimal(objectHash.finalize()))
         )
     }
 
     /// Decodes an object piece by piece, and verifies it by the snapshot's checksum. The object's
     /// own checksum is only for readers without the key.
     package struct Decoder {
-        private let expected: (snapshot: Sum, object: Sum)
+        private let expected: (snapshot: FileDigest, object: FileDigest)
         private let target: (any DiskFile)?
         private let decompressor = Decompressor()
-        private var unsealer: Unsealer?
+        private var unsealer: StreamDecryptor?
         private var snapshotHash = SHA256()
         /// The number of input bytes so far.
         package private(set) var taken: Int64 = 0
@@ -86,7 +86,7 @@ package enum ObjectFile {
 
         /// - Parameter target: Receives the snapshot, and is not synced. Nil to only verify.
         package init(
-            _ expected: (snapshot: Sum, object: Sum),
+            _ expected: (snapshot: FileDigest, object: FileDigest),
             isSealed: Bool,
             _ ring: KeyRing,
             context: String,
@@ -94,7 +94,7 @@ package enum ObjectFile {
         ) {
             self.expected = expected
             self.target = target
-            if isSealed { unsealer = Unsealer(ring, context: context) }
+            if isSealed { unsealer = StreamDecryptor(ring, context: context) }
         }
 
         package mutating func add(_ bytes: [UInt8]) throws(StoreError) {

@@ -107,7 +107,7 @@ package struct SnapshotContainer {
         if head.dropFirst(257).starts(with: "ustar".utf8) {
             return ("a tar archive", "extract the snapshot or data directory with `tar -xf` first")
         }
-        if head.starts(with: Seal.magic) {
+        if head.starts(with: EncryptionFormat.magic) {
             return ("an encrypted backup", "decrypt it with `etcd-operator backup export`")
         }
         if head.starts(with: "SQLite format".utf8) {

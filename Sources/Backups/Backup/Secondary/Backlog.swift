@@ -43,17 +43,19 @@ package struct Backlog: Hashable, Sendable {
             // A crash can leave a truncated segment in a directory store.
             segment.size > (stored.counterpart(of: segment)?.size ?? -1)
                 && target.archivedDeltas.counterpart(of: segment) == nil
-                && segment.first >= (target.omitted[segment.lineage]?.before ?? 0)
+                && segment.first >= (target.omitted[segment.timelineName]?.before ?? 0)
         }
         var covered: [String: Int64] = [:]
         let missingNames = Set(missing.map(\.name))
         let bases = (target.kept + missing).inOrder().reversed()
         for base in bases {
             if missingNames.contains(base.name) { items.append(.backup(base)) }
-            let end = covered[base.lineage] ?? .max
-            covered[base.lineage] = min(end, base.revision)
+            let end = covered[base.timelineName] ?? .max
+            covered[base.timelineName] = min(end, base.revision)
             for segment in candidates where base.revision < segment.last && segment.last <= end {
-                guard segment.lineage == base.lineage, isMissing(segment) else { continue }
+                guard segment.timelineName == base.timelineName, isMissing(segment) else {
+                    continue
+                }
                 if items.count < Self.maxItems {
                     items.append(.segment(segment))
                 } else {

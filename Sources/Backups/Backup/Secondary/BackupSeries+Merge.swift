@@ -18,7 +18,7 @@ extension BackupSeries {
         merged.mergeSegments(of: all)
         for own in all {
             merged.epochs.merge(own.epochs) { max($0, $1) }
-            merged.lineages.formUnion(own.lineages)
+            merged.timelineNames.formUnion(own.timelineNames)
             merged.notes.merge(own.notes)
             merged.users.formUnion(own.users)
             merged.origins.merge(own.origins) { $0.parent == nil ? $1 : $0 }
@@ -27,7 +27,7 @@ extension BackupSeries {
         merged.newest = all.compactMap(\.newest).max()
         merged.found = all.compactMap(\.found).max()
         merged.report(lost: lost)
-        if hasKey { merged.distrustUnsealed() }
+        if hasKey { merged.distrustUnencrypted() }
         merged.listings = listings.map { listing in
             listing.map { [merged] contents in
                 var own = contents
@@ -40,8 +40,8 @@ extension BackupSeries {
         }
         // If one store's listing omits part of a log, the other's segments of that part would show
         // false gaps.
-        for (lineage, omitted) in merged.omitted {
-            merged.deltas.extract { $0.first < omitted.before && $0.lineage == lineage }
+        for (timelineName, omitted) in merged.omitted {
+            merged.deltas.extract { $0.first < omitted.before && $0.timelineName == timelineName }
         }
         return merged
     }
@@ -102,5 +102,5 @@ extension BackupSeries.Contents {
 
 extension DeltaObject {
     /// Identifies the segment among those of one cluster.
-    package var path: String { "\(lineage)/\(fileName)" }
+    package var path: String { "\(timelineName)/\(fileName)" }
 }

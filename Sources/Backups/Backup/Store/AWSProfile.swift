@@ -33,11 +33,11 @@ struct AWSProfile {
         }
     }
 
-    var keys: S3Credentials.Known? {
+    var keys: S3Credentials.ResolvedCredentials? {
         guard let accessKey = settings["aws_access_key_id"],
             let secretKey = settings["aws_secret_access_key"]
         else { return nil }
-        return S3Credentials.Known(
+        return S3Credentials.ResolvedCredentials(
             accessKey: accessKey,
             secretKey: secretKey,
             token: settings["aws_session_token"] ?? settings["aws_security_token"]

@@ -13,7 +13,7 @@ final class AzureCredentials {
         case token(String)
     }
 
-    struct Known {
+    struct ResolvedCredentials {
         let secret: Secret
         /// The account's URL, if a connection string names it.
         var endpoint: String?
@@ -27,7 +27,7 @@ final class AzureCredentials {
     private let disk: any Disk
     private let variable: (String) -> String?
     private let now: () -> Timestamp
-    private let cache: CredentialCache<Known>
+    private let cache: CredentialCache<ResolvedCredentials>
 
     init(
         account: String,
@@ -44,20 +44,20 @@ final class AzureCredentials {
         cache = CredentialCache(on: disk, variable: variable, now: now)
     }
 
-    func current() throws(StoreError) -> Known {
+    func current() throws(StoreError) -> ResolvedCredentials {
         try cache.current { () throws(StoreError) in
             if let file { return (try fromFile(file), nil) }
             if let found = try fromVariables(variable, in: "the environment") {
                 return (found, nil)
             }
             let token = try workloadIdentityToken()
-            return (Known(secret: .token(token.value)), token.expiry)
+            return (ResolvedCredentials(secret: .token(token.value)), token.expiry)
         }
     }
 
     func expire() -> Bool { cache.expire() }
 
-    private func fromFile(_ path: String) throws(StoreError) -> Known {
+    private func fromFile(_ path: String) throws(StoreError) -> ResolvedCredentials {
         let text = try disk.credentials(at: path, remedy: "check the store's azure.credentialsFile")
         let values = environmentVariables(in: text)
         if let found = try fromVariables(ignoringBlanks { values[$0] }, in: path) { return found }
@@ -71,18 +71,21 @@ final class AzureCredentials {
     private func fromVariables(
         _ value: (String) -> String?,
         in source: String
-    ) throws(StoreError) -> Known? {
+    ) throws(StoreError) -> ResolvedCredentials? {
         if let text = value("AZURE_STORAGE_KEY") {
-            return Known(secret: try key(text, "AZURE_STORAGE_KEY in \(source)"))
+            return ResolvedCredentials(secret: try key(text, "AZURE_STORAGE_KEY in \(source)"))
         }
         if let text = value("AZURE_STORAGE_SAS_TOKEN") {
-            return Known(secret: try sas(text, "AZURE_STORAGE_SAS_TOKEN in \(source)"))
+            return ResolvedCredentials(
+                secret: try sas(text, "AZURE_STORAGE_SAS_TOKEN in \(source)")
+            )
         }
         guard let text = value("AZURE_STORAGE_CONNECTION_STRING") else { return nil }
         return try fromConnectionString(text, "AZURE_STORAGE_CONNECTION_STRING in \(source)")
     }
 
-    private func fromConnectionString(_ text: String, _ source: String) throws(StoreError) -> Known
+    private func fromConnectionString(_ text: String, _ source: String) throws(StoreError)
+        -> ResolvedCredentials
     {
         var settings: [String: String] = [:]
         for setting in text.split(separator: ";") {
@@ -100,11 +103,14 @@ final class AzureCredentials {
             settings["blobendpoint"]
             ?? settings["endpointsuffix"].map { "https://\(account).blob.\($0)" }
         if let text = settings["accountkey"] {
-            return Known(secret: try key(text, "AccountKey of \(source)"), endpoint: endpoint)
+            return ResolvedCredentials(
+                secret: try key(text, "AccountKey of \(source)"),
+                endpoint: endpoint
+            )
         }
         if let text = settings["sharedaccesssignature"] {
             let secret = try sas(text, "SharedAccessSignature of \(source)")
-            return Known(secret: secret, endpoint: endpoint)
+            return ResolvedCredentials(secret: secret, endpoint: endpoint)
         }
         throw StoreError(
             .misconfigured,

@@ -178,7 +178,7 @@ package final class AzureStore: ObjectStore {
         return Set(blocks.compactMap { $0["Name"] })
     }
 
-    package func create(_ name: String, _ bytes: [UInt8]) throws(StoreError) -> Creation {
+    package func create(_ name: String, _ bytes: [UInt8]) throws(StoreError) -> CreateResult {
         let body = UploadBody(bytes)
         let response = try connection.response { () throws(StoreError) in
             try request(.put, name, [], body, [("If-None-Match", "*")])

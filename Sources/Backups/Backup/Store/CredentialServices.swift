@@ -15,7 +15,7 @@ struct CredentialServices {
         _ role: String,
         webIdentityToken token: String,
         region: String
-    ) throws(StoreError) -> S3Credentials.Known {
+    ) throws(StoreError) -> S3Credentials.ResolvedCredentials {
         let endpoint = stsEndpoint(bucketRegion: region, variable: variable)
         let fields: Fields = [
             ("Action", "AssumeRoleWithWebIdentity"), ("RoleArn", role),
@@ -29,7 +29,7 @@ struct CredentialServices {
         guard let result, let accessKey = result["AccessKeyId"],
             let secretKey = result["SecretAccessKey"]
         else { throw failure(response, "cannot assume role \(role) with the web identity token") }
-        return S3Credentials.Known(
+        return S3Credentials.ResolvedCredentials(
             accessKey: accessKey,
             secretKey: secretKey,
             token: result["SessionToken"],
@@ -40,7 +40,7 @@ struct CredentialServices {
     func containerCredentials(
         at endpoint: ContainerEndpoint,
         token: String?
-    ) throws(StoreError) -> S3Credentials.Known {
+    ) throws(StoreError) -> S3Credentials.ResolvedCredentials {
         var request = HTTPRequest(.get, endpoint.url)
         if let token { request.headers = [("Authorization", token)] }
         // A proxy would see the token and the keys.
@@ -49,7 +49,7 @@ struct CredentialServices {
     }
 
     /// Returns nil if the service is disabled or absent, or if the instance has no role.
-    func instanceCredentials() throws(StoreError) -> S3Credentials.Known? {
+    func instanceCredentials() throws(StoreError) -> S3Credentials.ResolvedCredentials? {
         if isTrue("AWS_EC2_METADATA_DISABLED") { return nil }
         let endpoint = variable("AWS_EC2_METADATA_SERVICE_ENDPOINT") ?? "http://169.254.169.254"
         let base = withoutTrailingSlashes(endpoint)
@@ -92,11 +92,11 @@ struct CredentialServices {
     private func credentials(
         in response: HTTPResponse,
         from url: String
-    ) throws(StoreError) -> S3Credentials.Known {
+    ) throws(StoreError) -> S3Credentials.ResolvedCredentials {
         guard response.isSuccess,
             let document = try? JSONDecoder().decode(Document.self, from: Data(response.body))
         else { throw failure(response, "cannot get S3 credentials from \(url)") }
-        return S3Credentials.Known(
+        return S3Credentials.ResolvedCredentials(
             accessKey: document.AccessKeyId,
             secretKey: document.SecretAccessKey,
             token: document.Token,

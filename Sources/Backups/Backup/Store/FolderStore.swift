@@ -178,7 +178,7 @@ package struct FolderStore: ObjectStore {
         }
     }
 
-    package func create(_ name: String, _ bytes: [UInt8]) throws(StoreError) -> Creation {
+    package func create(_ name: String, _ bytes: [UInt8]) throws(StoreError) -> CreateResult {
         try onDisk { () throws(DiskError) in
             try createDirectory(Path.parent(of: path(name)))
             let file: any DiskFile

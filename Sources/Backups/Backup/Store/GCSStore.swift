@@ -184,7 +184,7 @@ package final class GCSStore: ObjectStore {
         return try connection.response { request }
     }
 
-    package func create(_ name: String, _ bytes: [UInt8]) throws(StoreError) -> Creation {
+    package func create(_ name: String, _ bytes: [UInt8]) throws(StoreError) -> CreateResult {
         let boundary = hexadecimal(secureRandomBytes(count: 16))
         var body = Array("--\(boundary)\r\nContent-Type: application/json\r\n\r\n".utf8)
         body += metadata(of: name, UploadBody(bytes))

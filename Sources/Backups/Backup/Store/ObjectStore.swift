@@ -25,7 +25,7 @@ package protocol ObjectStore {
     ) throws(StoreError)
 
     /// Writes a small object unless the name already exists.
-    func create(_ name: String, _ bytes: [UInt8]) throws(StoreError) -> Creation
+    func create(_ name: String, _ bytes: [UInt8]) throws(StoreError) -> CreateResult
 
     /// Passes an object to `receive` piece by piece, until it returns false.
     func read(_ name: String, _ receive: ([UInt8]) -> Bool) throws(StoreError)
@@ -42,7 +42,7 @@ package protocol ObjectStore {
 }
 
 /// The result of a conditional create.
-package enum Creation: Hashable, Sendable {
+package enum CreateResult: Hashable, Sendable {
     case made
     /// Created after checking that the name was free. The store has no conditional writes, so two
     /// concurrent writers may both succeed.

@@ -7,7 +7,7 @@ package import DiskIO
 /// keys in the environment, a web identity, the shared files, the container, the instance. A source
 /// that is configured but unusable is an error, because the next one would be another identity.
 package final class S3Credentials {
-    package struct Known: Hashable, Sendable, Codable {
+    package struct ResolvedCredentials: Hashable, Sendable, Codable {
         package let accessKey: String
         package let secretKey: String
         package let token: String?
@@ -32,7 +32,7 @@ package final class S3Credentials {
     private let disk: any Disk
     private let variable: (String) -> String?
     private let services: CredentialServices
-    private let cache: CredentialCache<Known>
+    private let cache: CredentialCache<ResolvedCredentials>
 
     /// - Parameters:
     ///   - file: In the format of `~/.aws/credentials`.
@@ -57,7 +57,7 @@ package final class S3Credentials {
     /// The file of trusted certificates that the environment names.
     var caBundle: String? { variable("AWS_CA_BUNDLE") }
 
-    package func current(region: String) throws(StoreError) -> Known {
+    package func current(region: String) throws(StoreError) -> ResolvedCredentials {
         try cache.current { () throws(StoreError) in
             let found = try find(region: region)
             return (found, found.expiry)
@@ -73,7 +73,7 @@ package final class S3Credentials {
         return cache.expire()
     }
 
-    private func find(region: String) throws(StoreError) -> Known {
+    private func find(region: String) throws(StoreError) -> ResolvedCredentials {
         if let file { return try fromCredentialsFile(file) }
         if profileName == nil, let found = try fromEnvironment(region: region) { return found }
         if let found = try fromSharedFiles(region: region) { return found }
@@ -95,7 +95,7 @@ package final class S3Credentials {
 
     // MARK: - Sources
 
-    private func fromCredentialsFile(_ path: String) throws(StoreError) -> Known {
+    private func fromCredentialsFile(_ path: String) throws(StoreError) -> ResolvedCredentials {
         var profile = AWSProfile(name: profileName ?? "default")
         profile.merge(
             try disk.credentials(at: path, remedy: "check spec.backup.store.s3.credentialsFile")
@@ -104,7 +104,7 @@ package final class S3Credentials {
         return keys
     }
 
-    private func fromEnvironment(region: String) throws(StoreError) -> Known? {
+    private func fromEnvironment(region: String) throws(StoreError) -> ResolvedCredentials? {
         if let accessKey = variable("AWS_ACCESS_KEY_ID") {
             guard let secretKey = variable("AWS_SECRET_ACCESS_KEY") else {
                 throw StoreError(
@@ -114,7 +114,7 @@ package final class S3Credentials {
                 )
             }
             let token = variable("AWS_SESSION_TOKEN")
-            return Known(accessKey: accessKey, secretKey: secretKey, token: token)
+            return ResolvedCredentials(accessKey: accessKey, secretKey: secretKey, token: token)
         }
         guard let role = variable("AWS_ROLE_ARN"),
             let path = variable("AWS_WEB_IDENTITY_TOKEN_FILE")
@@ -124,7 +124,7 @@ package final class S3Credentials {
     }
 
     /// Returns nil only if no profile was chosen and the default one configures no credentials.
-    private func fromSharedFiles(region: String) throws(StoreError) -> Known? {
+    private func fromSharedFiles(region: String) throws(StoreError) -> ResolvedCredentials? {
         var profile = AWSProfile(name: profileName ?? variable("AWS_PROFILE") ?? "default")
         let paths = [
             variable("AWS_CONFIG_FILE") ?? "~/.aws/config",
@@ -152,7 +152,7 @@ package final class S3Credentials {
         throw unusable(profile, in: paths.joined(separator: " or "))
     }
 
-    private func fromContainer() throws(StoreError) -> Known? {
+    private func fromContainer() throws(StoreError) -> ResolvedCredentials? {
         guard let endpoint = try ContainerEndpoint.find(variable: variable) else { return nil }
         var token = variable("AWS_CONTAINER_AUTHORIZATION_TOKEN")
         if let path = variable("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE") {
@@ -167,7 +167,7 @@ package final class S3Credentials {
         }
     }
 
-    private func fromInstance() throws(StoreError) -> Known? {
+    private func fromInstance() throws(StoreError) -> ResolvedCredentials? {
         let identity: [String?] = [
             "instance", variable("AWS_EC2_METADATA_SERVICE_ENDPOINT"),
             variable("AWS_EC2_METADATA_DISABLED"),
@@ -178,7 +178,7 @@ package final class S3Credentials {
     }
 
     private func assume(_ role: String, token: String, from path: String, region: String)
-        throws(StoreError) -> Known?
+        throws(StoreError) -> ResolvedCredentials?
     {
         let identity: [String?] = [
             role, path, region, variable("AWS_ENDPOINT_URL_STS"), variable("AWS_ROLE_SESSION_NAME"),
@@ -188,12 +188,15 @@ package final class S3Credentials {
         }
     }
 
-    private func saved(for identity: [String?], fetch: () throws(StoreError) -> Known?)
-        throws(StoreError) -> Known?
+    private func saved(
+        for identity: [String?],
+        fetch: () throws(StoreError) -> ResolvedCredentials?
+    )
+        throws(StoreError) -> ResolvedCredentials?
     {
         try cache.saved.current(
             of: identity,
-            expiry: { (known: Known?) in known?.expiry },
+            expiry: { (known: ResolvedCredentials?) in known?.expiry },
             fetch: fetch
         )
     }

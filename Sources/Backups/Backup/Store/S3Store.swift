@@ -139,7 +139,7 @@ package final class S3Store: ObjectStore {
         try checkSize(of: name, uploaded: size, reported: response.headers["content-length"])
     }
 
-    package func create(_ name: String, _ bytes: [UInt8]) throws(StoreError) -> Creation {
+    package func create(_ name: String, _ bytes: [UInt8]) throws(StoreError) -> CreateResult {
         let body = S3Body(bytes)
         for attempt in 1...client.connection.maxAttempts {
             if attempt > 1 { client.connection.backOff(after: attempt - 1) }

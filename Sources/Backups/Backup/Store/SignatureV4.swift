@@ -9,10 +9,10 @@ import PlainText
 /// libcurl's own signer is not used because its treatment of the query differs between releases:
 /// 8.14 to 8.18 sign `%2B` as a space.
 package struct SignatureV4 {
-    private let keys: S3Credentials.Known
+    private let keys: S3Credentials.ResolvedCredentials
     private let region: String
 
-    package init(keys: S3Credentials.Known, region: String) {
+    package init(keys: S3Credentials.ResolvedCredentials, region: String) {
         self.keys = keys
         self.region = region
     }

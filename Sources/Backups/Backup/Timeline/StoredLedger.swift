@@ -42,12 +42,12 @@ package struct StoredLedger: Hashable, Sendable {
         (left.number, left.digest) < (right.number, right.digest) ? right : left
     }
 
-    fileprivate func sealContext(in series: BackupSeries) -> String {
+    fileprivate func encryptionContext(in series: BackupSeries) -> String {
         "\(series.folder)/users/\(uid)/\(number)-\(digest)"
     }
 
     fileprivate func name(in series: BackupSeries) -> String {
-        "\(sealContext(in: series))-\(size)\(isSealed ? ".sealed" : "")"
+        "\(encryptionContext(in: series))-\(size)\(isSealed ? ".sealed" : "")"
     }
 
     /// Anyone with write access to the store could have forged an unencrypted ledger.
@@ -60,7 +60,7 @@ package struct StoredLedger: Hashable, Sendable {
     {
         var content = stored
         if isSealed {
-            var unsealer = Unsealer(ring, context: sealContext(in: series))
+            var unsealer = StreamDecryptor(ring, context: encryptionContext(in: series))
             content = try unsealer.add(stored) + unsealer.finish()
         }
         guard isSealed || String(DeltaObject.digest(of: content), radix: 16) == digest,
@@ -86,7 +86,7 @@ extension BackupSeries {
         var bytes = Self.encode(ledger)
         var object = StoredLedger(bytes, ring, of: uid, after: all.notes.ledgers[uid])
         if let key = ring.keys.first {
-            var sealer = Sealer(key, context: object.sealContext(in: self))
+            var sealer = StreamEncryptor(key, context: object.encryptionContext(in: self))
             bytes = sealer.header + sealer.add(bytes) + sealer.finish()
         }
         object.size = Int64(bytes.count)

@@ -75,7 +75,7 @@ extension BackupSeries.Contents {
     package var timelines: [Timeline] {
         let backups = Dictionary(grouping: present, by: \.timeline)
         // A user may have removed a timeline's directory, and left its origin.
-        let announced = origins.keys.filter { lineages.contains($0.description) }
+        let announced = origins.keys.filter { timelineNames.contains($0.description) }
         let ids = Set(backups.keys).union(announced).union([current].compactMap(\.self))
         let all = ids.map { id in
             var timeline = Timeline(
@@ -108,7 +108,7 @@ extension BackupSeries.Contents {
         current = known.last?.timeline ?? current
         for origin in known {
             origins[origin.timeline] = origin
-            lineages.insert(origin.timeline.description)
+            timelineNames.insert(origin.timeline.description)
         }
     }
 }

@@ -9,7 +9,7 @@ import NIOCore
 /// A cluster's members, as backup jobs reach them.
 package protocol JobMembers: Members {
     /// Like `look`, but waits for a member that is slow to accept a login.
-    func lookPatiently(at urls: [String]) async -> [MemberLook]
+    func lookPatiently(at urls: [String]) async -> [MemberProbeResult]
 
     /// The users that the operator has made a role for.
     func managedUsers(at url: String) async throws(MemberError) -> [String]
@@ -149,7 +149,7 @@ private struct Connection: JobClient {
                 let response: AuthStatusResponse = try await client.call("Auth/AuthStatus", request)
                 return response.authRevision
             } catch {
-                if error.isOfUnknownCall { return 0 }
+                if error.isUnimplementedMethod { return 0 }
             }
         }
         return nil

@@ -18,7 +18,7 @@ package struct JobHost: Sendable {
     /// For files outside the state directory.
     package var disk: any Disk = FileDisk()
     /// Returns early if the task is canceled, or the signal fires.
-    package var sleep: @Sendable (Duration, Bell?) async -> Void = { duration, bell in
+    package var sleep: @Sendable (Duration, WakeSignal?) async -> Void = { duration, bell in
         if let bell {
             await bell.wait(atMost: duration)
         } else {

@@ -11,8 +11,8 @@ actor DeltaCollector {
     }
 
     /// Returns why the log cannot continue; nil if it can.
-    func add(_ answers: [WatchResponse]) -> DeltaBuilder.Flaw? {
-        do throws(DeltaBuilder.Flaw) {
+    func add(_ answers: [WatchResponse]) -> DeltaBuilder.Discontinuity? {
+        do throws(DeltaBuilder.Discontinuity) {
             for answer in answers { try builder.add(answer) }
             return nil
         } catch {

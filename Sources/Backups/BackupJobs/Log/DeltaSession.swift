@@ -12,7 +12,7 @@ struct DeltaSession: Sendable {
     enum End: Sendable {
         /// The member stopped responding. Has the revision to resume from, and the reason.
         case lost(Int64, String)
-        case flaw(DeltaBuilder.Flaw)
+        case flaw(DeltaBuilder.Discontinuity)
         /// The upload queue is full.
         case crowded
         /// The cluster's timeline, spec or operator has changed, or it is stopping.
@@ -28,8 +28,8 @@ struct DeltaSession: Sendable {
     private let start: Int64
     private let isSuperseded: @Sendable () -> Bool
     /// Signaled when a segment is queued for upload.
-    private let bell = Bell()
-    private let usersChanged = Bell()
+    private let bell = WakeSignal()
+    private let usersChanged = WakeSignal()
     private let copyUsers: @Sendable () async throws(OperatorError) -> Void
 
     /// - Parameter start: The first revision to watch.
@@ -85,7 +85,7 @@ struct DeltaSession: Sendable {
 
     private func watch() async -> End {
         var why = "the member closed the watch"
-        var flaw: DeltaBuilder.Flaw?
+        var flaw: DeltaBuilder.Discontinuity?
         do throws(MemberError) {
             try await client.watch(from: start) { responses in
                 let before = await collector.byteCount
@@ -123,7 +123,7 @@ struct DeltaSession: Sendable {
                 let read = await read(since: &term)
                 if let read {
                     if let evidence = revert(at: read.moment.revision) {
-                        try writer.noteAstray()
+                        try writer.recordDivergence()
                         return .failed(OperatorError(reverted: cluster.name, evidence))
                     }
                     await collector.add(read.moment)

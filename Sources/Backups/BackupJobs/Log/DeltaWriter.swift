@@ -23,7 +23,7 @@ final class DeltaWriter: Sendable {
     private let cluster: ClusterName
     private let directory: LogDirectory
     private let spec: ClusterSpec.Backup
-    private let lineage: String
+    private let timelineName: String
     /// The fence that authorizes this writer's uploads.
     let fence: Fence
     private let state: Mutex<State>
@@ -42,7 +42,7 @@ final class DeltaWriter: Sendable {
         var reads: [ClusterRead] = []
         var isSending = false
         /// The result of the last upload attempt.
-        var sent = Sent.done
+        var sent = UploadStatus.done
     }
 
     /// The size limit of the upload queue. Further changes remain in the cluster until it compacts
@@ -63,13 +63,13 @@ final class DeltaWriter: Sendable {
         _ directory: LogDirectory
     ) throws(OperatorError) {
         let spec = record.accepted.spec.backup
-        let lineage = record.lineage
+        let timelineName = record.timelineName
         let memory = cluster.backups.memory().forStores(of: spec)
-        let contents = try DeltaWriter.contents(of: record, lineage, memory)
-        let fulls = (contents?.kept ?? memory.backups).filter { $0.lineage == lineage }
-        guard let fence = memory.fence, fence.lineage == lineage,
-            !fulls.isEmpty || record.origin?.isRebuild == true && !memory.hasBackedUp(lineage),
-            contents == nil || contents?.epochs[lineage] == fence.epoch
+        let contents = try DeltaWriter.contents(of: record, timelineName, memory)
+        let fulls = (contents?.kept ?? memory.backups).filter { $0.timelineName == timelineName }
+        guard let fence = memory.fence, fence.timelineName == timelineName,
+            !fulls.isEmpty || record.origin?.isRebuild == true && !memory.hasBackedUp(timelineName),
+            contents == nil || contents?.epochs[timelineName] == fence.epoch
         else {
             let why = "the delta log of \(cluster.name) needs a full backup to start from"
             // Otherwise the planner, which knows a backup that the store has lost, retries forever.
@@ -79,10 +79,10 @@ final class DeltaWriter: Sendable {
             throw OperatorError(.refused, why)
         }
         let waiting = try onDisk { () throws(DiskError) in
-            try directory.make(lineage)
-            return try directory.waiting(of: lineage)
+            try directory.make(timelineName)
+            return try directory.waiting(of: timelineName)
         }
-        history = SavedHistory(of: lineage, in: contents, remembered: fulls, directory)
+        history = SavedHistory(of: timelineName, in: contents, remembered: fulls, directory)
         let hasQueue = try onDisk { () throws(DiskError) in try !directory.waiting().isEmpty }
         let check: QueueCheck? = contents == nil || hasQueue ? QueueCheck(directory) : nil
         queueCheck = check
@@ -91,15 +91,15 @@ final class DeltaWriter: Sendable {
             in: spec.place ?? "",
             after: fulls,
             origin: record.origin,
-            stored: contents?.deltas.filter { $0.lineage == lineage },
+            stored: contents?.deltas.filter { $0.timelineName == timelineName },
             waiting: waiting,
             last: last?.incarnation == record.incarnation ? last : nil
         )
         starts = start.revisions
         var seen = start.seen
         // The log reaches further back than was listed. Store checks find the gaps in that part.
-        if let listed = contents?.omitted[lineage]?.before,
-            contents?.segments(of: lineage).firstAfterHole == listed
+        if let listed = contents?.omitted[timelineName]?.before,
+            contents?.segments(of: timelineName).firstAfterHole == listed
         {
             let isKnown = last?.incarnation == record.incarnation && last?.store == seen.store
             let first = isKnown ? last?.first : fulls.map(\.revision).min()
@@ -119,7 +119,7 @@ final class DeltaWriter: Sendable {
         self.cluster = record.cluster
         self.directory = directory
         self.spec = spec
-        self.lineage = lineage
+        self.timelineName = timelineName
         self.fence = fence
     }
 
@@ -128,11 +128,11 @@ final class DeltaWriter: Sendable {
     /// changes that are not saved in the meantime.
     private static func contents(
         of record: ClusterRecord,
-        _ lineage: String,
-        _ memory: BackupMemory
+        _ timelineName: String,
+        _ memory: CachedBackupState
     ) throws(OperatorError) -> BackupSeries.Contents? {
         let spec = record.accepted.spec.backup
-        let isKnown = memory.store == spec.place && memory.fence?.lineage == lineage
+        let isKnown = memory.store == spec.place && memory.fence?.timelineName == timelineName
         do throws(OperatorError) {
             // One of two stores that hangs must not delay the segments for the other.
             let series = try BackupSeries(of: record.cluster, spec, timeout: .seconds(10))
@@ -140,7 +140,7 @@ final class DeltaWriter: Sendable {
                 try series.recentContents(known: memory.backups, of: record.uid)
             }
             // The unreachable one of two stores may have the end of the log.
-            let isIncomplete = contents.epochs[lineage] == nil || contents.outage != nil
+            let isIncomplete = contents.epochs[timelineName] == nil || contents.outage != nil
             return isKnown && isIncomplete ? nil : contents
         } catch {
             guard isKnown, error.code == .store else { throw error }
@@ -151,7 +151,7 @@ final class DeltaWriter: Sendable {
     /// Records a gap in the delta log before `revision`, which follows a full backup.
     ///
     /// - Parameter flaw: The cause of the gap.
-    func begin(at revision: Int64, after flaw: DeltaBuilder.Flaw) {
+    func begin(at revision: Int64, after flaw: DeltaBuilder.Discontinuity) {
         state.withLock { state in
             state.seen.first = revision - 1
             state.seen.gap = "\(flaw); the delta log resumes at revision \(revision)"
@@ -181,14 +181,15 @@ final class DeltaWriter: Sendable {
 
     /// Queues a segment for upload. It is durable when this returns.
     func add(_ delta: Delta) throws(OperatorError) {
-        try onDisk { () throws(DiskError) in try directory.extendTail(of: lineage, with: delta) }
+        try onDisk { () throws(DiskError) in try directory.extendTail(of: timelineName, with: delta)
+        }
         let content = try delta.encoded()
         let ring = try spec.keyRing()
         let part = DeltaObject(
             delta,
             content: content,
             after: state.withLock(\.previous),
-            lineage: lineage,
+            timelineName: timelineName,
             isSealed: ring.sealingKey != nil
         )
         let packed = part.pack(content, ring, of: cluster)
@@ -201,7 +202,7 @@ final class DeltaWriter: Sendable {
         }
     }
 
-    enum Sent: Sendable {
+    enum UploadStatus: Sendable {
         /// The queue is empty.
         case done
         /// The upload failed.
@@ -214,7 +215,7 @@ final class DeltaWriter: Sendable {
     /// so the upload runs on its own thread and is not awaited.
     ///
     /// - Returns: The result of the previous attempt.
-    func send() -> Sent {
+    func send() -> UploadStatus {
         if let pair {
             return pair.send { [self] uploads, stored throws(OperatorError) in
                 try note(uploads, stored: stored)
@@ -244,7 +245,7 @@ final class DeltaWriter: Sendable {
             let before = state.seen
             state.seen.uploads = uploads
             state.seen.failure = failures.count == uploads.count ? failures.first : nil
-            if let stored, stored.lineage == lineage {
+            if let stored, stored.timelineName == timelineName {
                 state.seen.revision = max(state.seen.revision, stored.last)
             }
             return state.seen != before
@@ -253,7 +254,7 @@ final class DeltaWriter: Sendable {
     }
 
     /// The evidence of a revert, set once a store has contradicted the queued segments.
-    var revert: String? { queueCheck == nil ? nil : directory.revert(of: lineage) }
+    var revert: String? { queueCheck == nil ? nil : directory.revert(of: timelineName) }
 
     /// Whether one of two stores keeps failing.
     var hasFailingStore: Bool { pair?.hasFailingStore ?? false }
@@ -261,18 +262,18 @@ final class DeltaWriter: Sendable {
     /// Whether an upload is in progress or pending, and the last one has not failed.
     var isUploading: Bool {
         let (isSending, hasFailed) = state.withLock { ($0.isSending, $0.seen.failure != nil) }
-        let isQueued = (try? directory.waiting(of: lineage))?.isEmpty == false
+        let isQueued = (try? directory.waiting(of: timelineName))?.isEmpty == false
         return !hasFailed && (isSending || isQueued || users.isUploadDue)
     }
 
     /// Whether the upload queue is full.
     var isCrowded: Bool {
-        let waiting = (try? directory.waiting(of: lineage)) ?? []
+        let waiting = (try? directory.waiting(of: timelineName)) ?? []
         return waiting.reduce(0) { $0 + $1.size } >= DeltaWriter.mostWaiting
     }
 
     /// Uploads until the spool has space again or an upload fails. May block indefinitely.
-    func makeRoom() -> Sent {
+    func makeRoom() -> UploadStatus {
         guard pair != nil else { return sendAll() }
         while isCrowded {
             let sent = send()
@@ -283,7 +284,7 @@ final class DeltaWriter: Sendable {
     }
 
     /// Uploads all queued segments. May block indefinitely.
-    private func sendAll() -> Sent {
+    private func sendAll() -> UploadStatus {
         do throws(OperatorError) {
             let waiting = try onDisk { () throws(DiskError) in try directory.waiting() }
             if !waiting.isEmpty || heartbeats.isDue(in: 0) {
@@ -324,7 +325,7 @@ final class DeltaWriter: Sendable {
             let sealed = part.sealed(packed, ring, of: cluster)
             try storing { () throws(StoreError) in try series.add(sealed.part, sealed.packed) }
             try onDisk { () throws(DiskError) in try directory.remove(part) }
-            guard part.lineage == lineage else { continue }
+            guard part.timelineName == timelineName else { continue }
             state.withLock { $0.seen.revision = max($0.seen.revision, part.last) }
             heartbeats.note(uploaded: sealed.part, to: 0)
         }
@@ -367,7 +368,7 @@ final class DeltaWriter: Sendable {
     }
 
     /// Records that the cluster has diverged from the log, which must not resume automatically.
-    func noteAstray() throws(OperatorError) {
+    func recordDivergence() throws(OperatorError) {
         state.withLock { $0.seen.isAstray = true }
         try tell()
     }
@@ -396,7 +397,8 @@ final class DeltaWriter: Sendable {
     func awaitsFullBackup(of cluster: ClusterDirectory) -> Bool {
         let memory = cluster.backups.memory().forStores(of: spec)
         let seen = state.withLock(\.seen)
-        return !memory.hasBackedUp(lineage) || seen.needsFull != nil && seen.need != memory.answered
+        return !memory.hasBackedUp(timelineName)
+            || seen.needsFull != nil && seen.need != memory.answered
     }
 
     /// Requests a full backup, which the delta log needs in order to continue.

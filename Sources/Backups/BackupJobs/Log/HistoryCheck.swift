@@ -14,7 +14,7 @@ package enum HistoryVerdict: Hashable, Sendable {
 }
 
 extension LogTail {
-    private enum Watched: Sendable {
+    private enum WatchResult: Sendable {
         case changes([Change])
         case compacted(Int64)
         case failed(MemberError)
@@ -48,8 +48,8 @@ extension LogTail {
         return .unknown
     }
 
-    private func watch(_ client: any JobClient, from start: Int64) async -> Watched {
-        await withTaskGroup(of: Watched.self) { group in
+    private func watch(_ client: any JobClient, from start: Int64) async -> WatchResult {
+        await withTaskGroup(of: WatchResult.self) { group in
             group.addTask { await collect(client, from: start) }
             group.addTask {
                 let deadline = host.clocks.monotonicNow() + Self.watchTimeout
@@ -64,9 +64,9 @@ extension LogTail {
         }
     }
 
-    private func collect(_ client: any JobClient, from start: Int64) async -> Watched {
+    private func collect(_ client: any JobClient, from start: Int64) async -> WatchResult {
         var found = Array(repeating: Change(), count: changes.count)
-        var result = Watched.failed(MemberError(.unclear, "the member closed the watch"))
+        var result = WatchResult.failed(MemberError(.unclear, "the member closed the watch"))
         var reached: Int64 = 0
         do throws(MemberError) {
             try await client.watch(from: start) { responses in

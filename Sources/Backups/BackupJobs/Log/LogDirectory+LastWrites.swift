@@ -36,10 +36,10 @@ extension LogDirectory {
         else { throw OperatorError(.refused, "the copy of the last writes is damaged", at: path) }
         let writer = try DeltaWriter(record, cluster, self)
         if let evidence = try writer.history.revert(shownBy: tail, of: record) {
-            try writer.noteAstray()
+            try writer.recordDivergence()
             throw OperatorError(reverted: record.cluster, evidence)
         }
-        let compacted = DeltaBuilder.Flaw.compacted(writer.starts[0])
+        let compacted = DeltaBuilder.Discontinuity.compacted(writer.starts[0])
         guard let start = writer.starts.first(where: { $0 >= tail.first }) else {
             throw OperatorError(.refused, compacted.description)
         }
@@ -69,7 +69,7 @@ extension LogDirectory {
         response.header.clusterID = UInt64(record.clusterID, radix: 16) ?? 0
         response.events = tail.events.filter { $0.kv.modRevision >= start }
         var builder = DeltaBuilder(of: response.header.clusterID, from: start)
-        do throws(DeltaBuilder.Flaw) {
+        do throws(DeltaBuilder.Discontinuity) {
             try builder.add(response)
         } catch {
             throw OperatorError(.refused, error.description)

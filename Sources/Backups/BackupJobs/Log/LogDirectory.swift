@@ -7,7 +7,7 @@ import StateFiles
 
 /// A cluster's local delta log state, in `backup/log/` below the cluster's directory:
 ///
-///     lock, progress    of the running writer (`WorkPlace`)
+///     lock, progress    of the running writer (`JobDirectory`)
 ///     state.json        LogObservation; may be lost without harm
 ///     <timeline>/       segments waiting for upload, in their stored form
 struct LogDirectory: Sendable {
@@ -19,7 +19,7 @@ struct LogDirectory: Sendable {
         disk = backups.disk
     }
 
-    var place: WorkPlace { WorkPlace(path: path, disk: disk) }
+    var place: JobDirectory { JobDirectory(path: path, disk: disk) }
 
     /// Nil if the file is unreadable; the writer then rebuilds it.
     func observation() -> LogObservation? {
@@ -36,12 +36,12 @@ struct LogDirectory: Sendable {
     /// log is restarting. Call this before listing the store, because uploads continue meanwhile.
     ///
     /// - Parameter memory: The cached state of the same store.
-    func stored(of record: ClusterRecord, _ memory: BackupMemory) -> StoredChange? {
+    func stored(of record: ClusterRecord, _ memory: CachedBackupState) -> StoredChange? {
         guard let seen = observation(), seen.incarnation == record.incarnation,
             seen.store == memory.store, seen.isAstray != true,
             seen.needsFull == nil || seen.need == memory.answered
         else { return nil }
-        return StoredChange(lineage: record.lineage, revision: seen.revision)
+        return StoredChange(timelineName: record.timelineName, revision: seen.revision)
     }
 
     func save(_ seen: LogObservation) throws(DiskError) {
@@ -49,13 +49,13 @@ struct LogDirectory: Sendable {
     }
 
     /// The segments waiting for upload, in order.
-    func waiting(of lineage: String) throws(DiskError) -> [DeltaObject] {
-        let folder = folder(lineage)
+    func waiting(of timelineName: String) throws(DiskError) -> [DeltaObject] {
+        let folder = folder(timelineName)
         guard try disk.status(folder) != nil else { return [] }
         var parts: [DeltaObject] = []
         for name in try disk.list(folder) {
             let size = try disk.status("\(folder)/\(name)")?.size ?? 0
-            if let part = DeltaObject(name: "-/-/\(lineage)/\(name)", size: size) {
+            if let part = DeltaObject(name: "-/-/\(timelineName)/\(name)", size: size) {
                 parts.append(part)
             }
         }
@@ -80,7 +80,9 @@ struct LogDirectory: Sendable {
 
     /// Creates a timeline's queue directory. `add` does not, so that it cannot recreate a deleted
     /// one.
-    func make(_ lineage: String) throws(DiskError) { try disk.createDirectory(folder(lineage)) }
+    func make(_ timelineName: String) throws(DiskError) {
+        try disk.createDirectory(folder(timelineName))
+    }
 
     /// Queues a segment. It is durable when this returns.
     func add(_ part: DeltaObject, _ packed: [UInt8]) throws(DiskError) {
@@ -93,25 +95,27 @@ struct LogDirectory: Sendable {
 
     func remove(_ part: DeltaObject) throws(DiskError) { try disk.remove(file(part)) }
 
-    private func folder(_ lineage: String) -> String { "\(path)/\(lineage)" }
+    private func folder(_ timelineName: String) -> String { "\(path)/\(timelineName)" }
 
     private func file(_ part: DeltaObject) -> String {
-        "\(folder(part.lineage))/\(part.fileName)"
+        "\(folder(part.timelineName))/\(part.fileName)"
     }
 }
 
 /// A change that a store should have, in a backup or in the log.
 package struct StoredChange: Sendable {
-    let lineage: String
+    let timelineName: String
     let revision: Int64
     /// The writer's reads that no segment may have, because nothing had changed.
-    var reads: [PastMoment.Read] = []
+    var reads: [RevisionBounds.Read] = []
 
-    func reads(in lineage: String) -> [PastMoment.Read] { lineage == self.lineage ? reads : [] }
+    func reads(in timelineName: String) -> [RevisionBounds.Read] {
+        timelineName == self.timelineName ? reads : []
+    }
 
     /// The revision, if the change belongs to this timeline.
-    package func lastRevision(in lineage: String) -> Int64? {
-        lineage == self.lineage ? revision : nil
+    package func lastRevision(in timelineName: String) -> Int64? {
+        timelineName == self.timelineName ? revision : nil
     }
 }
 
@@ -122,11 +126,11 @@ extension ClusterDirectory {
         guard let log = LogDirectory(of: backups).observation(), log.isAstray != true,
             let store = log.store, store == spec.place, let known = try? record()
         else { return nil }
-        var reads: [PastMoment.Read] = log.sampled.map { [$0.first, $0.last] } ?? []
+        var reads: [RevisionBounds.Read] = log.sampled.map { [$0.first, $0.last] } ?? []
         if let time = log.time {
             reads.append(.init(revision: log.read?.revision ?? log.revision, time: time))
         }
-        let lineage = "\(known.uid)-\(log.incarnation)"
-        return StoredChange(lineage: lineage, revision: log.revision, reads: reads)
+        let timelineName = "\(known.uid)-\(log.incarnation)"
+        return StoredChange(timelineName: timelineName, revision: log.revision, reads: reads)
     }
 }

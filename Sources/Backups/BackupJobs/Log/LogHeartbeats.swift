@@ -8,7 +8,7 @@ import Synchronization
 /// The heartbeats of a delta log writer. Each store's heartbeats are written after its uploads, on
 /// the same thread.
 final class LogHeartbeats: Sendable {
-    private struct Lane {
+    private struct PerStoreState {
         var number: Int?
         var written: Duration?
         /// The segments that no heartbeat has named yet.
@@ -21,7 +21,7 @@ final class LogHeartbeats: Sendable {
     }
 
     private struct State {
-        var lanes: [Lane]
+        var lanes: [PerStoreState]
         /// The last read of each revision, starting with the newest uploaded revision.
         var reads: [(revision: Int64, at: Duration)] = []
         var timelinesChange: UInt32?
@@ -49,7 +49,7 @@ final class LogHeartbeats: Sendable {
     ) {
         (timeline, spec) = (record.timeline, record.accepted.spec.backup)
         (self.backups, self.fence, self.users) = (backups, fence, users)
-        state = Mutex(State(lanes: spec.stores.map { _ in Lane(saved: saved) }))
+        state = Mutex(State(lanes: spec.stores.map { _ in PerStoreState(saved: saved) }))
     }
 
     /// See `LogObservation.timelinesChange`.
@@ -64,7 +64,7 @@ final class LogHeartbeats: Sendable {
     }
 
     func note(uploaded segment: DeltaObject, to store: Int) {
-        guard segment.lineage == "\(timeline)" else { return }
+        guard segment.timelineName == "\(timeline)" else { return }
         state.withLock { state in
             let names = state.lanes[store].segments + [segment.fileName]
             state.lanes[store].segments = names.suffix(Self.maxSegments)

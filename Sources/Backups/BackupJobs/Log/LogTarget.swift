@@ -12,7 +12,7 @@ package struct LogTarget: Sendable {
     package let deltas: [DeltaObject]
     package let revision: Int64
     /// The reads around the requested time; nil if a revision was requested.
-    package let moment: PastMoment?
+    package let moment: RevisionBounds?
     /// The gap that keeps `latest` from reaching the last saved revision; nil for other targets.
     package let gap: DeltaGap?
 
@@ -37,18 +37,22 @@ package struct LogTarget: Sendable {
             self = end
             return
         }
-        let lineage = backup.lineage
+        let timelineName = backup.timelineName
         (moment, revision) = try series.revision(
             for: wanted,
-            of: lineage,
+            of: timelineName,
             in: contents,
             spec,
             uploaded
         )
         // Reject revision 0, which the snapshot tool would take to mean all revisions.
-        guard revision > 0, let (base, deltas) = contents.base(for: revision, in: lineage) else {
+        guard revision > 0, let (base, deltas) = contents.base(for: revision, in: timelineName)
+        else {
             let requested = revision
-            let gaps = contents.gaps(in: lineage, uploaded: uploaded?.lastRevision(in: lineage))
+            let gaps = contents.gaps(
+                in: timelineName,
+                uploaded: uploaded?.lastRevision(in: timelineName)
+            )
             let blocking = gaps.last { candidate in
                 let end = candidate.closedBy?.revision ?? candidate.lastSaved
                 return candidate.revisions.lowerBound <= requested && requested <= end
@@ -58,7 +62,7 @@ package struct LogTarget: Sendable {
                 .notFound,
                 "revision \(requested) of \(series.cluster) cannot be restored\(cause)",
                 at: series.place,
-                remedy: "restorable: \(contents.reach(of: lineage))"
+                remedy: "restorable: \(contents.reach(of: timelineName))"
             )
         }
         (self.base, self.deltas) = (base, deltas)
@@ -83,8 +87,8 @@ package struct LogTarget: Sendable {
         if backup.isAstray == true { return nil }
         let segments = try series.deltas(after: backup, in: contents, spec)
         let reached = segments.last?.last ?? backup.revision
-        let lastUploaded = uploaded?.lastRevision(in: backup.lineage)
-        let found = contents.gap(after: reached, in: backup.lineage, uploaded: lastUploaded)
+        let lastUploaded = uploaded?.lastRevision(in: backup.timelineName)
+        let found = contents.gap(after: reached, in: backup.timelineName, uploaded: lastUploaded)
         if segments.isEmpty, found == nil { return nil }
         (base, revision, moment) = (backup, reached, nil)
         (deltas, gap) = (segments, found)
@@ -117,9 +121,11 @@ package struct LogTarget: Sendable {
 extension BackupSeries.Contents {
     /// Describes the restorable ranges of a timeline, for messages. There is a gap between any two
     /// ranges.
-    package func reach(of lineage: String) -> String {
+    package func reach(of timelineName: String) -> String {
         var ranges: [BackupStatus.Recoverable] = []
-        let own = kept.filter { $0.lineage == lineage }.sorted { $0.revision < $1.revision }
+        let own = kept.filter { $0.timelineName == timelineName }.sorted {
+            $0.revision < $1.revision
+        }
         for backup in own {
             // A backup within a range does not extend it.
             if let known = ranges.last?.to.revision, backup.revision < known { continue }
@@ -132,7 +138,7 @@ extension BackupSeries.Contents {
             if let end = deltas(after: backup).last { range.extend(to: end.last, end.time) }
             ranges.append(range)
         }
-        if ranges.isEmpty, let origin = TimelineID(lineage).flatMap({ origins[$0] }) {
+        if ranges.isEmpty, let origin = TimelineID(timelineName).flatMap({ origins[$0] }) {
             return "revisions \(origin.firstRevision) to \(logEnd(after: origin))"
         }
         let older = ranges.count > 5 ? ["\(ranges.count - 5) older"] : []
@@ -146,17 +152,17 @@ extension BackupSeries {
     /// - Parameter uploaded: See `LogTarget.init`.
     func revision(
         for wanted: ClusterSpec.Restore,
-        of lineage: String,
+        of timelineName: String,
         in contents: Contents,
         _ spec: ClusterSpec.Backup,
         _ uploaded: StoredChange?
-    ) throws(OperatorError) -> (PastMoment?, Int64) {
+    ) throws(OperatorError) -> (RevisionBounds?, Int64) {
         guard let time = wanted.time else { return (nil, wanted.revision ?? 0) }
         let ring = try spec.keyRing()
-        let known = uploaded?.reads(in: lineage) ?? []
+        let known = uploaded?.reads(in: timelineName) ?? []
         do throws(OperatorError) {
             let found = try storing { () throws(StoreError) in
-                try moment(at: time, of: lineage, in: contents, ring, known: known)
+                try moment(at: time, of: timelineName, in: contents, ring, known: known)
             }
             return (found, found.before.revision)
         } catch {
@@ -166,7 +172,7 @@ extension BackupSeries {
                 .notFound,
                 "cannot determine the revision of \(cluster) at \(time)\(ahead): \(error.what)",
                 at: place,
-                remedy: "restorable: \(contents.reach(of: lineage))"
+                remedy: "restorable: \(contents.reach(of: timelineName))"
             )
         }
     }

@@ -28,7 +28,7 @@ final class LogUsers: Sendable {
     /// For this long after a change, more are likely, so the writer checks every second.
     private static let busyPeriod = Duration.seconds(60)
 
-    private let lineage: String
+    private let timelineName: String
     private let spec: ClusterSpec.Backup
     private let backups: BackupDirectory
     /// Each store's newest auth revision at the start; nil if it could not be listed.
@@ -46,9 +46,11 @@ final class LogUsers: Sendable {
         let spec = record.accepted.spec.backup
         listed = spec.stores.indices.map { index in
             let own = try? contents?.listing(of: index)
-            return own.map { $0.savedAuthRevision(of: record.lineage) ?? 0 }
+            return own.map { $0.savedAuthRevision(of: record.timelineName) ?? 0 }
         }
-        (lineage, self.spec, self.backups, inherited) = (record.lineage, spec, backups, last)
+        (timelineName, self.spec, self.backups, inherited) = (
+            record.timelineName, spec, backups, last
+        )
     }
 
     func note(_ check: UsersProgress.Check) {
@@ -61,7 +63,7 @@ final class LogUsers: Sendable {
 
     private func firstProgress() -> UsersProgress? {
         let fulls = backups.memory().forStores(of: spec).backups.filter {
-            $0.lineage == lineage && $0.cause != .safety
+            $0.timelineName == timelineName && $0.cause != .safety
         }
         let checks = fulls.map { (full: Backup) in
             let known = full.authRevision ?? 0
@@ -141,7 +143,7 @@ final class LogUsers: Sendable {
             users: copy.content,
             authRevision: copy.authRevision,
             after: (since.authRevision, since.revision, since.time),
-            to: lineage,
+            to: timelineName,
             ring
         )
         state.withLock {

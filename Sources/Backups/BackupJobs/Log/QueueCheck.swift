@@ -30,10 +30,10 @@ final class QueueCheck: Sendable {
                 "\(series.store.place) has other changes for revisions \(segment.first) to "
                 + "\(segment.last)"
             try onDisk { () throws(DiskError) in
-                try directory.noteRevert(of: segment.lineage, evidence)
+                try directory.noteRevert(of: segment.timelineName, evidence)
                 // Remove from the end, so that after a crash the contradicted segment is still
                 // there to be found.
-                for later in try directory.waiting(of: segment.lineage).reversed()
+                for later in try directory.waiting(of: segment.timelineName).reversed()
                 where later.first >= segment.first {
                     try directory.remove(later)
                 }
@@ -63,16 +63,16 @@ final class QueueCheck: Sendable {
         from segment: DeltaObject,
         in series: BackupSeries
     ) throws(OperatorError) -> [DeltaObject] {
-        let key = "\(series.store.place) \(segment.lineage)"
+        let key = "\(series.store.place) \(segment.timelineName)"
         if let known = listings.withLock({ $0[key] }) { return known }
-        let uid = TimelineID(segment.lineage)?.uid
+        let uid = TimelineID(segment.timelineName)?.uid
         let contents = try storing { () throws(StoreError) in
             let recent = try series.recentContents(of: uid)
-            let isEnough = recent.omitted[segment.lineage]?.before ?? 0 <= segment.first
+            let isEnough = recent.omitted[segment.timelineName]?.before ?? 0 <= segment.first
             return isEnough ? recent : try series.contents(of: uid)
         }
         let found: [DeltaObject] = contents.deltas.filter {
-            $0.lineage == segment.lineage && $0.last >= segment.first
+            $0.timelineName == segment.timelineName && $0.last >= segment.first
         }
         listings.withLock { $0[key] = found }
         return found

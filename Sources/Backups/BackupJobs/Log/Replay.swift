@@ -19,7 +19,7 @@ struct Replay {
     ///
     /// - Parameter revision: The snapshot's revision.
     func apply(
-        _ legs: [Route.Leg],
+        _ legs: [RebuildPlan.ReplayStep],
         after revision: Int64,
         _ series: BackupSeries,
         _ spec: ClusterSpec.Backup,

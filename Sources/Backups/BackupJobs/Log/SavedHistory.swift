@@ -19,7 +19,7 @@ struct SavedHistory: Sendable {
 
     /// - Parameter remembered: The backups to use if there is no listing.
     init(
-        of lineage: String,
+        of timelineName: String,
         in contents: BackupSeries.Contents?,
         remembered: [Backup] = [],
         _ directory: LogDirectory
@@ -27,16 +27,18 @@ struct SavedHistory: Sendable {
         self.directory = directory
         isListed = contents != nil
         let own: [Backup] = (contents?.trusted ?? remembered).filter {
-            $0.lineage == lineage && $0.cause != .safety
+            $0.timelineName == timelineName && $0.cause != .safety
         }
         let highest = own.map(\.revision).max()
         backup = own.last { $0.revision == highest }
         astray = own.first { $0.isAstray == true }
         let all: [DeltaObject] = contents?.deltas ?? []
         var end: Int64 = 0
-        for segment in all where segment.lineage == lineage { end = max(end, segment.last) }
+        for segment in all where segment.timelineName == timelineName {
+            end = max(end, segment.last)
+        }
         let start = end - Int64(LogTail.length)
-        segments = all.filter { $0.lineage == lineage && $0.last > start }
+        segments = all.filter { $0.timelineName == timelineName && $0.last > start }
             .sorted { $0.last < $1.last }
     }
 
@@ -44,13 +46,13 @@ struct SavedHistory: Sendable {
 
     private func knownRevert(of record: ClusterRecord) -> String? {
         if let astray { return "backup \(astray.name) does not continue the delta log" }
-        return directory.revert(of: record.lineage)
+        return directory.revert(of: record.timelineName)
     }
 
     /// The tail of the log and the highest saved revision; nil if there is nothing to compare.
     private func newestChanges(of record: ClusterRecord) throws(OperatorError) -> (LogTail, Int64)?
     {
-        var tail = directory.tail(of: record.lineage)
+        var tail = directory.tail(of: record.timelineName)
         let end: Int64 = max(tail.last, logEnd, backup?.revision ?? 0)
         // Every copy of the disks has the data that the timeline began with.
         guard end > max(1, record.origin?.firstRevision ?? 0) else { return nil }
@@ -135,7 +137,7 @@ extension DeltaWriter {
             guard isStart, history.isListed else { return }
             try ask(forFull: "the last saved change can no longer be compared with the cluster")
         case .reverted(let evidence):
-            try noteAstray()
+            try recordDivergence()
             throw OperatorError(reverted: record.cluster, evidence)
         }
     }

@@ -11,9 +11,9 @@ import StateFiles
 package struct StopJob: Sendable {
     private let cluster: ClusterDirectory
     private let log: LogDirectory
-    private let order: StopOrder
+    private let order: StopJobRequest
 
-    package init(of cluster: ClusterDirectory, _ order: StopOrder) {
+    package init(of cluster: ClusterDirectory, _ order: StopJobRequest) {
         self.cluster = cluster
         self.order = order
         log = LogDirectory(of: cluster.backups)
@@ -47,7 +47,7 @@ package struct StopJob: Sendable {
 
     /// Waits for a lock; nil if the stop request is out of date. The delta log writer of an earlier
     /// release keeps its lock for about ten seconds after the members have stopped.
-    private func enter(_ place: WorkPlace) async throws(OperatorError) -> (any DiskLock)? {
+    private func enter(_ place: JobDirectory) async throws(OperatorError) -> (any DiskLock)? {
         let start = host.clocks.monotonicNow()
         while try currentRecord() != nil, !Task.isCancelled {
             if place.underWay() == nil || host.clocks.monotonicNow() - start >= .seconds(30) {
@@ -154,7 +154,7 @@ package struct StopJob: Sendable {
     /// Writes one store's last heartbeat, and returns why the store may lack a write.
     private func announce(
         in series: BackupSeries,
-        _ memory: BackupMemory,
+        _ memory: CachedBackupState,
         _ record: ClusterRecord
     ) throws(OperatorError) -> String? {
         let contents = try storing { () throws(StoreError) in
@@ -163,12 +163,14 @@ package struct StopJob: Sendable {
                 of: record.uid
             )
         }
-        let fulls = contents.kept.filter { $0.lineage == record.lineage && $0.cause != .safety }
+        let fulls = contents.kept.filter {
+            $0.timelineName == record.timelineName && $0.cause != .safety
+        }
         let newest = fulls.map(\.revision).max()
         let full = fulls.last { $0.revision == newest }
         let segments: [DeltaObject] = full.map { contents.deltas(after: $0) } ?? []
         let saved: Int64 = segments.last?.last ?? newest ?? 0
-        let users = contents.savedAuthRevision(of: record.lineage)
+        let users = contents.savedAuthRevision(of: record.timelineName)
         let problem = lack(in: series.store.place, full, saved: saved, users: users, record)
         var state: Heartbeat.State = problem == nil ? .stopped : .saved
         if order.state == .deleted {
@@ -178,7 +180,7 @@ package struct StopJob: Sendable {
             state = .starting
         }
         // A standby may already have the segment that the store has lost.
-        let uploaded = contents.segments(of: record.lineage).last?.last ?? 0
+        let uploaded = contents.segments(of: record.timelineName).last?.last ?? 0
         var heartbeat = Heartbeat(state, of: record, saved: max(saved, uploaded))
         heartbeat.revision = order.lastWrites?.end?.revision
         heartbeat.backup = full?.name
@@ -222,9 +224,11 @@ package struct StopJob: Sendable {
         if let doubt = order.lastWrites?.doubt { return doubt }
         guard let end = order.lastWrites?.end else { return "the members were not stopped first" }
         guard full != nil else {
-            return "\(place) has no full backup of timeline \(record.lineage)"
+            return "\(place) has no full backup of timeline \(record.timelineName)"
         }
-        if log.observation(of: record).isAstray == true || log.revert(of: record.lineage) != nil {
+        if log.observation(of: record).isAstray == true
+            || log.revert(of: record.timelineName) != nil
+        {
             return "the cluster has diverged from its delta log"
         }
         guard saved == end.revision else {
@@ -245,7 +249,7 @@ package struct StopJob: Sendable {
     ) throws(OperatorError) {
         try onDisk { () throws(DiskError) in
             if var seen = log.observation(), seen.incarnation == record.incarnation {
-                let last = segments.last { $0.lineage == record.lineage }
+                let last = segments.last { $0.timelineName == record.timelineName }
                 seen.revision = max(seen.revision, last?.last ?? 0)
                 (seen.failure, seen.uploads) = (nil, nil)
                 if isComplete, seen.revision == order.lastWrites?.end?.revision {
@@ -259,7 +263,7 @@ package struct StopJob: Sendable {
 }
 
 extension BackupDirectory {
-    fileprivate var stopPlace: WorkPlace { WorkPlace(path: path + "/stop", disk: disk) }
+    fileprivate var stopPlace: JobDirectory { JobDirectory(path: path + "/stop", disk: disk) }
     /// A copy of the record, which names the stores in which the last stop was announced.
     fileprivate var stoppedRecordFile: String { path + "/stop/record.json" }
     fileprivate var stopFile: String { path + "/stop/state.json" }

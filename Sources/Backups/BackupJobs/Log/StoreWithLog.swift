@@ -29,7 +29,7 @@ struct StoreWithLog: ObjectStore {
         let waiting = try onDisk { () throws(DiskError) in try log.waiting() }
         let own = waiting.map { part in
             StoredObject(
-                name: "\(cluster.namespace)/\(cluster.name)/\(part.lineage)/\(part.fileName)",
+                name: "\(cluster.namespace)/\(cluster.name)/\(part.timelineName)/\(part.fileName)",
                 size: part.size,
                 stored: part.time
             )
@@ -58,7 +58,7 @@ struct StoreWithLog: ObjectStore {
         try store.store(file, as: name, progress: progress)
     }
 
-    func create(_ name: String, _ bytes: [UInt8]) throws(StoreError) -> Creation {
+    func create(_ name: String, _ bytes: [UInt8]) throws(StoreError) -> CreateResult {
         try store.create(name, bytes)
     }
 

@@ -5,13 +5,13 @@ package import Planning
 package struct UsersProgress: Sendable {
     package typealias Check = LogObservation.UsersCheck
 
-    private struct Lane {
+    private struct PerStoreState {
         var saved: UInt64
         /// The last check that found nothing newer than `saved`.
         var since: Check
     }
 
-    private var lanes: [Lane]
+    private var lanes: [PerStoreState]
     private var latest: Check
     /// The auth revision of the copy in memory.
     private var copied: UInt64 = 0
@@ -23,7 +23,7 @@ package struct UsersProgress: Sendable {
     ///   - check: The last check whose users are saved, by an earlier writer or a backup.
     package init(saved: [UInt64], since check: Check) {
         // etcd's auth revision starts at 1.
-        lanes = saved.map { Lane(saved: max($0, 1), since: check) }
+        lanes = saved.map { PerStoreState(saved: max($0, 1), since: check) }
         latest = check
     }
 

@@ -17,7 +17,7 @@ struct CatchUp {
     private static let maxFailures = 5
 
     /// Runs the copy, and records the remaining backlog and any failure in `memory`.
-    func run(_ memory: inout BackupMemory) {
+    func run(_ memory: inout CachedBackupState) {
         var targets = WriteSet(series, listed: contents)
         do throws(StoreError) {
             guard let fence = memory.fence else {
@@ -43,7 +43,7 @@ struct CatchUp {
         }
     }
 
-    private func copy(_ backlog: Backlog, to index: Int, _ memory: inout BackupMemory) {
+    private func copy(_ backlog: Backlog, to index: Int, _ memory: inout CachedBackupState) {
         guard var seen = memory.stores?[index].seen else { return }
         let deadline = host.clocks.monotonicNow() + Self.timeLimit
         var left: [Backlog.Item] = []

@@ -13,7 +13,7 @@ final class PairUploader: Sendable {
     typealias Observer =
         @Sendable ([LogObservation.Upload], _ stored: DeltaObject?) throws(OperatorError) -> Void
 
-    private final class Lane: Sendable {
+    private final class PerStoreState: Sendable {
 
         let series = Mutex<BackupSeries?>(nil)
     }
@@ -36,7 +36,7 @@ final class PairUploader: Sendable {
     private let fence: Fence
     private let queueCheck: QueueCheck?
     private let heartbeats: LogHeartbeats
-    private let lanes = [Lane(), Lane()]
+    private let lanes = [PerStoreState(), PerStoreState()]
     private let state = Mutex(State())
 
     private static let maxBackoff = Duration.seconds(15)
@@ -63,7 +63,7 @@ final class PairUploader: Sendable {
     }
 
     /// Starts an upload to each idle store, and returns the outcome of the earlier ones.
-    func send(_ observer: @escaping Observer) -> DeltaWriter.Sent {
+    func send(_ observer: @escaping Observer) -> DeltaWriter.UploadStatus {
         state.withLock { state in
             if state.isSuperseded { return .superseded }
             for (index, schedule) in state.schedules.enumerated()

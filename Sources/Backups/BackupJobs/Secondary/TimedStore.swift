@@ -52,7 +52,7 @@ package final class TimedStore: ObjectStore, @unchecked Sendable {  // `queue` g
         }
     }
 
-    package func create(_ name: String, _ bytes: [UInt8]) throws(StoreError) -> Creation {
+    package func create(_ name: String, _ bytes: [UInt8]) throws(StoreError) -> CreateResult {
         try call { store, _ throws(StoreError) in try store.create(name, bytes) }
     }
 

@@ -7,13 +7,13 @@ import SystemClock
 struct BackupCadence: Codable {
     /// The name of the newest backup, or of a timeline that has none.
     private let backup: String
-    /// `StandbyOrder.uptime` when that backup, or a later segment, was saved.
+    /// `StandbyFetchRequest.uptime` when that backup, or a later segment, was saved.
     var saved: Int64
     /// Milliseconds until the backup after the next is overdue; nil without a schedule.
     private let limit: Int64?
 
     /// - Parameter known: The result of the last listing.
-    init(of timeline: Timeline, for order: StandbyOrder, after known: BackupCadence?) {
+    init(of timeline: Timeline, for order: StandbyFetchRequest, after known: BackupCadence?) {
         let newest = timeline.backups.last
         backup = newest?.name ?? "the start of timeline \(timeline.id)"
         if let known {
@@ -28,7 +28,7 @@ struct BackupCadence: Codable {
         limit = due.map { ($0 + .seconds(60)).milliseconds }
     }
 
-    func state(for order: StandbyOrder) -> SourceState {
+    func state(for order: StandbyFetchRequest) -> SourceState {
         var state = SourceState()
         guard let limit, order.now - saved > limit else { return state }
         state.behindSince = order.time(at: saved)

@@ -2,7 +2,7 @@ package import Backup
 package import ClusterAPI
 package import Planning
 
-/// Follows the heartbeats of a standby's source in one store. Times are `StandbyOrder.uptime`.
+/// Follows the heartbeats of a standby's source in one store. Times are `StandbyFetchRequest.uptime`.
 package struct HeartbeatReader: Codable {
     /// How long after it is due a heartbeat may arrive.
     private static let grace: Int64 = 30_000
@@ -32,7 +32,7 @@ package struct HeartbeatReader: Codable {
 
     package mutating func poll(
         _ series: BackupSeries,
-        for order: StandbyOrder,
+        for order: StandbyFetchRequest,
         of uid: String
     ) throws(StoreError) {
         let now = order.now
@@ -61,7 +61,7 @@ package struct HeartbeatReader: Codable {
 
     private mutating func findLast(
         in series: BackupSeries,
-        _ order: StandbyOrder,
+        _ order: StandbyFetchRequest,
         _ uid: String
     ) throws(StoreError) {
         var numbers = try series.heartbeatNumbers(of: uid, after: max(0, number - 1))
@@ -87,7 +87,8 @@ package struct HeartbeatReader: Codable {
         listed = order.now
     }
 
-    private mutating func take(_ heartbeat: Heartbeat, _ number: Int, _ order: StandbyOrder) {
+    private mutating func take(_ heartbeat: Heartbeat, _ number: Int, _ order: StandbyFetchRequest)
+    {
         var brief = heartbeat
         (brief.segments, brief.backup) = (nil, heartbeat.backup ?? last?.backup)
         (brief.users, brief.ledger) = (brief.users ?? last?.users, brief.ledger ?? last?.ledger)
@@ -116,7 +117,7 @@ package struct HeartbeatReader: Codable {
     }
 
     /// The source's state according to its heartbeats; nil if it promises none.
-    package func state(of timeline: TimelineID, for order: StandbyOrder) -> SourceState? {
+    package func state(of timeline: TimelineID, for order: StandbyFetchRequest) -> SourceState? {
         guard let promise, promise.state != .unlogged else { return nil }
         var state = SourceState()
         let late = Int64(max(0, promise.lateSeconds ?? 0)) * 1000
@@ -151,7 +152,7 @@ extension Heartbeat {
     }
 }
 
-extension StandbyOrder {
+extension StandbyFetchRequest {
     /// The current time in milliseconds. The operator of an earlier release sends only its wall
     /// clock.
     var now: Int64 { uptime ?? asked.milliseconds }

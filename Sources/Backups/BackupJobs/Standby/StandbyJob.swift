@@ -18,21 +18,21 @@ package struct StandbyJob: Sendable {
     private static let storeTimeout = Duration.seconds(10)
 
     private let restore: RestoreJob
-    private let order: StandbyOrder
+    private let order: StandbyFetchRequest
 
-    package init(_ order: StandbyOrder, using restore: RestoreJob) {
+    package init(_ order: StandbyFetchRequest, using restore: RestoreJob) {
         self.order = order
         self.restore = restore
     }
 
     private var cluster: ClusterDirectory { restore.cluster }
-    private var place: WorkPlace { cluster.restorePlace }
+    private var place: JobDirectory { cluster.restorePlace }
     private var pollPath: String { place.path + "/poll.json" }
 
     package func run() async throws(OperatorError) {
         let lock = try place.hold("another process is already following the source")
         defer { lock.release() }
-        place.tell(StandbyOrder.listing)
+        place.tell(StandbyFetchRequest.listing)
         var wanted = ClusterSpec.Restore()
         wanted.id = ClusterRecord.promotionID
         var prepared = PreparedRestore(wanted, tried: order.asked)
@@ -88,7 +88,7 @@ package struct StandbyJob: Sendable {
         // An unreadable file only costs a full listing.
         let last = try? StateFile.load(StandbyPoll.self, at: pollPath, on: cluster.disk)
         var poll = StandbyPoll(after: last, for: order, in: series, generation: generation)
-        let course: StandbyCourse
+        let course: StandbySyncPlan
         do throws(OperatorError) {
             course = try self.course(in: series, standby, &poll)
         } catch {
@@ -141,7 +141,7 @@ package struct StandbyJob: Sendable {
         in series: BackupSeries,
         _ standby: ClusterSpec.Standby,
         _ poll: inout StandbyPoll
-    ) throws(OperatorError) -> StandbyCourse {
+    ) throws(OperatorError) -> StandbySyncPlan {
         let known = try storing { () throws(StoreError) in
             try poll.readHeartbeats(for: order, in: series)
             return try poll.course(for: order, in: series)
@@ -155,7 +155,7 @@ package struct StandbyJob: Sendable {
         _ standby: ClusterSpec.Standby,
         _ poll: inout StandbyPoll,
         without damaged: DeltaObject? = nil
-    ) throws(OperatorError) -> StandbyCourse {
+    ) throws(OperatorError) -> StandbySyncPlan {
         let ring = try cluster.record()?.accepted.spec.standbySource?.keyRing() ?? .none
         let (course, contents) = try storing { () throws(StoreError) in
             let named = standby.timeline
@@ -188,7 +188,7 @@ package struct StandbyJob: Sendable {
             return try cluster.disk.open(path, .create)
         }
         defer { file.close() }
-        let pace = Pace()
+        let pace = ProgressLimiter()
         // Not synced: the file is checked against its checksum when it is loaded.
         try storing { () throws(StoreError) in
             try series.fetch(backup, ring, to: file) { done in
@@ -215,7 +215,7 @@ package struct StandbyJob: Sendable {
     }
 
     private func fetch(
-        _ course: StandbyCourse,
+        _ course: StandbySyncPlan,
         after staged: StandbyPoint,
         _ series: BackupSeries,
         _ spec: ClusterSpec.Backup,

@@ -3,7 +3,7 @@ import ClusterAPI
 package import Planning
 
 /// What a standby keeps between polls, as `restore/poll.json`, so that most of them cost one read
-/// of the next heartbeat. Times are `StandbyOrder.uptime`.
+/// of the next heartbeat. Times are `StandbyFetchRequest.uptime`.
 package struct StandbyPoll: Codable {
     private struct Store: Codable {
         var heartbeats = HeartbeatReader()
@@ -51,7 +51,7 @@ package struct StandbyPoll: Codable {
     /// - Parameter last: The previous poll's state, which is kept as far as it is still valid.
     package init(
         after last: StandbyPoll?,
-        for order: StandbyOrder,
+        for order: StandbyFetchRequest,
         in series: BackupSeries,
         generation: Int64
     ) {
@@ -66,7 +66,7 @@ package struct StandbyPoll: Codable {
 
     /// Call this before any listing, so that the listing has everything that the heartbeats name.
     package mutating func readHeartbeats(
-        for order: StandbyOrder,
+        for order: StandbyFetchRequest,
         in series: BackupSeries
     ) throws(StoreError) {
         guard let uid else { return }
@@ -84,9 +84,9 @@ package struct StandbyPoll: Codable {
     /// Plans the catch-up without a full listing; nil if one is needed, as it always is for a
     /// promotion.
     package mutating func course(
-        for order: StandbyOrder,
+        for order: StandbyFetchRequest,
         in series: BackupSeries
-    ) throws(StoreError) -> StandbyCourse? {
+    ) throws(StoreError) -> StandbySyncPlan? {
         let now = order.now
         let pause = unsettledSince.map { min((now - $0) / 4, 10 * Self.minute) }
         let maxAge = pause ?? (hasHeartbeats ? 60 : 10) * Self.minute
@@ -120,7 +120,7 @@ package struct StandbyPoll: Codable {
         // A full listing will show why the rest cannot be used.
         guard hasAll || point.isDetached || known.warning != nil else { return nil }
         if !segments.isEmpty { cadence?.saved = now }
-        return StandbyCourse(
+        return StandbySyncPlan(
             segments: segments,
             warning: known.warning,
             notice: known.notice,
@@ -134,12 +134,12 @@ package struct StandbyPoll: Codable {
     ///   - named: `spec.standby.timeline`.
     ///   - damaged: A segment that cannot be read.
     package mutating func list(
-        for order: StandbyOrder,
+        for order: StandbyFetchRequest,
         in series: BackupSeries,
         named: String?,
         ring: KeyRing = .none,
         without damaged: DeltaObject? = nil
-    ) throws(StoreError) -> (course: StandbyCourse?, contents: BackupSeries.Contents) {
+    ) throws(StoreError) -> (course: StandbySyncPlan?, contents: BackupSeries.Contents) {
         listing = nil
         let now = order.now
         // Read the index before the listing, so that a change in between causes another listing.
@@ -157,13 +157,13 @@ package struct StandbyPoll: Codable {
         if let path = damaged?.path { contents.deltas.removeAll { $0.path == path } }
         let waits = now - (unsettledSince ?? now) < Self.firstBackupDelay && !order.isFinal
         let said = order.staged.map { saved(in: $0.timeline) } ?? 0
-        var course = StandbyCourse(order, named: named, in: contents, saved: said, waits: waits)
+        var course = StandbySyncPlan(order, named: named, in: contents, saved: said, waits: waits)
         do throws(StoreError) {
             if let users = course?.users { _ = try series.read(users, ring) }
         } catch {
             if error.kind == .unavailable { throw error }
             contents.users = []
-            course = StandbyCourse(order, named: named, in: contents, saved: said, waits: waits)
+            course = StandbySyncPlan(order, named: named, in: contents, saved: said, waits: waits)
             course?.note(unreadableUsers: error)
         }
         try course?.readLedger(in: series, contents, ring)
@@ -193,7 +193,7 @@ package struct StandbyPoll: Codable {
     }
 
     /// The source's reported state for the standby's timeline.
-    package func sourceState(for order: StandbyOrder) -> SourceState? {
+    package func sourceState(for order: StandbyFetchRequest) -> SourceState? {
         guard let timeline = order.staged?.timeline else { return nil }
         let used = stores.filter { $0.heartbeats.promise?.state != .moved }
         let heard = (used.isEmpty ? stores : used).filter { $0.heartbeats.promise != nil }
@@ -218,13 +218,13 @@ package struct StandbyPoll: Codable {
 
     private mutating func remember(
         _ contents: BackupSeries.Contents,
-        for order: StandbyOrder,
+        for order: StandbyFetchRequest,
         at point: StandbyPoint
     ) {
-        let lineage = "\(point.timeline)"
+        let timelineName = "\(point.timeline)"
         for index in stores.indices {
             let own = contents.listings.isEmpty ? contents : try? contents.listings[index].get()
-            let log = (own?.deltas ?? []).lazy.filter { $0.lineage == lineage }
+            let log = (own?.deltas ?? []).lazy.filter { $0.timelineName == timelineName }
             stores[index].logEnd = log.map(\.last).max() ?? 0
             stores[index].others = own?.notes.heartbeats.filter { $0.key != point.uid } ?? [:]
         }

@@ -14,12 +14,15 @@ extension KubectlBackend {
 }
 
 extension Kubectl: KubectlBackend, ClusterSource {
-    func cluster(_ words: [String]) throws -> ServedCluster { try ServedCluster(words, self) }
+    func cluster(_ words: [String]) throws -> KubernetesCluster {
+        try KubernetesCluster(words, self)
+    }
 
-    func clusterOrMember(_ words: [String]) throws -> (cluster: ServedCluster, member: String?) {
+    func clusterOrMember(_ words: [String]) throws -> (cluster: KubernetesCluster, member: String?)
+    {
         if words.isEmpty {
-            let all = try object(["get", ServedCluster.kind])["items"].items
-            if all.count == 1 { return (ServedCluster(object: all[0], self), nil) }
+            let all = try object(["get", KubernetesCluster.kind])["items"].items
+            if all.count == 1 { return (KubernetesCluster(object: all[0], self), nil) }
             throw CommandFailure(
                 .usage,
                 "the namespace has \(all.isEmpty ? "no" : "several") clusters",
@@ -29,10 +32,10 @@ extension Kubectl: KubectlBackend, ClusterSource {
         }
         guard words.count == 1, let names = MemberName(words[0]),
             !words[0].contains("/") || ResourceKind(names.cluster) != .etcdCluster
-        else { return (try ServedCluster(words, self), nil) }
-        let namesake = words[0].contains("/") ? .null : try get(ServedCluster.kind, words[0])
-        if !namesake.isNull { return (ServedCluster(object: namesake, self), nil) }
-        return (try ServedCluster([names.cluster], self), names.member)
+        else { return (try KubernetesCluster(words, self), nil) }
+        let namesake = words[0].contains("/") ? .null : try get(KubernetesCluster.kind, words[0])
+        if !namesake.isNull { return (KubernetesCluster(object: namesake, self), nil) }
+        return (try KubernetesCluster([names.cluster], self), names.member)
     }
 }
 

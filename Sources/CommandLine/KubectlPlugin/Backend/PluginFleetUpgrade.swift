@@ -132,8 +132,8 @@ final class PluginFleetUpgrade {
         )
     }
 
-    private func selected() throws -> [ServedCluster] {
-        var arguments = ["get", ServedCluster.kind]
+    private func selected() throws -> [KubernetesCluster] {
+        var arguments = ["get", KubernetesCluster.kind]
         if options.allNamespaces { arguments.append("--all-namespaces") }
         if let text = options.labels.text { arguments.append("--selector=\(text)") }
         let objects = try kubectl.object(arguments)["items"].items
@@ -144,7 +144,7 @@ final class PluginFleetUpgrade {
                 remedy: "run `kubectl get etcdclusters -A --show-labels` to list clusters"
             )
         }
-        return objects.map { ServedCluster(object: $0, scoped(to: $0.namespace)) }
+        return objects.map { KubernetesCluster(object: $0, scoped(to: $0.namespace)) }
     }
 
     private func scoped(to namespace: String) -> Kubectl {
@@ -155,19 +155,19 @@ final class PluginFleetUpgrade {
 
     /// Reads and observes a cluster again. Nil if it no longer exists.
     @discardableResult
-    private func refresh(_ name: ClusterName) throws -> ServedCluster? {
+    private func refresh(_ name: ClusterName) throws -> KubernetesCluster? {
         let kubectl = scoped(to: name.namespace)
-        let object = try kubectl.get(ServedCluster.kind, name.name)
+        let object = try kubectl.get(KubernetesCluster.kind, name.name)
         guard !object.isNull else {
             observe(name, .excluded("it was deleted"))
             return nil
         }
-        let served = ServedCluster(object: object, kubectl)
+        let served = KubernetesCluster(object: object, kubectl)
         observe(name, try state(of: served))
         return served
     }
 
-    private func state(of served: ServedCluster) throws -> UpgradeState {
+    private func state(of served: KubernetesCluster) throws -> UpgradeState {
         if served.object.isTerminating { return .excluded("it is being deleted") }
         guard let record = try served.record() else { return .notReady("it is not created yet") }
         return UpgradeState(

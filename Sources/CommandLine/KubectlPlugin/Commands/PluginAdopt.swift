@@ -104,7 +104,7 @@ struct PluginAdopt: AsyncParsableCommand {
     func run() async throws {
         let limit = try timeout.map { try duration($0, option: "--timeout") }
         let source = try statefulSetName()
-        let clusters = try kubectl.object(["get", ServedCluster.kind])["items"].items
+        let clusters = try kubectl.object(["get", KubernetesCluster.kind])["items"].items
         if cleanUp {
             let named = clusters.filter { name ?? $0.name == $0.name }
             return try await PluginCleanUp(of: source, among: named, kubectl).run(dryRun: dryRun)
@@ -112,7 +112,7 @@ struct PluginAdopt: AsyncParsableCommand {
         let begun = clusters.first { $0["spec", "adopt", "statefulSet"].stringValue == source }
         let cluster = begun?.name ?? name ?? source
         if let begun {
-            try steer(begun)
+            try updateAdoptionAction(begun)
         } else if cancel {
             throw CommandFailure(.notFound, "no cluster is adopting StatefulSet \(source)")
         } else if clusters.contains(where: { $0.name == cluster }) {
@@ -246,7 +246,7 @@ struct PluginAdopt: AsyncParsableCommand {
 
     // MARK: - An adoption in progress
 
-    private func steer(_ cluster: Object) throws {
+    private func updateAdoptionAction(_ cluster: Object) throws {
         let settings: [Any?] = [replicas, etcdImage, caSecret, clientSecret, rootPasswordSecret]
         guard !plan, !dryRun, name ?? cluster.name == cluster.name,
             settings.allSatisfy({ $0 == nil })
@@ -264,12 +264,12 @@ struct PluginAdopt: AsyncParsableCommand {
             throw CommandFailure(.unsafe, "cannot cancel: original members have left")
         }
         let patch: Object = ["spec": ["adopt": ["action": .string(action.rawValue)]]]
-        try kubectl.edit("\(ServedCluster.kind)/\(cluster.name)", patch)
+        try kubectl.edit("\(KubernetesCluster.kind)/\(cluster.name)", patch)
     }
 
     /// Returns what to wait for; nil once the action has been carried out.
     private func progress(of cluster: String) throws -> String? {
-        let served = try ServedCluster([cluster], kubectl)
+        let served = try KubernetesCluster([cluster], kubectl)
         guard let status = try served.status(), status.observedGeneration >= served.generation,
             let ready = status.condition(.ready)
         else { return "waiting for the operator to read the spec" }

@@ -13,7 +13,9 @@ struct PluginCleanUp {
 
     /// Looks in the records, because `spec.adopt` may have been removed.
     init(of statefulSet: String, among clusters: [Object], _ kubectl: Kubectl) throws {
-        let records = try clusters.compactMap { try ServedCluster(object: $0, kubectl).record() }
+        let records = try clusters.compactMap {
+            try KubernetesCluster(object: $0, kubectl).record()
+        }
         let adopters = records.filter { $0.adoption?.statefulSet == statefulSet }
         guard let record = adopters.first(where: { $0.adoption?.stage == .complete }),
             let adoption = record.adoption

@@ -34,7 +34,7 @@ struct PluginReport: AsyncParsableCommand {
     @OptionGroup var kubectl: Kubectl
 
     func run() async throws {
-        let served = try ServedCluster(words, kubectl)
+        let served = try KubernetesCluster(words, kubectl)
         let digits = Timestamp(seconds: wallNow().seconds).description.filter(\.isNumber)
         let name = "\(served.name.name)-report-\(digits)"
         let target = file ?? "\(name).tar.gz"
@@ -44,7 +44,7 @@ struct PluginReport: AsyncParsableCommand {
         }
         var report = ReportFiles(served)
         try report.collect()
-        try await withFolder { folder in
+        try await withTemporaryDirectory { folder in
             try FileDisk().createDirectory("\(folder)/\(name)")
             for (entry, text) in report.files {
                 try FileDisk().replace("\(folder)/\(name)/\(entry)", with: Array(text.utf8))
@@ -64,10 +64,10 @@ struct PluginReport: AsyncParsableCommand {
 /// The files of a report. One that cannot be read does not stop the others.
 private struct ReportFiles {
     private(set) var files: [String: String] = [:]
-    private let cluster: ServedCluster
+    private let cluster: KubernetesCluster
     private let line = StatusLine()
 
-    init(_ cluster: ServedCluster) {
+    init(_ cluster: KubernetesCluster) {
         self.cluster = cluster
     }
 

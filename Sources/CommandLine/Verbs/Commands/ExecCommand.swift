@@ -77,7 +77,7 @@ package struct ExecCommand<Source: ClusterSource>: AsyncParsableCommand {
     package func run() async throws {
         let (found, member) = try source.clusterOrMember(words)
         let cluster = try found.resource()
-        let call = ProgramCall(program: program)
+        let call = ExecInvocation(program: program)
         try await found.execute(
             call,
             at: try call.clientURLs(of: cluster, member: member),

@@ -106,7 +106,7 @@ package struct TopCommand<Source: ClusterSource>: AsyncParsableCommand {
             do throws(EtcdClientError) {
                 responses.append(try await client.top())
             } catch {
-                let isOther = error.isOfUnknownCall
+                let isOther = error.isUnimplementedMethod
                 let advice = "\(client.endpoint) runs upstream etcd or an older etcd-member"
                 failures.append(isOther ? advice : error.description)
             }

@@ -149,7 +149,7 @@ extension Terminal {
 
 extension Terminal {
     /// Reports on standard error that the command is waiting for the operator.
-    package static func tellWaiting(_ what: String) {
+    package static func reportWaiting(_ what: String) {
         standardError.write("waiting: \(what)\n")
     }
 }

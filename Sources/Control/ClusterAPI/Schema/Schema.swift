@@ -12,7 +12,7 @@ package struct Schema<Kind: Resource>: Sendable {
     var rules: [SpecRule<Kind>] = []
     package let status: [StatusField]
     /// How an edit of each field is applied to a running cluster, keyed by field path.
-    package var convergences: [String: Convergence] = [:]
+    package var convergences: [String: EditEffect] = [:]
     /// Edits that a running cluster rejects even though the new spec is valid.
     package var transitions: [TransitionRule] = []
     package let columns: [PrinterColumn]

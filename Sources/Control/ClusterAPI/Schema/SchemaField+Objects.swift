@@ -3,7 +3,7 @@ extension SchemaField {
     /// - Parameter keepsEmpty: `{}` differs from an absent object.
     static func object(
         _ path: String,
-        _ place: any Place<FieldTree?>,
+        _ place: any FieldKeyPath<FieldTree?>,
         keepsEmpty: Bool = false,
         _ summary: String
     ) -> Self {
@@ -21,7 +21,7 @@ extension SchemaField {
     /// A list of objects that is absent when it is empty.
     static func objects(
         _ path: String,
-        _ place: any Place<[FieldTree]>,
+        _ place: any FieldKeyPath<[FieldTree]>,
         _ summary: String
     ) -> Self {
         Self(path, .objects, place, summary: summary) {

@@ -1,5 +1,6 @@
 extension SchemaField {
-    static func boolean(_ path: String, _ place: any Place<Bool>, _ summary: String) -> Self {
+    static func boolean(_ path: String, _ place: any FieldKeyPath<Bool>, _ summary: String) -> Self
+    {
         let type = FieldType.boolean
         return Self(path, type, place, summary: summary) {
             .bool($0)
@@ -10,7 +11,7 @@ extension SchemaField {
 
     static func boolean(
         _ path: String,
-        optional place: any Place<Bool?>,
+        optional place: any FieldKeyPath<Bool?>,
         _ summary: String
     ) -> Self {
         let type = FieldType.boolean
@@ -23,7 +24,7 @@ extension SchemaField {
 
     static func integer<Value: FixedWidthInteger & Sendable>(
         _ path: String,
-        _ place: any Place<Value>,
+        _ place: any FieldKeyPath<Value>,
         in range: ClosedRange<Int64>,
         _ summary: String
     ) -> Self {
@@ -41,7 +42,7 @@ extension SchemaField {
 
     static func integer(
         _ path: String,
-        optional place: any Place<Int64?>,
+        optional place: any FieldKeyPath<Int64?>,
         in range: ClosedRange<Int64>,
         _ summary: String
     ) -> Self {
@@ -55,7 +56,7 @@ extension SchemaField {
 
     static func time(
         _ path: String,
-        optional place: any Place<Timestamp?>,
+        optional place: any FieldKeyPath<Timestamp?>,
         _ summary: String
     ) -> Self {
         Self(path, .text(.time), place, summary: summary) {
@@ -67,7 +68,7 @@ extension SchemaField {
 
     static func number(
         _ path: String,
-        _ place: any Place<Double>,
+        _ place: any FieldKeyPath<Double>,
         in range: ClosedRange<Double>,
         _ summary: String
     ) -> Self {
@@ -90,7 +91,7 @@ extension SchemaField {
 
     static func text(
         _ path: String,
-        _ place: any Place<String>,
+        _ place: any FieldKeyPath<String>,
         _ rule: TextRule,
         isRequired: Bool = false,
         _ summary: String
@@ -104,7 +105,7 @@ extension SchemaField {
 
     static func text(
         _ path: String,
-        optional place: any Place<String?>,
+        optional place: any FieldKeyPath<String?>,
         _ rule: TextRule,
         _ summary: String
     ) -> Self {
@@ -117,7 +118,7 @@ extension SchemaField {
 
     static func choice(
         _ path: String,
-        optional place: any Place<String?>,
+        optional place: any FieldKeyPath<String?>,
         _ words: [String],
         _ summary: String
     ) -> Self {
@@ -130,7 +131,7 @@ extension SchemaField {
 
     static func choice<Value: RawRepresentable<String> & CaseIterable & Sendable>(
         _ path: String,
-        _ place: any Place<Value>,
+        _ place: any FieldKeyPath<Value>,
         _ summary: String
     ) -> Self {
         let words = Value.allCases.map(\.rawValue)
@@ -146,7 +147,7 @@ extension SchemaField {
 
     static func choice<Value: RawRepresentable<String> & CaseIterable & Sendable>(
         _ path: String,
-        optional place: any Place<Value?>,
+        optional place: any FieldKeyPath<Value?>,
         _ summary: String
     ) -> Self {
         let words = Value.allCases.map(\.rawValue)
@@ -159,7 +160,7 @@ extension SchemaField {
 
     static func quantity(
         _ path: String,
-        _ place: any Place<Quantity>,
+        _ place: any FieldKeyPath<Quantity>,
         in range: ClosedRange<Quantity>,
         _ summary: String
     ) -> Self {
@@ -173,7 +174,7 @@ extension SchemaField {
 
     static func quantity(
         _ path: String,
-        optional place: any Place<Quantity?>,
+        optional place: any FieldKeyPath<Quantity?>,
         in range: ClosedRange<Quantity>,
         _ summary: String
     ) -> Self {
@@ -186,7 +187,7 @@ extension SchemaField {
 
     static func duration(
         _ path: String,
-        _ place: any Place<Duration>,
+        _ place: any FieldKeyPath<Duration>,
         in range: ClosedRange<Duration>,
         step: Duration = .seconds(1),
         orZero: Bool = false,
@@ -215,7 +216,9 @@ extension SchemaField {
     }
 
     /// A cron expression. The empty string means no schedule.
-    static func schedule(_ path: String, _ place: any Place<Schedule?>, _ summary: String) -> Self {
+    static func schedule(_ path: String, _ place: any FieldKeyPath<Schedule?>, _ summary: String)
+        -> Self
+    {
         let type = FieldType.schedule
         return Self(path, type, place, summary: summary) {
             .string($0?.text ?? "")
@@ -235,7 +238,7 @@ extension SchemaField {
     /// A list that is absent when it is empty.
     static func paths(
         _ path: String,
-        _ place: any Place<[String]>,
+        _ place: any FieldKeyPath<[String]>,
         atMost count: Int,
         _ summary: String
     ) -> Self {
@@ -248,7 +251,7 @@ extension SchemaField {
     /// Host names and IP addresses, normalized as in certificates; absent when empty.
     static func hosts(
         _ path: String,
-        _ place: any Place<[String]>,
+        _ place: any FieldKeyPath<[String]>,
         atMost count: Int,
         _ summary: String
     ) -> Self {
@@ -267,7 +270,7 @@ extension SchemaField {
     /// to.
     static func networks(
         _ path: String,
-        _ place: any Place<[String]>,
+        _ place: any FieldKeyPath<[String]>,
         atMost count: Int,
         _ summary: String
     ) -> Self {
@@ -279,7 +282,7 @@ extension SchemaField {
 
     static func prefixes(
         _ path: String,
-        _ place: any Place<[String]>,
+        _ place: any FieldKeyPath<[String]>,
         atMost count: Int,
         _ summary: String
     ) -> Self {
@@ -292,7 +295,7 @@ extension SchemaField {
     private static func uniqueTexts(
         _ path: String,
         _ type: FieldType,
-        _ place: any Place<[String]>,
+        _ place: any FieldKeyPath<[String]>,
         atMost count: Int,
         _ summary: String,
         checked: @escaping @Sendable (FieldTree.Value) throws(ValueError) -> String
@@ -321,7 +324,7 @@ extension SchemaField {
     /// A string map, sorted by key so that order does not affect equality.
     static func texts<Value: Sendable>(
         _ path: String,
-        _ place: any Place<Value>,
+        _ place: any FieldKeyPath<Value>,
         keys: TextRule,
         values: TextRule,
         _ summary: String,
@@ -366,7 +369,7 @@ extension SchemaField {
     /// A map whose keys follow the rules for label keys.
     static func dictionary(
         _ path: String,
-        _ place: any Place<[String: String]>,
+        _ place: any FieldKeyPath<[String: String]>,
         values: TextRule,
         _ summary: String
     ) -> Self {

@@ -87,7 +87,7 @@ package struct SchemaField<Kind: Resource>: Sendable {
     init<Value>(
         _ path: String,
         _ type: FieldType,
-        _ place: any Place<Value>,
+        _ place: any FieldKeyPath<Value>,
         isRequired: Bool = false,
         summary: String,
         encode: @escaping @Sendable (Value) -> FieldTree.Value?,
@@ -105,7 +105,7 @@ package struct SchemaField<Kind: Resource>: Sendable {
         }
     }
 
-    typealias Place<Value> = WritableKeyPath<Kind, Value> & Sendable
+    typealias FieldKeyPath<Value> = WritableKeyPath<Kind, Value> & Sendable
 }
 
 extension SchemaField.Fault {

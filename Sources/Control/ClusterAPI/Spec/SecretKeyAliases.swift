@@ -4,7 +4,7 @@ extension SchemaField {
     /// - Parameter keys: The standard keys, which cannot be overridden.
     static func secretKeyAliases(
         _ path: String,
-        _ place: any Place<[String: String]?>,
+        _ place: any FieldKeyPath<[String: String]?>,
         of keys: [String],
         _ summary: String
     ) -> Self {

@@ -155,7 +155,7 @@ extension EtcdCluster {
 extension ClusterSpec {
     /// The error if the binary's version does not match the spec; nil if it does.
     package func hindrance(of found: EtcdVersion) -> String? {
-        guard case .etcd(let wanted?, let binary, _) = engine, !found.isMeant(by: wanted) else {
+        guard case .etcd(let wanted?, let binary, _) = engine, !found.isMatched(by: wanted) else {
             return nil
         }
         return "\(binary) is \(found), not \(wanted); install that version, or correct "

@@ -30,7 +30,7 @@ package struct EtcdVersion: Hashable, Comparable, Sendable, CustomStringConverti
 
     /// Whether this version matches `text`, which is a release (`3.5.1`) or a minor version
     /// (`3.5`).
-    package func isMeant(by text: String) -> Bool { "\(self).".hasPrefix(text + ".") }
+    package func isMatched(by text: String) -> Bool { "\(self).".hasPrefix(text + ".") }
 
     /// Whether this minor version directly follows that of `other`.
     func isNext(after other: EtcdVersion) -> Bool {

@@ -122,7 +122,9 @@ package struct NetworkAddress: Hashable, Sendable {
 }
 
 extension SchemaField {
-    static func address(_ path: String, _ place: any Place<String>, _ summary: String) -> Self {
+    static func address(_ path: String, _ place: any FieldKeyPath<String>, _ summary: String)
+        -> Self
+    {
         Self(path, .text(.address), place, summary: summary) {
             .string($0)
         } decode: { value throws(ValueError) in

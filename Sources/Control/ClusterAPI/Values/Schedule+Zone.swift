@@ -16,7 +16,7 @@ extension Schedule {
             }
             let time = local - present
             guard offset(time) != present else {
-                if isHourly || !hasComeBefore(local, at: time, offset) {
+                if isHourly || !isRepeatedLocalTime(local, at: time, offset) {
                     return Timestamp(seconds: time)
                 }
                 start = time
@@ -49,7 +49,9 @@ extension Schedule {
     }
 
     /// Whether this local time already occurred within the last day, because the clocks went back.
-    private func hasComeBefore(_ local: Int64, at time: Int64, _ offset: (Int64) -> Int64) -> Bool {
+    private func isRepeatedLocalTime(_ local: Int64, at time: Int64, _ offset: (Int64) -> Int64)
+        -> Bool
+    {
         let before = offset(time - 86_400)
         return before > offset(time) && offset(local - before) == before
     }

@@ -101,7 +101,7 @@ struct CronFields: Hashable, Sendable {
         }
         var fields: [ScheduleField.Values] = []
         for (index, part) in parts.enumerated() {
-            do throws(ScheduleField.Mistake) {
+            do throws(ScheduleField.CronFieldError) {
                 fields.append(try ScheduleField.all[index].values(part))
             } catch {
                 let name = ScheduleField.all[index].name
@@ -176,7 +176,7 @@ struct ScheduleField {
         var isRestricted = true
     }
 
-    struct Mistake: Error, CustomStringConvertible {
+    struct CronFieldError: Error, CustomStringConvertible {
         let description: String
     }
 
@@ -209,11 +209,13 @@ struct ScheduleField {
         ("@annually", "0 0 1 1 *"),
     ]
 
-    func values(_ text: Substring) throws(Mistake) -> Values {
+    func values(_ text: Substring) throws(CronFieldError) -> Values {
         var values = Values()
         for item in text.split(separator: ",", omittingEmptySubsequences: false) {
             let parts = item.split(separator: "/", omittingEmptySubsequences: false)
-            guard parts.count <= 2 else { throw Mistake(description: "\"\(item)\" has two steps") }
+            guard parts.count <= 2 else {
+                throw CronFieldError(description: "\"\(item)\" has two steps")
+            }
             let step = try parts.count == 2 ? step(parts[1]) : nil
             let isWildcard = parts[0] == "*" || parts[0] == "?"
             if isWildcard, step ?? 1 == 1 { values.isRestricted = false }
@@ -225,35 +227,35 @@ struct ScheduleField {
         return values
     }
 
-    private func step(_ text: Substring) throws(Mistake) -> Int {
+    private func step(_ text: Substring) throws(CronFieldError) -> Int {
         guard let step = ScheduleField.number(text), step > 0 else {
-            throw Mistake(description: "expected a step from 1 to 9999, found \"\(text)\"")
+            throw CronFieldError(description: "expected a step from 1 to 9999, found \"\(text)\"")
         }
         return step
     }
 
     /// `a` or `a-b`; a single value with a step runs to the end.
-    private func span(_ text: Substring, hasStep: Bool) throws(Mistake) -> ClosedRange<Int> {
+    private func span(_ text: Substring, hasStep: Bool) throws(CronFieldError) -> ClosedRange<Int> {
         let ends = text.split(separator: "-", omittingEmptySubsequences: false)
         guard ends.count <= 2 else {
-            throw Mistake(description: "expected a range such as 1-5, found \"\(text)\"")
+            throw CronFieldError(description: "expected a range such as 1-5, found \"\(text)\"")
         }
         let first = try value(ends[0])
         // Weekday 7 is only another name for Sunday, so `1/2` must not reach it.
         let end = words.isEmpty ? range.upperBound : max(first, range.lowerBound + words.count - 1)
         let last = try ends.count == 2 ? value(ends[1]) : (hasStep ? end : first)
         guard first <= last else {
-            throw Mistake(description: "\"\(text)\" runs backwards")
+            throw CronFieldError(description: "\"\(text)\" runs backwards")
         }
         return first...last
     }
 
-    private func value(_ text: Substring) throws(Mistake) -> Int {
+    private func value(_ text: Substring) throws(CronFieldError) -> Int {
         if let number = ScheduleField.number(text), range.contains(number) { return number }
         if let index = words.firstIndex(of: text.uppercased()) { return range.lowerBound + index }
         let names = words.isEmpty ? "" : ", or \(words[0]) to \(words[words.count - 1])"
         let numbers = "\(range.lowerBound) to \(range.upperBound)"
-        throw Mistake(description: "expected \(numbers)\(names), found \"\(text)\"")
+        throw CronFieldError(description: "expected \(numbers)\(names), found \"\(text)\"")
     }
 
     private static func number(_ text: Substring) -> Int? {

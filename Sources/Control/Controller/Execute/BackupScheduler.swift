@@ -37,7 +37,7 @@ final class BackupScheduler {
     private var deltaLogStarted = Duration.zero
     private var deltaLogBackoff = Duration.seconds(1)
     /// The rewind that failed last, and how long it waits.
-    private var failedRewind: (order: RewindOrder, backoff: Duration)?
+    private var failedRewind: (order: RewindJobRequest, backoff: Duration)?
     /// The record's planned stop, and since when it is unchanged.
     private var stop: (value: PlannedStop?, since: Duration) = (nil, .zero)
     private var announcementBackoff = Duration.seconds(1)

@@ -99,7 +99,7 @@ extension StepRun {
         if confirmsPlacement { next.place(in: try await placement.confirmPlacement(of: record)) }
         let flags = MemberFlags(record: next, spec: spec)
         for member in next.members {
-            let launch = LaunchRecord(
+            let launch = MemberLaunchConfig(
                 program: pinned.program,
                 sha256: pinned.sha256,
                 arguments: flags.arguments(member),

@@ -11,12 +11,12 @@ package struct Executor: Sendable {
     let storage: any ClusterStorage
     let memberData: any MemberData
     let volumeTrash: any VolumeTrash
-    let salvager: any Salvager
+    let salvager: any RecoverySnapshotter
     let seedBuilder: any SeedBuilder
     let replacedData: any ReplacedData
     let standbyData: any StandbyData
     let members: any Members
-    let programs: any ProgramStore
+    let programs: any BinaryStore
     /// Nil if the runtime supports no TLS.
     let certificates: (any Certificates)?
     /// Nil if the runtime cannot manage authentication.
@@ -34,7 +34,7 @@ package struct Executor: Sendable {
         runtime: any Runtime & Placement,
         volumes: any Volumes,
         members: any Members,
-        programs: any ProgramStore,
+        programs: any BinaryStore,
         certificates: (any Certificates)? = nil,
         passwords: (any Passwords)? = nil,
         clocks: Clocks,
@@ -109,7 +109,7 @@ package struct Executor: Sendable {
             return .done
         case .rebuildRecord(var rebuilt):
             guard record == nil else { return .unchanged }
-            rebuilt.latchDefaults()
+            rebuilt.pinDefaults()
             try await records.save(rebuilt)
             await placement.reserve(rebuilt)
             record = rebuilt

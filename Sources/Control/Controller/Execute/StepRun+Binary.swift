@@ -4,7 +4,7 @@ import Planning
 extension StepRun {
     /// The binary to run on a member's data.
     struct MemberBinary {
-        /// As `ProgramStore` returned it.
+        /// As `BinaryStore` returned it.
         let reference: String
         /// Set when the installed binary replaces a pinned one that is lost.
         var replacement: Replacement?
@@ -18,7 +18,7 @@ extension StepRun {
 
     /// The pinned binary of a member configuration. If that is lost, the installed binary is pinned
     /// instead, provided that a rollout to it would be accepted.
-    func binary(for name: String, _ launch: LaunchRecord) async throws(OperatorError)
+    func binary(for name: String, _ launch: MemberLaunchConfig) async throws(OperatorError)
         -> MemberBinary
     {
         let lost: OperatorError
@@ -86,7 +86,7 @@ extension ClusterRecord {
     /// Replaces a lost binary in one member's configurations. Other members may still be running
     /// it, and switch at their own next start. A rollout to it switches too, or it would never end.
     mutating func replaceBinary(_ lost: String, with pinned: PinnedBinary, of name: String) {
-        func replaced(_ launch: LaunchRecord?) -> LaunchRecord? {
+        func replaced(_ launch: MemberLaunchConfig?) -> MemberLaunchConfig? {
             guard var changed = launch, changed.sha256 == lost else { return launch }
             changed.program = pinned.program
             changed.sha256 = pinned.sha256

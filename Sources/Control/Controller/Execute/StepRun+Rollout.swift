@@ -40,7 +40,7 @@ extension StepRun {
     }
 
     func updateMember(_ name: String) async throws(OperatorError) -> Outcome {
-        guard let member = record.member(name), record.isLaunchedOtherwise(member) else {
+        guard let member = record.member(name), record.hasOutdatedConfig(member) else {
             return try await stop([name])
         }
         let next = record.wantedLaunch(of: member)
@@ -49,7 +49,7 @@ extension StepRun {
     }
 
     func reconfigure(_ name: String, keepsEngine: Bool) async throws(OperatorError) -> Outcome {
-        guard let member = record.member(name), record.isLaunchedOtherwise(member) else {
+        guard let member = record.member(name), record.hasOutdatedConfig(member) else {
             return .unchanged
         }
         // The member does not run with its old configuration, so none is kept for a rollback.

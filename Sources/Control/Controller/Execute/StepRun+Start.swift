@@ -66,7 +66,7 @@ extension StepRun {
 
     /// Prepares everything that a start needs. Returns what it has to wait for; nil if it can
     /// proceed.
-    private func provide(for member: ClusterRecord.Member, _ launch: LaunchRecord)
+    private func provide(for member: ClusterRecord.Member, _ launch: MemberLaunchConfig)
         async throws(OperatorError) -> String?
     {
         if let pending = try await runtime.provide(for: member) { return pending }
@@ -97,7 +97,7 @@ extension StepRun {
         let view = ClusterView(record, seen)
         let pinned = try view.joinsWithRollout ? rolloutBinary() : appliedBinary()
         let spec = view.specForNewMembers
-        let launch = LaunchRecord(
+        let launch = MemberLaunchConfig(
             program: pinned.program,
             sha256: pinned.sha256,
             arguments: MemberFlags(record: record, spec: spec).arguments(member, joining: list),

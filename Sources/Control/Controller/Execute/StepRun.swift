@@ -23,10 +23,10 @@ final class StepRun {
     var storage: any ClusterStorage { executor.storage }
     var memberData: any MemberData { executor.memberData }
     var volumeTrash: any VolumeTrash { executor.volumeTrash }
-    var salvager: any Salvager { executor.salvager }
+    var salvager: any RecoverySnapshotter { executor.salvager }
     var seedBuilder: any SeedBuilder { executor.seedBuilder }
     var members: any Members { executor.members }
-    var programs: any ProgramStore { executor.programs }
+    var programs: any BinaryStore { executor.programs }
     var clocks: Clocks { executor.clocks }
     var memory: RebuildMemory { executor.memory }
 

@@ -29,9 +29,9 @@ package struct MemberHistory {
     /// The number of such restarts since it last served.
     private var failedRestarts = 0
     private var stoppedAt: Duration?
-    private var launch: LaunchRecord?
+    private var launch: MemberLaunchConfig?
     /// The configurations that have failed since it last served.
-    private var failedLaunches: [LaunchRecord] = []
+    private var failedLaunches: [MemberLaunchConfig] = []
 
     /// Far more than the logs and heartbeats of a member that only waits.
     private static let loadingStep: Int64 = 16 << 20
@@ -39,11 +39,11 @@ package struct MemberHistory {
     package init() {}
 
     /// Records the member's configuration. A new one clears the backoff, unless it failed before.
-    package mutating func recordLaunch(_ launch: LaunchRecord?) {
+    package mutating func recordLaunch(_ launch: MemberLaunchConfig?) {
         if let launch, let known = self.launch, !launch.isLike(known),
             !failedLaunches.contains(where: launch.isLike)
         {
-            exits.pardon()
+            exits.resetBackoff()
         }
         self.launch = launch ?? self.launch
     }

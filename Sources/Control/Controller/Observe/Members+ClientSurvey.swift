@@ -3,14 +3,16 @@ import Planning
 
 extension Members {
     /// The last client reports, or new ones if a query is due. Nil if the cluster uses no TLS.
-    func surveyClients(_ seen: Observation, last: ClientSurvey?) async -> ClientSurvey? {
+    func queryClientCertificates(_ seen: Observation, last: ClientCertificateReports?) async
+        -> ClientCertificateReports?
+    {
         guard let advice = seen.certificates?.clients, case .read(let record) = seen.record else {
             return nil
         }
         if let last, (.zero..<advice.surveyInterval).contains(seen.now.wall.since(last.takenAt)) {
             return last
         }
-        var survey = ClientSurvey(takenAt: seen.now.wall, reports: [:])
+        var survey = ClientCertificateReports(takenAt: seen.now.wall, reports: [:])
         var serving: [ClusterRecord.Member] = []
         for (member, observed) in zip(record.members, seen.members) {
             if observed.probe.isServing {
@@ -19,7 +21,10 @@ extension Members {
                 survey.reports[member.name] = .failed("it is not serving")
             }
         }
-        let reports = await surveyClients(at: serving.map(\.clientURL), reconnect: advice.reconnect)
+        let reports = await queryClientCertificates(
+            at: serving.map(\.clientURL),
+            reconnect: advice.reconnect
+        )
         for (member, report) in zip(serving, reports) { survey.reports[member.name] = report }
         return survey
     }

@@ -16,7 +16,7 @@ extension Members {
         for (id, url, probe) in await unmanaged {
             (seen.unmanagedURLs[id], seen.unmanagedProbes[id]) = (url, probe)
         }
-        var responses: [String: MemberLook] = [:]
+        var responses: [String: MemberProbeResult] = [:]
         for (index, response) in zip(running, results) {
             if record.isStandIn(response.probe, for: record.members[index]) {
                 let message = "its DNS name leads to another member"
@@ -50,7 +50,7 @@ extension Members {
         let endpoints = record.startedUnmanagedVoters.flatMap { voter in
             voter.clientURLs.map { (id: voter.id, url: $0) }
         }
-        let probes = await greet(endpoints.map(\.url))
+        let probes = await probeUnmanaged(endpoints.map(\.url))
         return zip(endpoints, probes).compactMap { endpoint, probe in
             guard probe.memberID == endpoint.id, probe.clusterID == record.clusterID else {
                 return nil

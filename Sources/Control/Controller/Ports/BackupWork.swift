@@ -30,9 +30,9 @@ package protocol BackupReader: Sendable {
     func fetchProgress() async -> String?
 
     /// Why no job can run now, and the other results may be stale or empty.
-    func absence() async -> Absence?
+    func absence() async -> UnavailableReason?
 }
 
 extension BackupReader {
-    package func absence() async -> Absence? { nil }
+    package func absence() async -> UnavailableReason? { nil }
 }

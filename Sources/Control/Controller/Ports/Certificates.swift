@@ -8,7 +8,8 @@ package protocol Certificates: Sendable {
     ///
     /// - Parameter clients: The last client reports, without which a rotation keeps the old CA.
     /// - Returns: Nil if the cluster uses no TLS.
-    func reconcile(_ record: ClusterRecord, clients: ClientSurvey?, at now: Timestamp) async
+    func reconcile(_ record: ClusterRecord, clients: ClientCertificateReports?, at now: Timestamp)
+        async
         -> CertificateObservation?
 
     /// Delivers one member's files just before it starts with TLS, so that it never runs with

@@ -6,17 +6,17 @@ package import Planning
 /// member list shows whether it was.
 package protocol Members: Sendable {
     /// Probes members concurrently. The results are in the order of the URLs.
-    func look(at urls: [String]) async -> [MemberLook]
+    func look(at urls: [String]) async -> [MemberProbeResult]
 
     /// Probes unmanaged members, without sending credentials.
-    func greet(_ urls: [String]) async -> [Probe]
+    func probeUnmanaged(_ urls: [String]) async -> [Probe]
 
     /// Asks members concurrently for their clients' certificates. The results are in the order of
     /// the URLs.
-    func surveyClients(
+    func queryClientCertificates(
         at urls: [String],
-        reconnect: ClientSurvey.Reconnect
-    ) async -> [ClientSurvey.Report]
+        reconnect: ClientCertificateReports.Reconnect
+    ) async -> [ClientCertificateReports.Report]
 
     /// Whether the first of these members that can decide it refuses a read without credentials.
     /// Nil if none can.
@@ -98,7 +98,7 @@ extension Members {
 }
 
 /// What a member reported about itself and its cluster.
-package struct MemberLook: Hashable, Sendable {
+package struct MemberProbeResult: Hashable, Sendable {
     package var probe: Probe
     /// The member list, if a quorum confirmed it.
     package var list: MemberList?

@@ -1,6 +1,6 @@
 package import Planning
 
-/// Makes the safety backups of restores from the trash (`DeferredSalvage`). Each method can be
+/// Makes the safety backups of restores from the trash (`DeferredSafetyBackup`). Each method can be
 /// repeated after a crash, and none deletes anything from the trash.
 package protocol ReplacedData: Sendable {
     /// Nil if every safety backup was made or skipped.

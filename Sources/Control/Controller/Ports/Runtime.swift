@@ -82,7 +82,7 @@ package protocol Runtime: Sendable {
 
     /// Starts a member, unless its data is in use.
     ///
-    /// - Parameter binary: As `ProgramStore` returned it.
+    /// - Parameter binary: As `BinaryStore` returned it.
     /// - Returns: A description of what was started, for the journal.
     func start(
         _ member: ClusterRecord.Member,

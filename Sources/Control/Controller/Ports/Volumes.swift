@@ -20,7 +20,7 @@ package protocol VolumeReader: Sendable {
     func expiredTrash(of record: ClusterRecord) async -> [DiskSpace.Trash]
 
     /// Why seeds that are reserved or being built have no Pod or volume, by name.
-    func seedAbsences(of record: ClusterRecord) async -> [String: Absence]
+    func seedAbsences(of record: ClusterRecord) async -> [String: UnavailableReason]
 
     /// What exists of a cluster that has no record.
     func leftovers() async -> Leftovers
@@ -47,7 +47,7 @@ package struct VolumeObservation: Hashable, Sendable, Codable {
     package var received: Int64?
     /// The bytes that the member's process has read, written or paged in.
     package var processedBytes: Int64?
-    package var claim: ClaimFacts?
+    package var claim: PVCObservation?
 
     package init(state: DirectoryState) {
         self.state = state
@@ -66,7 +66,8 @@ package struct Leftovers: Hashable, Sendable {
 /// Every port for the members' data, for a type that implements them all. No method moves, writes
 /// or deletes data that a process uses (safety rule 12, proven stopped), and each can be repeated
 /// after a crash.
-package typealias Volumes = VolumeReader & ClusterStorage & MemberData & VolumeTrash & Salvager
+package typealias Volumes = VolumeReader & ClusterStorage & MemberData & VolumeTrash
+    & RecoverySnapshotter
     & SeedBuilder & ReplacedData & StandbyData
 
 /// The storage of a cluster as a whole.
@@ -82,7 +83,7 @@ package protocol ClusterStorage: Sendable {
     var upkeepNotes: [Note] { get }
 
     /// See `Observation.successorRefusal`. It is as of the last `maintain`.
-    var successorRefusal: Absence? { get }
+    var successorRefusal: UnavailableReason? { get }
 
     /// The uids of deleted clusters that had this one's name; nil if there are none. Throws if
     /// there is data of one that is not known to be deleted (safety rule 11).
@@ -158,7 +159,7 @@ package protocol VolumeTrash: Sendable {
 }
 
 /// Takes snapshots of the data that a recovery or restore replaces, or a stop leaves unsaved.
-package protocol Salvager: Sendable {
+package protocol RecoverySnapshotter: Sendable {
     /// Throws unless there is free space for a recovery from this member (safety rule 9).
     func checkSpaceToSalvage(_ member: String) async throws(OperatorError)
 
@@ -166,7 +167,8 @@ package protocol Salvager: Sendable {
     /// and `.process` if the attempt failed for a reason that may lie in the data.
     ///
     /// - Parameter etcd: The member's binary; nil for an embedded member.
-    func salvage(_ member: String, etcd: String?) async throws(OperatorError) -> Recovery.Salvaged
+    func salvage(_ member: String, etcd: String?) async throws(OperatorError)
+        -> Recovery.SourceSnapshot
 
     /// Hands a stopped member's changes after a revision to the backup jobs.
     func exportChanges(
@@ -196,7 +198,7 @@ package protocol SeedBuilder: Sendable {
     /// - Parameter record: The old cluster's. No copy may name the new one before it has data.
     func seed(
         _ members: [ClusterRecord.Member],
-        from snapshot: Recovery.Salvaged,
+        from snapshot: Recovery.SourceSnapshot,
         _ users: SeedUsers?,
         token: String,
         in record: ClusterRecord
@@ -213,5 +215,5 @@ package protocol SeedBuilder: Sendable {
 extension ClusterStorage {
     package var upkeepNotes: [Note] { [] }
 
-    package var successorRefusal: Absence? { nil }
+    package var successorRefusal: UnavailableReason? { nil }
 }

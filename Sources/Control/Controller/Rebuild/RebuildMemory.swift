@@ -83,7 +83,7 @@ extension Executor {
     private func observeOtherSeeds(of record: ClusterRecord, _ seen: inout Observation) {
         if let failed = memory.failedSeeds.withLock({ $0 }), failed.names == record.seedNames {
             let message = "cannot build \(failed.names.count) members at once: \(failed.failure)"
-            seen.otherSeedsAbsence = Absence(message, isTransient: false)
+            seen.otherSeedsAbsence = UnavailableReason(message, isTransient: false)
         }
         let (isAwaited, now) = (seen.otherSeedsAbsence != nil, seen.now.monotonic)
         seen.otherSeedsAwaitedSince = memory.otherSeedsAwaitedSince.withLock { since in

@@ -35,7 +35,7 @@ extension StepRun {
                 next.restores = (next.restores ?? []).filter { $0.id != prepared.id } + [entry]
             }
         }
-        recovery.deferred = DeferredSalvage(for: prepared, seen)
+        recovery.deferred = DeferredSafetyBackup(for: prepared, seen)
         let voters = ClusterView(record, seen).presumedVoters.map(\.name)
         try await changeMembers { record in
             record.restores = (record.restores ?? []) + [entry]
@@ -81,7 +81,7 @@ extension StepRun {
         }
         try await changeMembers { record in
             record.chooseSurvivor(name, walEnd: end, nonce: executor.newUID())
-            record.deferSalvageIfPossible(seen)
+            record.deferSafetyBackupIfPossible(seen)
             record.takeIdentity(of: seen.seedBuild)
         }
         let isSuspect = record.member(name)?.departure?.isSuspect == true
@@ -131,14 +131,14 @@ extension StepRun {
         if let launch = member.launch, !launch.isEmbedded {
             etcd = try await binary(for: name, launch).reference
         }
-        let snapshot: Recovery.Salvaged
+        let snapshot: Recovery.SourceSnapshot
         do throws(OperatorError) {
             snapshot = try await salvager.salvage(name, etcd: etcd)
         } catch {
             // A tool that was killed because the operator is exiting says nothing about the data.
             if error.code == .process, !Task.isCancelled {
                 let failure = Recovery.Failure(message: error.what, isDamage: false)
-                try await changeMembers { $0.countFailedSalvage(failure) }
+                try await changeMembers { $0.countFailedSnapshot(failure) }
             }
             guard error.code == .damaged else { throw error }
             try await memberData.markDamaged(
@@ -149,7 +149,7 @@ extension StepRun {
         }
         let reported = await executor.highestReportedRevision(of: record)
         try await changeMembers {
-            $0.finishSalvage(snapshot, reportedRevision: reported, at: clocks.wallNow())
+            $0.finishSurvivorSnapshot(snapshot, reportedRevision: reported, at: clocks.wallNow())
         }
         // Lost writes are reported (safety rule 7).
         let loss =

@@ -31,7 +31,7 @@ extension StepRun {
             try await build(seeds, from: snapshot, users, token: token)
             let revision = snapshot.revision + snapshot.bump
             var build = SeedBuild(seed: name, restore: restore, at: clocks.monotonicNow())
-            let recipe = SeedRecipe(seeds, token: token, in: record)
+            let recipe = SeedBuildInputs(seeds, token: token, in: record)
             build.contents = SeedBuild.Contents(recipe, like: model, revision: revision)
             memory.seed.withLock { [build] in $0 = (build, accounts, users) }
             return .changed(from: restore.source, to: "\(seeds.names), at revision \(revision)")
@@ -92,7 +92,7 @@ extension StepRun {
 
     func makeRoom(of names: [String]) async throws(OperatorError) {
         try await salvager.evacuate(names, in: record)
-        let room = Recovery.Room(members: names, at: clocks.wallNow())
+        let room = Recovery.FreedCapacity(members: names, at: clocks.wallNow())
         try await changeMembers { $0.recovery?.room = room }
     }
 
@@ -188,7 +188,7 @@ extension StepRun {
 
     private func build(
         _ seeds: [ClusterRecord.Member],
-        from snapshot: Recovery.Salvaged,
+        from snapshot: Recovery.SourceSnapshot,
         _ users: SeedUsers?,
         token: String
     ) async throws(OperatorError) {

@@ -165,7 +165,7 @@ extension ClusterView {
     }
 
     private func dismiss(_ member: MemberView, because reason: String) -> Proposal {
-        let departure = Departure(.scaledDown, reason, at: seen.now.wall)
+        let departure = MemberRemoval(.scaledDown, reason, at: seen.now.wall)
         return .act(.markForRemoval(member: member.name, departure), because: reason, .rollingOut)
     }
 

@@ -14,7 +14,7 @@ extension ClusterView {
         // saved.
         let isSaving =
             seen.runningStep?.savesReplacedData == true || steps.contains { $0.savesReplacedData }
-        let backup: BackupOrder? = isSaving ? nil : dueBackup
+        let backup: BackupJobRequest? = isSaving ? nil : dueBackup
         return [
             backup.map(BackgroundJob.take) ?? (isStoreCheckDue ? .checkStore : nil),
             isDeltaLogDue ? .writeDeltaLog : nil,
@@ -24,7 +24,7 @@ extension ClusterView {
         ].compactMap(\.self)
     }
 
-    package var dueBackup: BackupOrder? {
+    package var dueBackup: BackupJobRequest? {
         guard let backups = seen.backups, backups.underWay == nil, permits(.backups),
             voters.hasQuorum
         else {
@@ -39,10 +39,10 @@ extension ClusterView {
             return nil
         }
         if let request = seen.backupRequests.first(where: { backups.requested[$0] == nil }) {
-            return BackupOrder("requested by \(EtcdBackup.kind) \(request)", for: request)
+            return BackupJobRequest("requested by \(EtcdBackup.kind) \(request)", for: request)
         }
         if let edit = editAwaitingBackup {
-            return BackupOrder("\(edit) changed, which requires a backup before the rollout")
+            return BackupJobRequest("\(edit) changed, which requires a backup before the rollout")
         }
         let isContinuous = spec.backup.continuous.isEnabled
         guard let last = backups.last, last.incarnation == record.incarnation else {
@@ -51,28 +51,32 @@ extension ClusterView {
             // After a recovery or restore, earlier backups no longer describe the cluster.
             let isRebuilt = backups.last.map { $0.incarnation < record.incarnation } ?? false
             return isRebuilt || takesBackups(backups)
-                ? BackupOrder("the \(isRebuilt ? "new timeline" : "cluster") has no backup yet")
+                ? BackupJobRequest(
+                    "the \(isRebuilt ? "new timeline" : "cluster") has no backup yet"
+                )
                 : nil
         }
         guard takesBackups(backups) else { return nil }
-        if backups.missingKey != nil { return BackupOrder("the latest backup's key was removed") }
+        if backups.missingKey != nil {
+            return BackupJobRequest("the latest backup's key was removed")
+        }
         if let drill = backups.drill, drill.hasFoundDamage, last.time < drill.time {
-            return BackupOrder("the restore drill found a damaged backup")
+            return BackupJobRequest("the restore drill found a damaged backup")
         }
         if isContinuous, let need = backups.logNeeds {
-            return BackupOrder("the delta log needs a new full backup: \(need)")
+            return BackupJobRequest("the delta log needs a new full backup: \(need)")
         }
         // Without a schedule, the delta log and the time to restore it would grow forever.
         if spec.backup.schedule == nil, isContinuous, now.since(last.time) >= .seconds(86_400) {
-            return BackupOrder("the delta log spans 24 hours since the last full backup")
+            return BackupJobRequest("the delta log spans 24 hours since the last full backup")
         }
         // A clock that once ran far ahead must not silence the schedule until that date.
         if last.time.since(now) > .seconds(300) {
             if let sinceAttempt, sinceAttempt < .seconds(60) { return nil }
-            return BackupOrder("the latest backup is dated in the future")
+            return BackupJobRequest("the latest backup is dated in the future")
         }
         guard let next = backups.next, next <= now else { return nil }
-        var order = BackupOrder("scheduled for \(next)")
+        var order = BackupJobRequest("scheduled for \(next)")
         order.isScheduled = true
         return order
     }
@@ -91,7 +95,7 @@ extension ClusterView {
         guard let backups = seen.backups, spec.backup.continuous.isEnabled, !backups.isFollowed,
             permits(.backups)
         else { return false }
-        let hasOrigin = record.origin?.isRebuild == true && backups.claimed == record.lineage
+        let hasOrigin = record.origin?.isRebuild == true && backups.claimed == record.timelineName
         guard hasOrigin || backups.last?.incarnation == record.incarnation else { return false }
         // Once a diverged cluster reached the log's revision, two histories would look like one.
         if let log = backups.log, log.incarnation == record.incarnation, log.isAstray == true {
@@ -115,14 +119,15 @@ extension ClusterView {
         let age = seen.now.wall.since(last)
         if mayHaveSuccessor(backups, age: age) { return true }
         // The check tells the stores that a new timeline has replaced the data that they have.
-        if let origin = record.origin, origin.cause != .empty, backups.claimed != record.lineage,
+        if let origin = record.origin, origin.cause != .empty,
+            backups.claimed != record.timelineName,
             backups.last?.incarnation != record.incarnation
         {
             return predatesTimeline(last) || age >= .seconds(15)
         }
         // The check also stores the ledger of users, for a site that takes over from this one.
         if let stored = backups.ledgerVersion, stored != record.ledgerVersion ?? 0,
-            backups.claimed == record.lineage, age >= .seconds(backups.failure == nil ? 5 : 60)
+            backups.claimed == record.timelineName, age >= .seconds(backups.failure == nil ? 5 : 60)
         {
             return true
         }

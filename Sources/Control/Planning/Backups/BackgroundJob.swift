@@ -3,7 +3,7 @@ package import ClusterAPI
 /// Backup work that runs in the background.
 package indirect enum BackgroundJob: Hashable, Sendable, Codable {
     /// Take a full backup.
-    case take(BackupOrder)
+    case take(BackupJobRequest)
     case checkStore
     /// Write the delta log until stopped.
     case writeDeltaLog
@@ -12,11 +12,11 @@ package indirect enum BackgroundJob: Hashable, Sendable, Codable {
     /// Restore the latest backup into a scratch member.
     case drill
     /// Restore one user's keys to an earlier state.
-    case rewind(RewindOrder)
+    case rewind(RewindJobRequest)
     /// Fetch what a standby lacks from its source's store.
-    case follow(StandbyOrder)
+    case follow(StandbyFetchRequest)
     /// Store the final writes and the heartbeat of a planned stop, or withdraw the stop.
-    case announce(StopOrder)
+    case announce(StopJobRequest)
 
     /// A cluster runs one job of each kind at a time.
     package enum Kind: Hashable, Sendable {

@@ -110,7 +110,7 @@ package struct BackupObservation: Hashable, Sendable, Codable {
 }
 
 /// A request to take a full backup now.
-package struct BackupOrder: Hashable, Sendable, Codable {
+package struct BackupJobRequest: Hashable, Sendable, Codable {
     /// For display.
     package var reason: String
     /// The name of the requesting `EtcdBackup`; nil if the schedule or the operator requested it.

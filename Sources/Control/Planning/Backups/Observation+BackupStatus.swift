@@ -43,7 +43,7 @@ extension Observation {
         guard let backups else { return nil }
         var status = BackupStatus(store: backups.store)
         if case .read(let record) = record, record.phase == .bootstrapped {
-            status.timeline = record.lineage
+            status.timeline = record.timelineName
         }
         status.count = backups.count
         status.last = backups.last?.name
@@ -96,7 +96,7 @@ extension Observation {
         }
         if let problem = backups.unusable { return (.false, .storeFailing, problem) }
         if case .read(let record) = record, last.incarnation != record.incarnation {
-            let what = "timeline \(record.lineage) has no backup yet"
+            let what = "timeline \(record.timelineName) has no backup yet"
             if backups.failure == nil { return (.unknown, .noBackup, what) }
             return (.false, .backupFailing, what + trouble)
         }

@@ -6,7 +6,7 @@ package struct ClientAdvice: Hashable, Sendable {
     package var warnings: [String] = []
     /// The earliest deadline in the warnings for clients that the operator will not wait for.
     package var restartBy: Timestamp?
-    package var reconnect = ClientSurvey.Reconnect()
+    package var reconnect = ClientCertificateReports.Reconnect()
     package var surveyInterval = Duration.seconds(60)
 
     package init() {}

@@ -7,7 +7,8 @@ package struct ClientImpact: Sendable {
     let spec: ClusterSpec.TLS
     let now: Timestamp
     /// The certificates in use that will stop working.
-    private(set) var outdated: [(use: ClientSurvey.Use, reason: OutdatedClient.Reason)] = []
+    private(set) var outdated:
+        [(use: ClientCertificateReports.Use, reason: OutdatedClient.Reason)] = []
     /// A member cannot report its clients, so they only get a deadline.
     private(set) var hasUnseenClients = false
     /// Why the members' reports may be missing a client for now.
@@ -22,7 +23,7 @@ package struct ClientImpact: Sendable {
 
     package init(
         _ changes: CertificateChanges,
-        _ survey: ClientSurvey?,
+        _ survey: ClientCertificateReports?,
         members: [String],
         spec: ClusterSpec.TLS,
         now: Timestamp
@@ -51,7 +52,7 @@ package struct ClientImpact: Sendable {
         }
     }
 
-    private func reason(for use: ClientSurvey.Use) -> OutdatedClient.Reason? {
+    private func reason(for use: ClientCertificateReports.Use) -> OutdatedClient.Reason? {
         guard !changes.ownNames.contains(use.name),
             !changes.ownSerialNumbers.contains(use.serialNumber)
         else { return nil }
@@ -75,8 +76,8 @@ package struct ClientImpact: Sendable {
     }
 
     /// The clients to ask to reconnect, excluding any that might fail to connect again.
-    var reconnect: ClientSurvey.Reconnect {
-        var reconnect = ClientSurvey.Reconnect()
+    var reconnect: ClientCertificateReports.Reconnect {
+        var reconnect = ClientCertificateReports.Reconnect()
         if let rotation = changes.rotation, rotation.concernsClients, !rotation.isCrossSigned {
             return reconnect
         }

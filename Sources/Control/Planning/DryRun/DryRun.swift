@@ -5,7 +5,7 @@ package import ClusterAPI
 package struct DryRun {
     package var seen: Observation
     /// Returns the error with which a member of this configuration fails to start, or nil.
-    package var flaw: (LaunchRecord) -> String? = { _ in nil }
+    package var flaw: (MemberLaunchConfig) -> String? = { _ in nil }
     /// The highest number of voters that were down at the same time.
     package private(set) var mostAway = 0
     /// At some point the healthy voters were not a quorum.
@@ -13,10 +13,10 @@ package struct DryRun {
     /// A step that cannot be simulated; the dry run ends with it.
     package private(set) var surprise: Step?
     /// What members run, apart from a rollout in progress.
-    private var program: LaunchRecord
+    private var program: MemberLaunchConfig
 
     /// A step that was simulated.
-    package struct Act: Hashable, Sendable {
+    package struct SimulatedStep: Hashable, Sendable {
         /// The time since the dry run began.
         package let after: Duration
         package let step: Step
@@ -29,7 +29,7 @@ package struct DryRun {
         if case .read(let record) = seen.record { members = record.members }
         program =
             members.lazy.compactMap { $0.lastGood ?? $0.launch }.first
-            ?? LaunchRecord(program: "old", sha256: "old", arguments: [])
+            ?? MemberLaunchConfig(program: "old", sha256: "old", arguments: [])
     }
 
     /// Starts from a bootstrapped cluster whose members are all healthy.
@@ -90,16 +90,16 @@ package struct DryRun {
     }
 
     /// Runs until the rules are idle for a minute, and returns the steps taken.
-    package mutating func run() -> [Act] {
+    package mutating func run() -> [SimulatedStep] {
         let beginning = seen.now.monotonic
-        var done: [Act] = []
+        var done: [SimulatedStep] = []
         var idle = Duration.zero
         while idle < .seconds(60), done.count < 500, surprise == nil {
             let before = seen.now.monotonic
             let plan = turn()
             idle = plan.steps.isEmpty ? idle + (seen.now.monotonic - before) : .zero
             done += plan.steps.map { step in
-                Act(after: before - beginning, step: step, reason: plan.reason(for: step))
+                SimulatedStep(after: before - beginning, step: step, reason: plan.reason(for: step))
             }
         }
         return done
@@ -241,7 +241,7 @@ package struct DryRun {
             let flags = MemberFlags(record: record, spec: spec)
             record.update(name) { member in
                 if !member.isVoter, !member.launched || member.launch == nil {
-                    member.launch = LaunchRecord(
+                    member.launch = MemberLaunchConfig(
                         program: rollout?.program ?? program.program,
                         sha256: rollout?.sha256 ?? program.sha256,
                         arguments: flags.arguments(member, joining: list),

@@ -7,7 +7,7 @@ package struct Forecast: Hashable, Sendable {
     /// Why the edit would be rejected; empty if it is valid.
     package let problems: [SpecProblem]
     /// The steps that the operator would take, in order, if all members are healthy.
-    package let acts: [DryRun.Act]
+    package let acts: [DryRun.SimulatedStep]
     /// Why the change would be delayed or cannot be predicted; nil otherwise.
     package let reservation: String?
     /// The client URLs afterwards; nil if they stay the same.

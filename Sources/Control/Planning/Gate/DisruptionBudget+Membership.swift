@@ -47,7 +47,7 @@ extension DisruptionBudget {
     }
 
     /// Marking stops nothing by itself, but it commits the operator to the removal.
-    func refusal(toMark member: MemberView, _ departure: Departure) -> Verdict? {
+    func refusal(toMark member: MemberView, _ departure: MemberRemoval) -> Verdict? {
         // `respondToReplacement` reports the refusal.
         if departure.isRequested == true { return require(requestBlocker(member) == nil) }
         let blocker: (reason: Reason, text: String)?
@@ -116,7 +116,7 @@ extension DisruptionBudget {
 
     private func replacementBlocker(
         _ member: MemberView,
-        _ cause: Departure.Cause
+        _ cause: MemberRemoval.Cause
     ) -> (reason: Reason, text: String)? {
         let voters = cluster.voters
         if let unknown = cluster.memberWithUnreadableData {

@@ -78,7 +78,7 @@ extension ClusterView {
         }
     }
 
-    func remedy(for absence: Absence, of member: MemberView) -> Remedy {
+    func remedy(for absence: UnavailableReason, of member: MemberView) -> Remedy {
         if absence.awaits == .node {
             let isMoved = !spec.pod.isPlaced(like: record.applied.spec.pod)
             return absence.isTiedToVolume == true && isMoved

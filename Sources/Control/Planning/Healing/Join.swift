@@ -67,7 +67,7 @@ extension ClusterView {
             elapsed(since: since) >= spec.healing.learnerTimeout
         {
             let why = "learner \(name) has made no progress for \(seconds(since: since))"
-            let departure = Departure(.fellBehind, why, at: seen.now.wall)
+            let departure = MemberRemoval(.fellBehind, why, at: seen.now.wall)
             return haltForFailedLearner(timedOut: true)
                 + [.act(.markForRemoval(member: name, departure), because: why)]
         }

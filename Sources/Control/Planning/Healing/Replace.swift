@@ -19,7 +19,7 @@ extension ClusterView {
         guard let id = requestedID, let member = staying.first(where: { $0.id == id })
         else { return [] }
         let why = "a user asked to replace \(member.name)"
-        var departure = Departure(
+        var departure = MemberRemoval(
             findings.losses[member.name]?.cause ?? .removed,
             why,
             at: seen.now.wall
@@ -67,16 +67,16 @@ extension ClusterView {
         return gate.requestBlocker(member) ?? blocker
     }
 
-    private func failure(of member: MemberView, _ findings: Findings) -> Departure? {
+    private func failure(of member: MemberView, _ findings: Findings) -> MemberRemoval? {
         let (name, now) = (member.name, seen.now.wall)
-        if let loss = findings.losses[name] { return Departure(loss.cause, loss.why, at: now) }
+        if let loss = findings.losses[name] { return MemberRemoval(loss.cause, loss.why, at: now) }
         if findings.removed.contains(name) {
             let why = "\(name) was removed from the member list outside the operator"
-            return Departure(.removed, why, at: now, unlistedAt: now)
+            return MemberRemoval(.removed, why, at: now, unlistedAt: now)
         }
         if findings.losses.isEmpty, hasLostItsFilesAlone(member) {
             let why = "\(name) is running, but its data files were deleted"
-            return Departure(.dataLost, why, at: now)
+            return MemberRemoval(.dataLost, why, at: now)
         }
         if member.absence?.cause == .outOfMemory { return nil }
         // A planned member is left alone: its replacement would be no easier to place.
@@ -84,16 +84,16 @@ extension ClusterView {
             let duration = seconds(since: member.observed.unservedSince)
             let why =
                 "\(name) has been unreachable for \(duration): \(member.absence?.message ?? "")"
-            return Departure(.unhealthy, why, at: now)
+            return MemberRemoval(.unhealthy, why, at: now)
         }
-        if let why = diskFailure(of: member) { return Departure(.unhealthy, why, at: now) }
+        if let why = diskFailure(of: member) { return MemberRemoval(.unhealthy, why, at: now) }
         guard member.lifecycle == .voter, member.health == .unresponsive,
             findings.blocked[name] == nil, member.observed.hasFailedRestart || member.isStuck,
             let since = member.observed.unservedSince,
             elapsed(since: since) >= spec.healing.replaceAfter
         else { return nil }
         let why = "\(name) has been unhealthy for \(seconds(since: since)) despite a restart"
-        return Departure(.unhealthy, why, at: now)
+        return MemberRemoval(.unhealthy, why, at: now)
     }
 
     /// How long a member may be out of reach before it is replaced.

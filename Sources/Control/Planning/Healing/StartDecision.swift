@@ -26,7 +26,7 @@ enum StartDecision: Hashable {
     /// become reachable.
     case notYet
     /// Its data is gone for good, and it must be replaced.
-    case lost(Departure.Cause, message: String)
+    case lost(MemberRemoval.Cause, message: String)
     case refuse(Reason, message: String)
 
     init(_ member: MemberView, in record: ClusterRecord) {

@@ -49,7 +49,7 @@ extension ClusterView {
     /// one that a user removed, as `--force-new-cluster` does, or whose data was found wrong.
     private func redundantTrash(in candidates: [DiskSpace.Trash]) -> [DiskSpace.Trash] {
         guard record.incarnation == 1, isHealthyAndConsistent else { return [] }
-        let harmless: [Departure.Cause] = [.scaledDown, .unhealthy, .fellBehind, .dataLost]
+        let harmless: [MemberRemoval.Cause] = [.scaledDown, .unhealthy, .fellBehind, .dataLost]
         return candidates.filter { trash in
             if trash.isWorkVolume { return true }
             return record.departed.contains {

@@ -40,10 +40,10 @@ package struct PlannedStop: Hashable, Sendable, Codable {
     package var readsMembers: Bool { stage == .flushing || stage == .stopping }
 
     /// The state that has yet to be written to the stores.
-    package var order: StopOrder? {
+    package var order: StopJobRequest? {
         switch stage {
-        case .saving: StopOrder(isDeletion ? .deleted : .stopped, began: began, lastWrites)
-        case .withdrawing: StopOrder(.starting, began: began, nil)
+        case .saving: StopJobRequest(isDeletion ? .deleted : .stopped, began: began, lastWrites)
+        case .withdrawing: StopJobRequest(.starting, began: began, nil)
         case .flushing, .stopping, .ended: nil
         }
     }
@@ -66,7 +66,7 @@ package struct PlannedStop: Hashable, Sendable, Codable {
 }
 
 /// A request for a job to record a stop, or the start after one, in the backup stores.
-package struct StopOrder: Hashable, Sendable, Codable {
+package struct StopJobRequest: Hashable, Sendable, Codable {
     package enum State: String, Hashable, Sendable, Codable {
         case stopped, deleted, starting
     }
@@ -83,13 +83,13 @@ package struct StopOrder: Hashable, Sendable, Codable {
 }
 
 package struct StopResult: Hashable, Sendable, Codable {
-    package var order: StopOrder
+    package var order: StopJobRequest
     /// Nil if the request succeeded in every store.
     package var problem: String?
     /// Another attempt would change nothing.
     package var isFinal: Bool
 
-    package init(_ order: StopOrder, problem: String?, isFinal: Bool) {
+    package init(_ order: StopJobRequest, problem: String?, isFinal: Bool) {
         (self.order, self.problem, self.isFinal) = (order, problem, isFinal)
     }
 }

@@ -176,7 +176,7 @@ extension ClusterView {
         guard stop.stage == .flushing, voters.hasQuorum else { return jobs }
         jobs.removeAll { $0 == .checkStore }
         if lacksFullBackup(backups), backups.underWay == nil, mayAttemptBackup(stop, backups) {
-            jobs.append(.take(BackupOrder("the cluster is stopping")))
+            jobs.append(.take(BackupJobRequest("the cluster is stopping")))
         }
         return isFlushDue(stop, backups) ? jobs + [.writeDeltaLog] : jobs
     }

@@ -60,7 +60,7 @@ extension ClusterView {
             } else {
                 "spec.replicas is \(spec.replicas)"
             }
-        let departure = Departure(.scaledDown, why, at: seen.now.wall)
+        let departure = MemberRemoval(.scaledDown, why, at: seen.now.wall)
         let step = Step.markForRemoval(member: member.name, departure)
         // An old member leaves only after its replacement was seen to hold the same data.
         if isOutdated(member) {

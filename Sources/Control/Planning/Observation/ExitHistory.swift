@@ -39,7 +39,7 @@ package struct ExitHistory: Hashable, Sendable {
     }
 
     /// Resets the backoff, because the member's configuration has changed.
-    package mutating func pardon() { streak = min(streak, 1) }
+    package mutating func resetBackoff() { streak = min(streak, 1) }
 
     /// The backoff between the last exit and the next start.
     package var delay: Duration {

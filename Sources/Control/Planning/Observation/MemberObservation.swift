@@ -59,7 +59,7 @@ package struct MemberObservation: Hashable, Sendable {
     /// How another container keeps its Pod from being ready.
     package var podFault: String?
     /// Nil where members have no PVCs.
-    package var claim: ClaimFacts?
+    package var claim: PVCObservation?
     /// False if its host name has not resolved to its current address yet.
     package var isNameResolved = true
     /// The number of WAL syncs in the last five minutes that took over a second.
@@ -92,7 +92,7 @@ package struct MemberObservation: Hashable, Sendable {
 }
 
 /// A member's PVC.
-package struct ClaimFacts: Hashable, Sendable, Codable {
+package struct PVCObservation: Hashable, Sendable, Codable {
     package let name: String
     /// The PVC's actual and requested storage classes.
     package let classes: [String]
@@ -125,14 +125,14 @@ package enum DirectoryState: Hashable, Sendable, Codable {
     case unknown(String)
     /// It is on another machine or volume that the operator cannot reach. That is not a loss, but
     /// while a quorum serves, the member is replaced after `spec.healing.replaceAfter`.
-    case unreachable(Absence)
+    case unreachable(UnavailableReason)
 
     /// It holds no data: it is empty or gone.
     var isBlank: Bool { self == .empty || self == .gone }
 }
 
 /// Why a member's data, or a Pod that the operator needs, is unavailable.
-package struct Absence: Hashable, Sendable, Codable {
+package struct UnavailableReason: Hashable, Sendable, Codable {
     /// The causes that change what the planner does.
     package enum Cause: String, Hashable, Sendable, Codable {
         /// Its Pod is refused, fits no node, or fails to start. Another template may help.

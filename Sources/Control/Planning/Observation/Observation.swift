@@ -61,7 +61,7 @@ package struct Observation: Hashable, Sendable {
     /// Nil if the spec has no backup store.
     @Shared package var backups: BackupObservation?
     /// Why no backup job can run now. Meanwhile `backups` is stale or empty, and proves nothing.
-    package var backupsAbsence: Absence?
+    package var backupsAbsence: UnavailableReason?
     /// How long this operator has seen the record's `plannedStop` unchanged.
     package var stopStageAge = Duration.zero
     /// The names of the `EtcdBackup` resources declared for this cluster.
@@ -76,9 +76,9 @@ package struct Observation: Hashable, Sendable {
     @Shared package var prepared: PreparedRestore?
     /// Why the first member of a restored cluster has no Pod or volume yet; nil if it has them, or
     /// needs none.
-    package var seedAbsence: Absence?
+    package var seedAbsence: UnavailableReason?
     /// Why one of the other seeds cannot be built; nil if all can, or the first cannot either.
-    package var otherSeedsAbsence: Absence?
+    package var otherSeedsAbsence: UnavailableReason?
     /// Since when only those other seeds have been awaited, on the monotonic clock.
     package var otherSeedsAwaitedSince: Duration?
     @Shared package var seedBuild: SeedBuild?
@@ -98,7 +98,7 @@ package struct Observation: Hashable, Sendable {
     /// Problems with the supporting resources that the spec asks for, such as a Service.
     package var upkeepNotes: [Note] = []
     /// Why the API server would refuse the Pod that the rollout gives a member next.
-    package var successorRefusal: Absence?
+    package var successorRefusal: UnavailableReason?
     /// Nil unless a StatefulSet is being adopted.
     package var adoption: AdoptionObservation?
     /// The step that is running in the background, across reconciles.

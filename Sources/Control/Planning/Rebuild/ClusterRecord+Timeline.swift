@@ -13,9 +13,9 @@ extension ClusterRecord {
     /// Nil for an adopted cluster, and for a timeline that an earlier release began.
     package var origin: TimelineOrigin? { origins?.last { $0.timeline == timeline } }
 
-    package var nextIncarnation: Int { max(incarnation, skippedIncarnations?.max() ?? 0) + 1 }
+    package var nextTimelineNumber: Int { max(incarnation, skippedIncarnations?.max() ?? 0) + 1 }
 
-    package var previousIncarnation: Int {
+    package var previousTimelineNumber: Int {
         (0..<incarnation).last { skippedIncarnations?.contains($0) != true } ?? 0
     }
 
@@ -25,9 +25,10 @@ extension ClusterRecord {
         if isOnKubernetes, !seedNames.isEmpty { return [] }
         let listed = (seen.prepared?.past?.replaces ?? []).filter { $0.uid == uid }
         let all = listed.map(\.incarnation) + [seen.backups?.succession?.lastIncarnation ?? 0]
-        guard let last = all.max(), last >= nextIncarnation, last - incarnation <= Self.maxSkipped
+        guard let last = all.max(), last >= nextTimelineNumber,
+            last - incarnation <= Self.maxSkipped
         else { return [] }
-        return Array(nextIncarnation...last)
+        return Array(nextTimelineNumber...last)
     }
 
     package mutating func beginEmptyTimeline(at now: Timestamp) {
@@ -58,7 +59,7 @@ extension ClusterRecord {
             origin.dataRevision = recovery?.salvaged?.revision ?? 0
             origin.parent = TimelineOrigin.Parent(
                 cluster: "\(cluster)",
-                timeline: TimelineID(uid: uid, incarnation: previousIncarnation),
+                timeline: TimelineID(uid: uid, incarnation: previousTimelineNumber),
                 backup: nil,
                 revision: origin.dataRevision
             )

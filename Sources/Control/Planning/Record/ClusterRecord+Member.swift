@@ -64,18 +64,18 @@ extension ClusterRecord {
         /// Whether the member is known to vote. False for a joining member until it is promoted.
         package var isVoter: Bool
         /// Set when the member is marked for removal, before any step of the removal.
-        package var departure: Departure?
+        package var departure: MemberRemoval?
         /// A process was, or may have been, started for the member. Persisted before the start.
         package var launched: Bool
         /// The member's WAL has been observed. From then on an empty directory means data loss.
         package var hasLog: Bool
         /// The configuration of the last or imminent start. Only a rollout changes it (safety rule
         /// 35).
-        @Shared package var launch: LaunchRecord?
+        @Shared package var launch: MemberLaunchConfig?
         /// The configuration for the next start; nil to keep `launch`.
-        @Shared package var next: LaunchRecord?
+        @Shared package var next: MemberLaunchConfig?
         /// The last working configuration, kept while `launch` is on probation.
-        @Shared package var lastGood: LaunchRecord?
+        @Shared package var lastGood: MemberLaunchConfig?
         /// The entry of `spec.storage.paths` that holds the member's files; nil for the state
         /// directory.
         package let disk: String?
@@ -105,7 +105,7 @@ extension ClusterRecord {
             isVoter: Bool = true,
             launched: Bool = false,
             hasLog: Bool = false,
-            launch: LaunchRecord? = nil,
+            launch: MemberLaunchConfig? = nil,
             disk: String? = nil,
             adopted: Address? = nil,
             peerTLS: Bool = false
@@ -136,7 +136,7 @@ extension ClusterRecord {
 ///
 /// The path of the state directory is supplied at each start instead, so that a moved or copied
 /// state directory runs its own binaries on its own data.
-package struct LaunchRecord: Hashable, Sendable, Codable {
+package struct MemberLaunchConfig: Hashable, Sendable, Codable {
     /// The operator's own copy of the binary, below `<state-dir>/bin`.
     package var program: String
     /// SHA-256 of that copy, lower-case hexadecimal.
@@ -150,7 +150,7 @@ package struct LaunchRecord: Hashable, Sendable, Codable {
     /// The `spec.pod` that it runs with; nil for the default.
     @Shared package var pod: ClusterSpec.Pod?
     /// Nil if it has no certificates.
-    package var tls: LaunchTLS?
+    package var tls: MemberTLSConfig?
 
     package init(
         program: String,
@@ -179,6 +179,6 @@ package struct LaunchRecord: Hashable, Sendable, Codable {
             restartedAt: spec.restartedAt
         )
         pod = spec.pod.isDefault ? nil : spec.pod
-        tls = LaunchTLS(spec.tls, trustHash: trustHash)
+        tls = MemberTLSConfig(spec.tls, trustHash: trustHash)
     }
 }

@@ -132,7 +132,7 @@ extension ClusterRecord.Member {
     }
 
     /// Every configuration that the member may start with.
-    fileprivate var launches: [LaunchRecord] { [launch, next, lastGood].compactMap { $0 } }
+    fileprivate var launches: [MemberLaunchConfig] { [launch, next, lastGood].compactMap { $0 } }
 
     fileprivate var alwaysHasCertificates: Bool {
         adopted == nil && launches.allSatisfy { $0.tls != nil }
@@ -147,6 +147,6 @@ extension ClusterRecord.Member {
     }
 }
 
-extension LaunchRecord {
+extension MemberLaunchConfig {
     package var servesPlaintext: Bool { tls?.allowsPlaintext ?? true }
 }

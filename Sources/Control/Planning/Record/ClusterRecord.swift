@@ -48,7 +48,7 @@ package struct ClusterRecord: Hashable, Sendable {
     package var nextOrdinal: Int
     /// Removed members, newest last. They keep IDs from being reused (safety rule 6), and show how
     /// often members were replaced (safety rule 15).
-    package private(set) var departed: [Departed]
+    package private(set) var departed: [RemovedMember]
     /// The client ports that members have left, newest last; nil if there are none. Some may be in
     /// use again.
     var vacatedPorts: [Int]?
@@ -76,7 +76,7 @@ package struct ClusterRecord: Hashable, Sendable {
     /// How the last timelines began, oldest first. Use `origin` for the current one.
     package var origins: [TimelineOrigin]?
     /// What a standby has learned from its source's backups, for its promotion.
-    @Shared package var inheritance: Inheritance?
+    @Shared package var inheritance: InheritedMetadata?
     /// The users that were declared for this cluster, until the ledger lists them as deleted. Nil
     /// if an earlier release created it, other than by a promotion: it then owns all managed users.
     package var ownUsers: [String]?
@@ -140,7 +140,7 @@ package struct ClusterRecord: Hashable, Sendable {
         departed = []
         clusterID = ""
         members = []
-        latchDefaults()
+        pinDefaults()
         place(in: slots)
         if isOnKubernetes {
             objectDefaults = 2
@@ -155,7 +155,7 @@ package struct ClusterRecord: Hashable, Sendable {
     }
 
     /// Pins this version's defaults, unless the record already has some.
-    package mutating func latchDefaults() {
+    package mutating func pinDefaults() {
         guard defaults == nil else { return }
         let nothing = EtcdCluster(metadata: Metadata(name: name, namespace: namespace))
         defaults = Shared(wrappedValue: nothing)
@@ -187,7 +187,7 @@ extension ClusterRecord {
     package var cluster: ClusterName { ClusterName(namespace: namespace, name: name) }
 
     /// The name of this timeline's directory in a backup store.
-    package var lineage: String { "\(uid)-\(incarnation)" }
+    package var timelineName: String { "\(uid)-\(incarnation)" }
 
     package func member(_ name: String) -> Member? {
         members.first { $0.name == name }
@@ -268,7 +268,7 @@ extension ClusterRecord {
         vacatePort(of: member)
         guard let departure = member.departure else { return }
         departed.append(
-            Departed(
+            RemovedMember(
                 member: name,
                 id: member.id,
                 wasVoter: member.isVoter,

@@ -45,7 +45,7 @@ extension ClusterStatus {
     }
 }
 
-extension LaunchRecord {
+extension MemberLaunchConfig {
     /// The release that the member announces; nil for upstream etcd.
     package var embeddedVersion: EtcdVersion? {
         value(of: "compatibility").map { EtcdVersion(compatibility: $0) }

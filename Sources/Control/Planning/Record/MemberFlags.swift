@@ -10,7 +10,7 @@ package struct MemberFlags {
         self.spec = spec
     }
 
-    /// The arguments that stay the same from one start to the next (see `LaunchRecord`).
+    /// The arguments that stay the same from one start to the next (see `MemberLaunchConfig`).
     ///
     /// - Parameter list: The members of the running cluster that it joins; nil for an initial
     ///   member.
@@ -26,21 +26,22 @@ package struct MemberFlags {
 
     /// The arguments for a member that already has data, and so knows its peers.
     /// `--initial-cluster` is kept from `launch`.
-    func arguments(_ member: ClusterRecord.Member, insteadOf launch: LaunchRecord) -> [String] {
+    func arguments(_ member: ClusterRecord.Member, insteadOf launch: MemberLaunchConfig) -> [String]
+    {
         arguments(member, initialCluster: launch.value(of: "initial-cluster") ?? "")
     }
 
     /// Another member's arguments with this member's name and addresses, for an initial member.
     package func arguments(
         _ member: ClusterRecord.Member,
-        like launch: LaunchRecord
+        like launch: MemberLaunchConfig
     ) -> [String] {
         // The client URLs must have the schemes that the rest of the configuration can serve.
         var alike = spec
         alike.tls.mode = launch.tls == nil ? .disabled : .auto
         alike.tls.client.allowPlaintext = launch.servesPlaintext
         let flags = MemberFlags(record: record, spec: alike)
-        let own = LaunchRecord(program: "", sha256: "", arguments: flags.arguments(member))
+        let own = MemberLaunchConfig(program: "", sha256: "", arguments: flags.arguments(member))
         return launch.arguments.map { argument in
             let name = String(argument.drop { $0 == "-" }.prefix { $0 != "=" })
             guard MemberFlags.identity.contains(name), let value = own.value(of: name) else {
@@ -113,7 +114,7 @@ package struct MemberFlags {
         return urls.joined(separator: ",")
     }
 
-    /// The TLS flags, except those that name files, which `LaunchTLS` has.
+    /// The TLS flags, except those that name files, which `MemberTLSConfig` has.
     private func tlsFlags(of slot: ClusterRecord.Slot) -> [(String, String)] {
         guard spec.tls.isEnabled else { return [] }
         var names = ["peer-client-cert-auth"]

@@ -32,7 +32,7 @@ extension ClusterView {
         return isSurging || hasUpgradedAllVoters || record.rollsOutImage
             || staying.contains { member in
                 guard member.record.launch != nil else { return false }
-                if member.isJoining { return !record.isLaunchedOtherwise(member.record) }
+                if member.isJoining { return !record.hasOutdatedConfig(member.record) }
                 return member.update == .current && member.health == .healthy && !isOutdated(member)
             }
     }

@@ -5,7 +5,7 @@ import ClusterAPI
 /// the downgrade by itself once every member runs the target version.
 extension ClusterView {
     /// Enables the downgrade that the rollout needs, or cancels one that is in the way.
-    func steerDowngrade(_ findings: inout Findings) -> [Proposal] {
+    func reconcileDowngrade(_ findings: inout Findings) -> [Proposal] {
         guard let target = rolloutVersion, voters.hasQuorum else { return [] }
         if let enabled = enabledDowngrade {
             if let why = reasonToCancel(enabled, target: target) {

@@ -45,7 +45,7 @@ extension ClusterView {
             let old = moving.last(where: { !isLeader($0) }) ?? moving.first
         else { return [] }
         let why = "\(new.name) is to replace \(old.name), and needs its node"
-        let departure = Departure(.scaledDown, why, at: seen.now.wall)
+        let departure = MemberRemoval(.scaledDown, why, at: seen.now.wall)
         return [.act(.markForRemoval(member: old.name, departure), because: why, .rollingOut)]
     }
 
@@ -67,7 +67,7 @@ extension MemberView {
     }
 }
 
-extension ClaimFacts {
+extension PVCObservation {
     /// The default storage class is unknown, so a spec without a class matches any.
     fileprivate func lacksClass(of spec: ClusterSpec) -> Bool {
         spec.storage.storageClassName.map { !classes.isEmpty && !classes.contains($0) } ?? false
@@ -100,8 +100,8 @@ extension ClusterSpec.Pod {
     }
 }
 
-extension LaunchRecord {
-    func placed(like other: ClusterSpec.Pod?) -> LaunchRecord {
+extension MemberLaunchConfig {
+    func placed(like other: ClusterSpec.Pod?) -> MemberLaunchConfig {
         var launch = self
         let settings = (pod ?? ClusterSpec.Pod()).placed(like: other)
         launch.pod = settings.isDefault ? nil : settings

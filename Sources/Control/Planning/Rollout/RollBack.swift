@@ -39,7 +39,7 @@ extension ClusterView {
     func awaitsNode(_ member: MemberView) -> Bool {
         member.absence?.awaits == .node && [.pending, .probation].contains(member.update)
             && voters.hasQuorum && record.rollout?.target.spec.pod == spec.pod
-            && !record.isLaunchedOtherwise(member.record)
+            && !record.hasOutdatedConfig(member.record)
             && !hasNotServed(member, for: spec.healing.nodeTimeout)
     }
 
@@ -48,7 +48,7 @@ extension ClusterView {
     /// - Parameter timedOut: The learner's time is up, so one failure is enough.
     func haltForFailedLearner(timedOut: Bool = false) -> [Proposal] {
         guard let rollout = record.rollout, rollout.halted == nil, isSurging else { return [] }
-        for member in members where member.isJoining && !record.isLaunchedOtherwise(member.record) {
+        for member in members where member.isJoining && !record.hasOutdatedConfig(member.record) {
             // It joined for an earlier rollout, and may fail because of its peer URL.
             if record.hasOldPeerScheme(member.record) { continue }
             // A member that only waits for a node or a volume may still get one.

@@ -12,7 +12,7 @@ package struct Rollout: Hashable, Sendable, Codable {
     @Shared package var target: EtcdCluster
     /// The resource that is ultimately wanted.
     @Shared package var goal: EtcdCluster
-    /// The operator's own copy of the binary, as in `LaunchRecord`.
+    /// The operator's own copy of the binary, as in `MemberLaunchConfig`.
     package var program: String
     package var sha256: String
     /// Why the rollout is halted until the spec changes; nil while it proceeds.
@@ -32,7 +32,7 @@ package struct Rollout: Hashable, Sendable, Codable {
     }
 }
 
-extension LaunchRecord {
+extension MemberLaunchConfig {
     /// The value of a flag, by its name without dashes.
     func value(of flag: String) -> String? {
         let prefix = "--\(flag)="
@@ -45,8 +45,8 @@ extension LaunchRecord {
 
     /// Whether both have the same binary and arguments, ignoring `--initial-cluster`, which matters
     /// only at the first start.
-    package func isLike(_ other: LaunchRecord) -> Bool {
-        func rest(_ launch: LaunchRecord) -> [String] {
+    package func isLike(_ other: MemberLaunchConfig) -> Bool {
+        func rest(_ launch: MemberLaunchConfig) -> [String] {
             launch.arguments.filter { !$0.hasPrefix("--initial-cluster=") }
         }
         return program == other.program && sha256 == other.sha256 && pod == other.pod
@@ -91,17 +91,17 @@ extension ClusterRecord {
     }
 
     /// The spec that selected this configuration's binary.
-    package func spec(behind launch: LaunchRecord) -> ClusterSpec {
+    package func spec(behind launch: MemberLaunchConfig) -> ClusterSpec {
         if let rollout, rollout.sha256 == launch.sha256 { return rollout.target.spec }
         return applied.spec
     }
 
     /// The configuration that the rollout wants for a member; nil if the member was never started
     /// or there is no rollout.
-    package func wantedLaunch(of member: Member) -> LaunchRecord? {
+    package func wantedLaunch(of member: Member) -> MemberLaunchConfig? {
         guard let rollout, let launch = member.next ?? member.launch else { return nil }
         let spec = rollout.target.spec
-        return LaunchRecord(
+        return MemberLaunchConfig(
             program: rollout.program,
             sha256: rollout.sha256,
             arguments: MemberFlags(record: self, spec: spec).arguments(member, insteadOf: launch),
@@ -129,11 +129,11 @@ extension ClusterRecord {
 
     /// Whether the member needs a new configuration or a replacement.
     package func isOutdated(_ member: Member) -> Bool {
-        member.adopted != nil || isMisplaced(member) || isLaunchedOtherwise(member)
+        member.adopted != nil || isMisplaced(member) || hasOutdatedConfig(member)
     }
 
     /// Whether the member's configuration differs from the one that the rollout wants.
-    package func isLaunchedOtherwise(_ member: Member) -> Bool {
+    package func hasOutdatedConfig(_ member: Member) -> Bool {
         wantedLaunch(of: member).map { $0 != member.next ?? member.launch } ?? false
     }
 
@@ -166,7 +166,7 @@ extension ClusterRecord {
     /// rollout so that no other member gets the one that failed.
     package mutating func rollBack(_ member: Member, why: String) {
         // The failed configuration may no longer be the desired one.
-        if !isLaunchedOtherwise(member) { rollout?.halted = why }
+        if !hasOutdatedConfig(member) { rollout?.halted = why }
         // If the member never started with the new configuration, this just clears it.
         update(member.name) { $0.next = $0.lastGood }
     }
@@ -175,7 +175,7 @@ extension ClusterRecord {
     /// is none.
     ///
     /// - Parameter keepsEngine: The member has data that only its current engine can read.
-    package func reconfiguredLaunch(of member: Member, keepsEngine: Bool) -> LaunchRecord? {
+    package func reconfiguredLaunch(of member: Member, keepsEngine: Bool) -> MemberLaunchConfig? {
         guard keepsEngine, let rollout, let launch = member.launch,
             launch.isEmbedded != rollout.target.spec.isEmbedded
         else {
@@ -189,7 +189,7 @@ extension ClusterRecord {
             launch.value(of: "compatibility").map { .embedded(compatibility: $0) }
             ?? .etcd(version: nil, binary: launch.program)
         let flags = MemberFlags(record: self, spec: spec)
-        return LaunchRecord(
+        return MemberLaunchConfig(
             program: launch.program,
             sha256: launch.sha256,
             arguments: flags.arguments(member, insteadOf: launch),

@@ -5,7 +5,7 @@ package struct SpecDifference: Hashable, Sendable, Codable {
     package let path: String
     package let applied: String
     package let wanted: String
-    package let convergence: Convergence
+    package let convergence: EditEffect
 
     /// The change may give members another etcd version or another network address.
     var isUpgrade: Bool {
@@ -32,7 +32,7 @@ package struct SpecDifference: Hashable, Sendable, Codable {
         var wanted = applied
         applied.spec = old
         wanted.spec = new
-        return between(applied, wanted, of: record, where: \.isOfLaunch)
+        return between(applied, wanted, of: record, where: \.affectsMemberConfiguration)
     }
 
     /// All differences between two declarations of one cluster, in schema order.
@@ -42,7 +42,7 @@ package struct SpecDifference: Hashable, Sendable, Codable {
         _ applied: EtcdCluster,
         _ wanted: EtcdCluster,
         of record: ClusterRecord,
-        where isMeant: (Convergence) -> Bool = { _ in true }
+        where isMeant: (EditEffect) -> Bool = { _ in true }
     ) -> [SpecDifference] {
         EtcdCluster.schema.fields.compactMap { field -> SpecDifference? in
             guard let convergence = EtcdCluster.schema.convergence(of: field.path),

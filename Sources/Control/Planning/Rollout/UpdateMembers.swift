@@ -130,7 +130,7 @@ extension ClusterView {
                 recheckAfter: .milliseconds(200)
             )
         }
-        if !member.observed.receivesClients, record.isLaunchedOtherwise(member.record) {
+        if !member.observed.receivesClients, record.hasOutdatedConfig(member.record) {
             let why = "\(name) gets no clients, and the spec has changed since"
             return .act(.update(member: name), because: why, .rollingOut)
         }
@@ -165,7 +165,7 @@ extension MemberView {
     }
 
     /// The member would reject its data, whose version only a healthy cluster can lower.
-    fileprivate func wouldBeDowngraded(by launch: LaunchRecord) -> Bool {
+    fileprivate func wouldBeDowngraded(by launch: MemberLaunchConfig) -> Bool {
         guard record.hasLog, let old = record.launch?.embeddedVersion else { return false }
         return launch.embeddedVersion?.isOfOlderLine(than: old) ?? false
     }

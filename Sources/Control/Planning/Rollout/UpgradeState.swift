@@ -21,7 +21,7 @@ package enum UpgradeState: Hashable, Sendable {
         _ record: ClusterRecord,
         _ progress: RolloutProgress,
         restartedAt: String?,
-        isCurrent: (LaunchRecord) -> Bool
+        isCurrent: (MemberLaunchConfig) -> Bool
     ) {
         if let why = Self.exclusion(of: record) {
             self = .excluded(why)
@@ -33,7 +33,7 @@ package enum UpgradeState: Hashable, Sendable {
         case .waiting(let what): self = isRestarting ? .restarting(what) : .notReady(what)
         case .complete where isRestarting: self = .restarting("waiting for the rollout to begin")
         case .complete:
-            let launches: [LaunchRecord] = record.members.compactMap(\.launch)
+            let launches: [MemberLaunchConfig] = record.members.compactMap(\.launch)
             self = launches.allSatisfy(isCurrent) ? .current : .outdated
         }
     }

@@ -103,12 +103,16 @@ extension ClusterStatus {
             return (!isSettled || urgent.contains(reason) || isRefusal)
                 && waited[wait.cause] ?? .zero >= wait.deadline
         }
-        setOutlook(overdue, seen, isAtRest: isAtRest)
+        setReconcilingAndStalled(overdue, seen, isAtRest: isAtRest)
     }
 
     /// Sets `Reconciling` and `Stalled`, which distinguish a cluster that is not ready yet from one
     /// that needs a user.
-    private mutating func setOutlook(_ overdue: Wait?, _ seen: Observation, isAtRest: Bool) {
+    private mutating func setReconcilingAndStalled(
+        _ overdue: Wait?,
+        _ seen: Observation,
+        isAtRest: Bool
+    ) {
         guard let ready = condition(.ready) else { return }
         let now = seen.now.wall
         if let overdue {

@@ -105,7 +105,7 @@ extension Plan {
     }
 }
 
-extension Absence {
+extension UnavailableReason {
     /// Nil unless this keeps a seed from running, for a known cause.
     var remedyForSeed: Remedy? {
         if isTransient { return nil }

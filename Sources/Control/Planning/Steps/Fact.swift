@@ -21,7 +21,7 @@ package enum Fact: Hashable, Sendable {
     indirect case restoreRefused(RefusedRestore)
     /// Metadata that a standby has read from its source's backups, which may be gone by the
     /// promotion.
-    indirect case inheritance(Inheritance)
+    indirect case inheritance(InheritedMetadata)
     /// The backup store has these timeline numbers, so the next rebuild must not use them.
     case forgottenIncarnations([Int])
     /// The member's data is corrupt. This is kept on its volume, not in the record.

@@ -48,7 +48,7 @@ package enum Step: Hashable, Sendable {
     case promote(member: String)
     /// Record that a member votes.
     case recordVoter(member: String)
-    case markForRemoval(member: String, Departure)
+    case markForRemoval(member: String, MemberRemoval)
     case cancelRemoval(member: String)
     /// Take a member off the member list.
     case remove(id: EtcdMemberID)

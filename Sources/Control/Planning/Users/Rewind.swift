@@ -1,7 +1,7 @@
 package import ClusterAPI
 
 /// A request to restore one user's keys to an earlier state.
-package struct RewindOrder: Hashable, Sendable, Codable {
+package struct RewindJobRequest: Hashable, Sendable, Codable {
     package let user: String
     package let restore: ClusterSpec.Restore
     package let spans: [KeySpan]
@@ -122,13 +122,13 @@ extension Observation {
     }
 
     /// The first rewind that nothing blocks. One that has failed before goes last.
-    var dueRewind: RewindOrder? {
-        let due = users.valid.compactMap { user -> RewindOrder? in
+    var dueRewind: RewindJobRequest? {
+        let due = users.valid.compactMap { user -> RewindJobRequest? in
             guard let restore = pendingRewind(of: user), rewindBlocker(of: user) == nil else {
                 return nil
             }
             let spans = KeySpan.merging(user.spec.writable.map(\.span))
-            var order = RewindOrder(user: user.name, restore: restore, spans: spans)
+            var order = RewindJobRequest(user: user.name, restore: restore, spans: spans)
             if let backup = restore.backup, backup == lastRewind(of: user)?.safetyBackup {
                 order.isUndo = true
             }

@@ -69,12 +69,12 @@ package final class MemberView: Sendable {
     package var name: String { record.name }
     package var hasLostData: Bool { health == .dataLost }
     var id: EtcdMemberID? { record.id }
-    var departure: Departure? { record.departure }
+    var departure: MemberRemoval? { record.departure }
     var probe: Probe { observed.probe }
     var directory: DirectoryState { observed.directory }
     var isRunning: Bool { observed.isRunning }
 
-    var absence: Absence? {
+    var absence: UnavailableReason? {
         if case .unreachable(let absence) = directory { absence } else { nil }
     }
 

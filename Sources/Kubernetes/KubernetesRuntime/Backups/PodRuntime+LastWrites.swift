@@ -37,7 +37,9 @@ extension PodRuntime {
             writes = stop.stage == .withdrawing ? nil : stop.lastWrites
         }
         do throws(OperatorError) {
-            try await work.send(.startJob(job: .announce(StopOrder(.deleted, began: nil, writes))))
+            try await work.send(
+                .startJob(job: .announce(StopJobRequest(.deleted, began: nil, writes)))
+            )
         } catch {
             context.warn("cannot tell the backup store that the cluster was deleted", error)
         }

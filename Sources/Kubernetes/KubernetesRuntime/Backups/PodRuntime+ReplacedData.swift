@@ -60,7 +60,7 @@ extension PodRuntime {
                 try passOver(error)
             }
         }
-        for name in DeferredSalvage.rank(names, by: ends) where ends[name] != nil {
+        for name in DeferredSafetyBackup.rank(names, by: ends) where ends[name] != nil {
             do throws(OperatorError) {
                 return (name, try await save(name, of: old, in: record))
             } catch {

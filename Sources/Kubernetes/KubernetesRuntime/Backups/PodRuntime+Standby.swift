@@ -15,14 +15,18 @@ extension PodRuntime {
         if let fetched {
             digest = try await copySnapshot(fetched.snapshot, from: .work, to: [.member(member)])
         }
-        let order = Order.stageStandby(fetched: fetched, sha256: digest, record: record)
+        let order = MemberCommand.stageStandby(fetched: fetched, sha256: digest, record: record)
         return try await send(order, to: member).standby
     }
 
     package func copy(_ point: StandbyPoint, in record: ClusterRecord) async throws(OperatorError) {
         let (first, names) = (record.members[0].name, record.seedNames)
         let targets = names.map(SnapshotHolder.member)
-        let digest = try await copySnapshot(Order.stagedFile, from: .member(first), to: targets)
+        let digest = try await copySnapshot(
+            MemberCommand.stagedFile,
+            from: .member(first),
+            to: targets
+        )
         _ = try await names.concurrentMap { [self] name throws(OperatorError) in
             try await send(.installStandby(point: point, sha256: digest, record: record), to: name)
         }
@@ -45,7 +49,7 @@ extension PodRuntime {
         let rootUsers = identity.withLock { $0.rootUsers }
         // All members must have the same users, so write none if any agent is too old to.
         let hasOldAgent = hasAgentThatIgnoresUsers(among: record.withCopies.members)
-        let order = Order.promoteStandby(
+        let order = MemberCommand.promoteStandby(
             point: point,
             record: record,
             rootUsers: rootUsers,

@@ -43,14 +43,14 @@ extension PodRuntime {
         }
         let offer = try await send(.offer(path: path, authority: authority.certificate), to: source)
         let pod = try await pod(of: source)
-        let location = try TransferOrder.Source(
+        let location = try TransferCommand.Source(
             podIP: pod.address,
             hostName: "\(pod.name).\(context.name.peerDomain)",
             size: offer.required(\.size),
             certificate: receiver.certificate,
             key: SecretText(receiver.key)
         )
-        let result: Result<OrderResult, OperatorError>
+        let result: Result<AgentCommandResult, OperatorError>
         do throws(OperatorError) {
             let results = try await targets.concurrentMap { [self] target throws(OperatorError) in
                 try await send(.download(from: location), to: target)
@@ -83,9 +83,9 @@ extension PodRuntime {
     }
 
     private func send(
-        _ order: TransferOrder,
+        _ order: TransferCommand,
         to holder: SnapshotHolder
-    ) async throws(OperatorError) -> OrderResult {
+    ) async throws(OperatorError) -> AgentCommandResult {
         switch holder {
         case .member(let name): try await send(.transfer(order: order), to: name)
         case .work: try await work.send(.transfer(order: order))
@@ -99,7 +99,7 @@ extension PodRuntime {
     ) async throws(OperatorError) -> String {
         var offset: Int64 = 0
         while true {
-            let result: OrderResult
+            let result: AgentCommandResult
             switch source {
             case .member(let name):
                 result = try await send(.readSnapshot(path: path, offset: offset), to: name)

@@ -217,7 +217,7 @@ final class WorkPod: Sendable {
 
     /// Sends a command to an agent that responded when it was last observed.
     @discardableResult
-    func send(_ order: WorkOrder) async throws(OperatorError) -> OrderResult {
+    func send(_ order: WorkCommand) async throws(OperatorError) -> AgentCommandResult {
         let known = work.withLock { $0 }
         guard known.isReachable, let agent = known.agent else {
             throw OperatorError(.control, known.absence?.message ?? "the cluster has no work Pod")
@@ -226,7 +226,7 @@ final class WorkPod: Sendable {
             last += 1
             return last
         }
-        let serial = Order.Serial(epoch: records.epoch, sequence: number)
+        let serial = MemberCommand.Serial(epoch: records.epoch, sequence: number)
         return try await agent.sendWork(order, uid: known.clusterUID, serial: serial)
     }
 

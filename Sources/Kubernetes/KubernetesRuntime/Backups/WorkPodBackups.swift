@@ -46,7 +46,7 @@ package struct WorkPodBackups: BackupWork, BackupReader {
         return BackupObservation(store: runtime.records.publisher.latest?.backup?.store ?? "")
     }
 
-    package func absence() async -> Absence? { state.absence }
+    package func absence() async -> UnavailableReason? { state.absence }
 
     package func lastBackup() async -> (summary: String, pruneWarning: String?)? {
         guard let report = state.report, let summary = report.lastBackup else { return nil }

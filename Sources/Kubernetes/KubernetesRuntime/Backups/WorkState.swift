@@ -20,7 +20,7 @@ struct WorkState: Sendable {
     /// The agent responded when it was last observed.
     var isReachable = false
     /// Why no job can run; nil if one can, or none is needed.
-    var absence: Absence?
+    var absence: UnavailableReason?
     /// When the agent became unreachable for a reason other than `upkeepFailure`.
     var awaySince: Duration?
     var silentSince: Duration?
@@ -74,7 +74,7 @@ struct WorkState: Sendable {
             stores = [backup.store, backup.secondary.store]
             awaySince = nil
             silentSince = nil
-            absence = new.problem.map { Absence(prefix + $0, isTransient: false) }
+            absence = new.problem.map { UnavailableReason(prefix + $0, isTransient: false) }
             let isDenied = record.accepted.spec.usesCloudIdentity && new.blamesCredentials
             deniedSince = isDenied ? (deniedSince ?? now) : nil
             return
@@ -85,9 +85,9 @@ struct WorkState: Sendable {
         silentSince = found.pod?.container.isRunning == true ? (silentSince ?? now) : nil
         var evidence = found
         evidence.silentFor = now - (silentSince ?? now)
-        var cause = Absence("its agent is not responding", isTransient: false)
+        var cause = UnavailableReason("its agent is not responding", isTransient: false)
         if case .unreachable(let known) = evidence.volume(at: wall).state { cause = known }
-        absence = Absence(prefix + cause.message, isTransient: cause.isTransient)
+        absence = UnavailableReason(prefix + cause.message, isTransient: cause.isTransient)
     }
 }
 

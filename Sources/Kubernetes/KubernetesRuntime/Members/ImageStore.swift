@@ -4,7 +4,7 @@ import KubernetesModel
 package import Planning
 
 /// Names member binaries by the images that hold them (`MemberImages`). Pinning records the names.
-package struct ImageStore: ProgramStore {
+package struct ImageStore: BinaryStore {
     package let embeddedPath: String
 
     /// - Parameter image: The image for new clusters, and for clusters that are asked to restart.

@@ -44,10 +44,10 @@ extension LimitedAgent: AgentConnection where Connection == any AgentConnection 
     }
 
     func send(
-        _ order: Order,
+        _ order: MemberCommand,
         uid: String,
-        serial: Order.Serial
-    ) async throws(OperatorError) -> OrderResult {
+        serial: MemberCommand.Serial
+    ) async throws(OperatorError) -> AgentCommandResult {
         try await connection.send(order, uid: uid, serial: serial)
     }
 }
@@ -72,10 +72,10 @@ extension LimitedAgent: WorkConnection where Connection == any WorkConnection {
     }
 
     func sendWork(
-        _ order: WorkOrder,
+        _ order: WorkCommand,
         uid: String,
-        serial: Order.Serial
-    ) async throws(OperatorError) -> OrderResult {
+        serial: MemberCommand.Serial
+    ) async throws(OperatorError) -> AgentCommandResult {
         try await connection.sendWork(order, uid: uid, serial: serial)
     }
 }

@@ -143,8 +143,8 @@ final class MemberAgents: Sendable {
     var hasSentOrders: Bool { sequence.withLock { $0 > 0 } }
 
     /// Sends a command to an agent that responded when it was last observed.
-    func send(_ order: Order, to member: String, uid: String) async throws(OperatorError)
-        -> OrderResult
+    func send(_ order: MemberCommand, to member: String, uid: String) async throws(OperatorError)
+        -> AgentCommandResult
     {
         if let why = records.rollback { throw records.rollbackError(why) }
         let known = self[member]
@@ -155,7 +155,7 @@ final class MemberAgents: Sendable {
             last += 1
             return last
         }
-        var serial = Order.Serial(epoch: records.epoch, sequence: number)
+        var serial = MemberCommand.Serial(epoch: records.epoch, sequence: number)
         serial.revision = records.revisions?.latest
         do throws(OperatorError) {
             return try await agent.send(order, uid: uid, serial: serial)

@@ -8,7 +8,7 @@ struct MemberEntry: Sendable {
     var evidence = MemberEvidence()
     private(set) var process = ProcessObservation(state: .unreachable)
     private(set) var volume = VolumeObservation(
-        state: .unreachable(Absence("it has no Pod yet", isTransient: true))
+        state: .unreachable(UnavailableReason("it has no Pod yet", isTransient: true))
     )
     /// Why its Pod or PVC could not be created or deleted.
     var upkeepFailure: String?
@@ -22,20 +22,20 @@ struct MemberEntry: Sendable {
     var slowSyncs = 0
     /// The copy of the record that its volume is known to have.
     var copy: ClusterRecord?
-    var serviceExit = ServiceExit()
+    var serviceExit = ServiceDrain()
     private var silentSince: Duration?
     private var fencedSince: Duration?
     private var slowSyncTotal = 0
 
     /// Why the agent cannot be reached.
-    var absence: Absence {
+    var absence: UnavailableReason {
         if case .unreachable(let absence) = volume.state { return absence }
-        return Absence("its volume is lost", isTransient: false)
+        return UnavailableReason("its volume is lost", isTransient: false)
     }
 
     mutating func update(_ found: MemberEvidence, at now: Duration, wall: Timestamp) {
         noteMemoryKill(in: found.pod, at: now)
-        if let report = found.report, report.processID == nil { serviceExit = ServiceExit() }
+        if let report = found.report, report.processID == nil { serviceExit = ServiceDrain() }
         evidence = found
         let isSilent = found.report == nil && found.pod?.container.isRunning == true
         silentSince = isSilent ? (silentSince ?? now) : nil

@@ -155,12 +155,14 @@ package struct MemberEvidence: Sendable {
 
     // MARK: - Why a member is unreachable
 
-    private func absence(at now: Timestamp) -> Absence {
-        if let readError { return Absence(readError, isTransient: false, cause: .unconfirmed) }
+    private func absence(at now: Timestamp) -> UnavailableReason {
+        if let readError {
+            return UnavailableReason(readError, isTransient: false, cause: .unconfirmed)
+        }
         if let pod, pod.isTerminating {
             if let down = nodeAbsence { return down }
             let isLate = now.since(pod.deletionTime ?? now) > Self.shortDelay
-            return Absence("its Pod is terminating", isTransient: !isLate)
+            return UnavailableReason("its Pod is terminating", isTransient: !isLate)
         }
         if isLaunched, hasNoVolume {
             let unproven = lastNode == nil ? "is unknown" : "is not ready"
@@ -175,31 +177,36 @@ package struct MemberEvidence: Sendable {
         }
         if let upkeepFailure {
             // A Pod that still runs may have a running member.
-            let cause: Absence.Cause? = pod?.container.isRunning == true ? nil : .podCannotRun
+            let cause: UnavailableReason.Cause? =
+                pod?.container.isRunning == true ? nil : .podCannotRun
             // An admission webhook that is down says nothing about the Pod.
             if pod == nil, upkeepFailure.contains("failed calling webhook") {
-                return Absence(upkeepFailure, isTransient: true)
+                return UnavailableReason(upkeepFailure, isTransient: true)
             }
-            var absence = Absence(upkeepFailure, isTransient: false, cause: cause)
+            var absence = UnavailableReason(upkeepFailure, isTransient: false, cause: cause)
             // Unlike Pods, PVCs do not free their quota without a user's action.
             if claim == nil, upkeepFailure.contains("exceeded quota") { absence.needsUser = true }
             return absence
         }
         if let pod { return absence(of: pod, at: now) }
-        if isHibernating { return Absence("it is stopped and has no Pod", isTransient: true) }
-        if isPaused { return Absence("it has no Pod, and spec.paused is set", isTransient: false) }
+        if isHibernating {
+            return UnavailableReason("it is stopped and has no Pod", isTransient: true)
+        }
+        if isPaused {
+            return UnavailableReason("it has no Pod, and spec.paused is set", isTransient: false)
+        }
         if let claim, claim.isTrashed {
             let message = "it has no Pod, because PVC \(claim.name) has the label "
-            return Absence(message + MetadataKey.trash, isTransient: false)
+            return UnavailableReason(message + MetadataKey.trash, isTransient: false)
         }
         let message = claim?.isTerminating == true ? "its PVC is terminating" : "it has no Pod yet"
-        return Absence(message, isTransient: true)
+        return UnavailableReason(message, isTransient: true)
     }
 
-    private func absence(of pod: PodView, at now: Timestamp) -> Absence {
+    private func absence(of pod: PodView, at now: Timestamp) -> UnavailableReason {
         if pod.hasEnded {
             let cause = pod.message.map { " (\($0))" } ?? ""
-            return Absence("its Pod has ended\(cause)", isTransient: !isPaused)
+            return UnavailableReason("its Pod has ended\(cause)", isTransient: !isPaused)
         }
         guard pod.nodeName != nil else {
             var absence = schedulingAbsence(of: pod, age: now.since(pod.creationTime ?? now))
@@ -216,14 +223,14 @@ package struct MemberEvidence: Sendable {
         let container = pod.container
         if container.lastExit?.isOutOfMemory == true, silentFor < Self.shortDelay {
             let message = "its container was killed at its memory limit; \(Self.memoryRemedy)"
-            return Absence(message, isTransient: false, cause: .outOfMemory)
+            return UnavailableReason(message, isTransient: false, cause: .outOfMemory)
         }
         if container.isRunning {
             if !isLaunched, silentFor < Self.shortDelay {
-                return Absence("its agent is starting", isTransient: true)
+                return UnavailableReason("its agent is starting", isTransient: true)
             }
             let message = agentError ?? "its agent is not responding"
-            return Absence(message, isTransient: silentFor < Self.shortDelay)
+            return UnavailableReason(message, isTransient: silentFor < Self.shortDelay)
         }
         for other in pod.initContainers {
             guard let failure = other.failure else { continue }
@@ -242,24 +249,24 @@ package struct MemberEvidence: Sendable {
             return absence
         }
         if let reason = container.exit?.reason, container.restarts == 0 {
-            return Absence("its container has exited (\(reason))", isTransient: true)
+            return UnavailableReason("its container has exited (\(reason))", isTransient: true)
         }
         if let failure = container.failure { return Self.cannotRun("its container \(failure)") }
         if container.exit != nil { return Self.cannotRun("its container keeps exiting") }
         let age = now.since(pod.scheduledTime ?? pod.creationTime ?? now)
         var absence =
             age < Self.startDelay
-            ? Absence("its Pod is starting", isTransient: true)
+            ? UnavailableReason("its Pod is starting", isTransient: true)
             : Self.cannotRun("its Pod has not started; see the Pod's events")
         absence.awaits = .volume
         return absence
     }
 
-    private func schedulingAbsence(of pod: PodView, age: Duration) -> Absence {
+    private func schedulingAbsence(of pod: PodView, age: Duration) -> UnavailableReason {
         guard let cause = pod.schedulingFailure else {
             let message = "its Pod is not scheduled yet"
             return age < Self.startDelay
-                ? Absence(message, isTransient: true) : Self.cannotRun(message)
+                ? UnavailableReason(message, isTransient: true) : Self.cannotRun(message)
         }
         var message = "its Pod cannot be scheduled"
         // The scheduler does not name the class.
@@ -276,24 +283,25 @@ package struct MemberEvidence: Sendable {
                 + "spec.pod.antiAffinity: Preferred)"
         }
         message += ": \(cause)"
-        return age < Self.shortDelay ? Absence(message, isTransient: true) : Self.cannotRun(message)
+        return age < Self.shortDelay
+            ? UnavailableReason(message, isTransient: true) : Self.cannotRun(message)
     }
 
-    private static func cannotRun(_ message: String) -> Absence {
-        Absence(message, isTransient: false, cause: .podCannotRun)
+    private static func cannotRun(_ message: String) -> UnavailableReason {
+        UnavailableReason(message, isTransient: false, cause: .podCannotRun)
     }
 
-    private var nodeAbsence: Absence? {
+    private var nodeAbsence: UnavailableReason? {
         guard let node, !node.isReady else { return nil }
         return possiblyLost("its node \(node.name) is not ready")
     }
 
-    private func possiblyLost(_ cause: String) -> Absence {
-        guard isLaunched, let id else { return Absence(cause, isTransient: false) }
+    private func possiblyLost(_ cause: String) -> UnavailableReason {
+        guard isLaunched, let id else { return UnavailableReason(cause, isTransient: false) }
         let remedy =
             "if it is stopped and its data is lost for good, add \(id) to the annotation "
             + MetadataKey.lostMembers
-        return Absence("\(cause); \(remedy)", isTransient: false)
+        return UnavailableReason("\(cause); \(remedy)", isTransient: false)
     }
 }
 

@@ -45,7 +45,7 @@ extension PodRuntime {
         let pods = try await startAgents(on: claims, draft)
         let responses = await agents.readTraces(from: pods)
 
-        var traces: [RecordTrace] = []
+        var traces: [VolumeIdentity] = []
         var nodes: [String: String] = [:]
         // Agents that were not asked, such as those on trashed PVCs, may have seen a later epoch.
         // Epochs count operator starts, and so stay behind the clock.

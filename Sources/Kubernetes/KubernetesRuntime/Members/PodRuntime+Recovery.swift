@@ -7,26 +7,26 @@ import Synchronization
 
 /// A recovery: the survivor's agent makes a snapshot, and the seeds' agents restore it.
 extension PodRuntime {
-    package func seedAbsences(of record: ClusterRecord) async -> [String: Absence] {
+    package func seedAbsences(of record: ClusterRecord) async -> [String: UnavailableReason] {
         let seeds = record.clusterWithSeed == nil ? [] : record.seedNames
         await withTaskGroup(of: Void.self) { group in
             for seed in seeds { group.addTask { await self.agents.inspect(seed, in: record) } }
         }
-        var absences: [String: Absence] = [:]
+        var absences: [String: UnavailableReason] = [:]
         for seed in seeds { absences[seed] = absence(ofSeed: seed) }
         if seeds.count > 1, let report = agents[seeds[0]].evidence.report,
             report.buildsSeedsTogether != true
         {
             let message = "the members' image is too old to build several members at once"
-            absences[seeds[1]] = Absence(message, isTransient: false)
+            absences[seeds[1]] = UnavailableReason(message, isTransient: false)
         }
         return absences
     }
 
-    private func absence(ofSeed seed: String) -> Absence? {
+    private func absence(ofSeed seed: String) -> UnavailableReason? {
         if isReachable(seed) { return nil }
         let known = agents[seed]
-        var absence = Absence(
+        var absence = UnavailableReason(
             "\(seed), a member of the new cluster: \(known.absence.message)",
             isTransient: known.absence.isTransient,
             cause: known.absence.cause == .podCannotRun ? .podCannotRun : nil
@@ -55,7 +55,7 @@ extension PodRuntime {
     package func salvage(
         _ member: String,
         etcd: String?
-    ) async throws(OperatorError) -> Recovery.Salvaged {
+    ) async throws(OperatorError) -> Recovery.SourceSnapshot {
         // The agent uses the etcd of its own Pod, if that has one.
         try await send(.salvage, to: member).required(\.salvaged)
     }
@@ -63,7 +63,7 @@ extension PodRuntime {
     /// Upkeep has created the seeds' PVCs and Pods.
     package func seed(
         _ members: [ClusterRecord.Member],
-        from snapshot: Recovery.Salvaged,
+        from snapshot: Recovery.SourceSnapshot,
         _ users: SeedUsers?,
         token: String,
         in record: ClusterRecord
@@ -95,7 +95,7 @@ extension PodRuntime {
         }
         _ = try await members.concurrentMap {
             [self, sent, data, written] member throws(OperatorError) in
-            let order = Order.seed(
+            let order = MemberCommand.seed(
                 member: member,
                 snapshot: data,
                 sha256: digest,

@@ -9,13 +9,13 @@ extension PodRuntime {
             others.contains(where: { agents[$0].evidence.pod?.isReady == true })
         else { return nil }
         do throws(OperatorError) {
-            try await send(.leaveService(duration: ServiceExit.orderDuration), to: member)
+            try await send(.leaveService(duration: ServiceDrain.orderDuration), to: member)
         } catch {
             context.warn("cannot take \(member) out of the client Service", error)
         }
         let now = context.clocks.monotonicNow()
         let isReady = evidence.pod?.isReady == true
-        agents.update(member) { $0.serviceExit.noteOrder(at: now, isPodReady: isReady) }
+        agents.update(member) { $0.serviceExit.noteLeaveCommand(at: now, isPodReady: isReady) }
         return agents[member].serviceExit.isOver ? nil : "\(member) to leave the client Service"
     }
 }

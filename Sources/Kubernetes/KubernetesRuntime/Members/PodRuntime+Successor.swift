@@ -6,10 +6,10 @@ import Synchronization
 
 /// A rollout deletes no Pod before the API server has accepted its successor in a dry run.
 extension PodRuntime {
-    package var successorRefusal: Absence? { refusedSuccessor.withLock { $0 } }
+    package var successorRefusal: UnavailableReason? { refusedSuccessor.withLock { $0 } }
 
     func checkSuccessor(in record: ClusterRecord) async {
-        var refusal: Absence?
+        var refusal: UnavailableReason?
         if let pod = nextPod(in: record) { refusal = await self.refusal(of: pod) }
         refusedSuccessor.withLock { [refusal] in $0 = refusal }
     }
@@ -17,12 +17,12 @@ extension PodRuntime {
     /// Nil unless the rollout is about to give a member another Pod. All get the same template.
     private func nextPod(in record: ClusterRecord) -> Object? {
         let isBetweenMembers = record.members.allSatisfy { member in
-            member.next == nil && (member.lastGood == nil || record.isLaunchedOtherwise(member))
+            member.next == nil && (member.lastGood == nil || record.hasOutdatedConfig(member))
         }
         guard let rollout = record.rollout, rollout.halted == nil, isBetweenMembers else {
             return nil
         }
-        for var member in record.managedMembers where record.isLaunchedOtherwise(member) {
+        for var member in record.managedMembers where record.hasOutdatedConfig(member) {
             member.next = record.wantedLaunch(of: member)
             let template = PodTemplate(of: member, in: record, defaultImage: context.memberImage)
             guard let pod = agents[member.name].evidence.pod, !pod.isTerminating,
@@ -34,7 +34,7 @@ extension PodRuntime {
         return nil
     }
 
-    private func refusal(of pod: Object) async -> Absence? {
+    private func refusal(of pod: Object) async -> UnavailableReason? {
         var request = APIRequest(.create, .pods, namespace: namespace, name: pod.name)
         (request.body, request.query) = (pod, ["dryRun": "All"])
         do throws(APIError) {
@@ -46,7 +46,10 @@ extension PodRuntime {
             if let amended = ClusterObjects.amend(pod, after: error) {
                 return await refusal(of: amended)
             }
-            return Absence(error.message, isTransient: ![400, 403, 422].contains(error.status))
+            return UnavailableReason(
+                error.message,
+                isTransient: ![400, 403, 422].contains(error.status)
+            )
         }
     }
 }

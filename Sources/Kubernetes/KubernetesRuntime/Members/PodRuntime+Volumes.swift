@@ -29,13 +29,13 @@ extension PodRuntime {
         let claims = reader.cachedClaims(of: record).sorted { $0.name < $1.name }
         let need = volumeNeed(of: record)
         let seeds = record.seedNames
-        var demands: [ClaimGrowth.Demand] = []
+        var demands: [ClaimGrowth.SizeRequest] = []
         for claim in claims {
             guard let name = claim.member,
                 seeds.contains(name) || record.staying.contains(where: { $0.name == name })
             else { continue }
             let free = agents[name].evidence.report?.freeBytes
-            var demand = ClaimGrowth.Demand(
+            var demand = ClaimGrowth.SizeRequest(
                 claim: claim,
                 sizes: .members(of: record),
                 need: need,

@@ -30,7 +30,7 @@ final class RollbackGuard: Sendable {
         if records.rollback != nil { return false }
         if hasChecked.withLock({ $0 }) { return true }
         do throws(OperatorError) {
-            try await checkAllWitnesses(record)
+            try await checkClaimsAndAgents(record)
         } catch {
             shared.noteFailure(error, doing: "confirm that the cluster record is current")
             return false
@@ -39,7 +39,7 @@ final class RollbackGuard: Sendable {
         return true
     }
 
-    private func checkAllWitnesses(_ record: ClusterRecord) async throws(OperatorError) {
+    private func checkClaimsAndAgents(_ record: ClusterRecord) async throws(OperatorError) {
         for claim in reader.cachedClaims(of: record) {
             records.check(revision: claim.recordRevision, of: "PVC \(claim.name)")
         }

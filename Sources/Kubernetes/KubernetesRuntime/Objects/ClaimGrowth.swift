@@ -7,7 +7,7 @@ import Synchronization
 /// minute, since an administrator may allow expansion or raise a quota later.
 final class ClaimGrowth: Sendable {
     /// A PVC and its size requirements.
-    struct Demand: Sendable {
+    struct SizeRequest: Sendable {
         let claim: ClaimView
         let sizes: VolumeSizes
         /// In bytes.
@@ -47,7 +47,7 @@ final class ClaimGrowth: Sendable {
     var warnings: [String] { problems.withLock { $0.warnings } }
 
     /// Returns the expansions that have failed or are in progress, for `status.plan.objects`.
-    func grow(_ demands: [Demand]) async -> [String] {
+    func grow(_ demands: [SizeRequest]) async -> [String] {
         let earlier = attempts.withLock { $0 }
         let now = context.clocks.monotonicNow()
         var current: [String: Attempt] = [:]
@@ -84,7 +84,8 @@ final class ClaimGrowth: Sendable {
         return pending
     }
 
-    private func expand(_ demand: Demand, to size: Quantity, at now: Duration) async -> Attempt {
+    private func expand(_ demand: SizeRequest, to size: Quantity, at now: Duration) async -> Attempt
+    {
         let claim = demand.claim
         let why = size == demand.sizes.initial ? "the spec asks for it" : "it needs more free space"
         let action = ObjectAction(.expandClaim(claim, to: size), for: claim.name, because: why)
@@ -103,7 +104,7 @@ final class ClaimGrowth: Sendable {
         return attempt
     }
 
-    private static func failure(of demand: Demand) -> Note? {
+    private static func failure(of demand: SizeRequest) -> Note? {
         guard let size = demand.claim.unfinishedExpansion, let cause = demand.claim.expansionError
         else { return nil }
         let message =
@@ -112,7 +113,7 @@ final class ClaimGrowth: Sendable {
         return Note(.unmet, .expansionRefused, message)
     }
 
-    private static func replacement(for demand: Demand) -> String {
+    private static func replacement(for demand: SizeRequest) -> String {
         let first = demand.isReplaceable ? "" : "scale to three members, and then "
         let steps =
             demand.claim.member.map { "\(first)run `kubectl etcd-operator replace \($0)`" }
@@ -122,7 +123,7 @@ final class ClaimGrowth: Sendable {
     }
 
     /// A warning if the volume is three quarters full and will not grow.
-    private static func shortage(of demand: Demand) -> String? {
+    private static func shortage(of demand: SizeRequest) -> String? {
         guard let capacity = demand.claim.capacity, let free = demand.free,
             free < capacity.bytes / 4
         else { return nil }

@@ -76,12 +76,12 @@ package struct ClaimView: Hashable, Sendable {
         text.stringValue.flatMap { try? Quantity(parsing: $0) }
     }
 
-    var facts: ClaimFacts? {
+    var facts: PVCObservation? {
         if isEphemeral { return nil }
         // An admission webhook may have changed the class, and would do so again.
         let asked: String? = request?.split(separator: " ", maxSplits: 1).last.map { String($0) }
         let classes: [String] = [storageClass, asked].compactMap(\.self)
-        return ClaimFacts(name: name, classes: classes, isDeleted: isTerminating)
+        return PVCObservation(name: name, classes: classes, isDeleted: isTerminating)
     }
 
     func isMounted(by pod: PodView) -> Bool { isEphemeral || name == pod.claimName }

@@ -170,9 +170,10 @@ extension ClusterObjects {
         // No record says which settings the previous work Pod had.
         if name == record.workPodName { return contexts(record.applied.spec.pod) != [nil, nil] }
         let member = record.member(name)
-        let launches: [LaunchRecord] = [member?.launch, member?.next, member?.lastGood].compactMap {
-            $0
-        }
+        let launches: [MemberLaunchConfig] = [member?.launch, member?.next, member?.lastGood]
+            .compactMap {
+                $0
+            }
         let specs: [EtcdCluster] = [record.applied, record.rollout?.target].compactMap { $0 }
         return Set(launches.map { contexts($0.pod) } + specs.map { contexts($0.spec.pod) }).count
             > 1

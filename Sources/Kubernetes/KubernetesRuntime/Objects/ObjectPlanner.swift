@@ -36,7 +36,7 @@ private func actions(for goal: ObjectGoal, in state: ObjectState) -> [ObjectActi
 }
 
 /// A member together with the record that its objects are built from.
-private struct Tenant {
+private struct PlannedMember {
     let member: ClusterRecord.Member
     let record: ClusterRecord
     /// The member has no data worth keeping, so its PVC may be created or replaced.
@@ -58,9 +58,9 @@ extension ObjectState {
     }
 
     /// The members, followed by seeds and replaced members.
-    private var tenants: [Tenant] {
+    private var tenants: [PlannedMember] {
         var tenants = record.managedMembers.map { member in
-            var tenant = Tenant(
+            var tenant = PlannedMember(
                 member: member,
                 record: record,
                 isNew: !member.launched && !member.hasLog
@@ -71,7 +71,7 @@ extension ObjectState {
         if let next = record.clusterWithSeed {
             tenants += next.members.filter { record.member($0.name) == nil }.map { member in
                 let vacancy = rival(of: member.name).map { "\($0) may need its room" }
-                return Tenant(member: member, record: next, isNew: true, vacancy: vacancy)
+                return PlannedMember(member: member, record: next, isNew: true, vacancy: vacancy)
             }
         }
         for old in record.replaced ?? [] {
@@ -79,7 +79,7 @@ extension ObjectState {
             former.incarnation = old.incarnation
             former.members = old.members
             tenants += old.members.map {
-                Tenant(member: $0, record: former, isNew: false, isReplaced: true)
+                PlannedMember(member: $0, record: former, isNew: false, isReplaced: true)
             }
         }
         guard record.wantsNoPods else { return tenants }
@@ -123,7 +123,7 @@ extension ObjectState {
         return [ObjectAction(.trashClaim(claim, at: now), for: name, because: "it was never used")]
     }
 
-    private func maintain(_ tenant: Tenant) -> [ObjectAction] {
+    private func maintain(_ tenant: PlannedMember) -> [ObjectAction] {
         let name = tenant.member.name
         guard let found = members[name] else { return [] }
         guard let pod = found.pod else {
@@ -142,7 +142,7 @@ extension ObjectState {
         return patches(for: pod, metadata, on: found.claim)
     }
 
-    private func create(_ tenant: Tenant, on claim: ClaimView?) -> [ObjectAction] {
+    private func create(_ tenant: PlannedMember, on claim: ClaimView?) -> [ObjectAction] {
         let name = tenant.member.name
         let pod = createPod(name, like: tenant.member, in: tenant.record, because: "it has no Pod")
         if let claim {
@@ -162,7 +162,9 @@ extension ObjectState {
         return [ObjectAction(.createClaim(new), for: name, because: "\(name) is new"), pod]
     }
 
-    private func reasonToDelete(_ pod: PodView, _ found: Member, of tenant: Tenant) -> String? {
+    private func reasonToDelete(_ pod: PodView, _ found: Member, of tenant: PlannedMember)
+        -> String?
+    {
         if pod.hasEnded { return "it has ended" }
         guard let claim = found.claim, !claim.isGoing else {
             // In any other case, deleting the Pod would delete the data.

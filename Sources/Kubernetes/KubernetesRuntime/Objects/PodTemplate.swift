@@ -14,8 +14,8 @@ package struct PodTemplate: Hashable, Sendable {
     /// - Parameter defaultImage: Used until some member has a recorded configuration.
     package init(of member: ClusterRecord.Member, in record: ClusterRecord, defaultImage: String) {
         incarnation = record.incarnation
-        let others: [LaunchRecord] = record.staying.compactMap { $0.lastGood ?? $0.launch }
-        let own: LaunchRecord? = member.next ?? member.launch
+        let others: [MemberLaunchConfig] = record.staying.compactMap { $0.lastGood ?? $0.launch }
+        let own: MemberLaunchConfig? = member.next ?? member.launch
         if own == nil, let rollout = record.rollout(forNew: member) {
             // The new member tests the rollout's images before it is added as a learner.
             images = MemberImages(program: rollout.program)

@@ -22,7 +22,7 @@ package struct PodCertificates: Certificates {
 
     package func reconcile(
         _ record: ClusterRecord,
-        clients: ClientSurvey?,
+        clients: ClientCertificateReports?,
         at now: Timestamp
     ) async -> CertificateObservation? {
         guard var observed = await manager.reconcile(record, clients: clients, at: now) else {

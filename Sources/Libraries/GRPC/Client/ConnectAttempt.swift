@@ -10,7 +10,7 @@ struct ConnectAttempt: Sendable {
     let loop: any EventLoop
 
     /// The connection closed before the server's first SETTINGS frame.
-    private struct NoGreeting: Error { var reason: String }
+    private struct HTTP2HandshakeFailure: Error { var reason: String }
 
     func connect(
         _ make: @escaping @Sendable (any Channel, ClientConnection) -> GRPCConnection
@@ -65,7 +65,7 @@ struct ConnectAttempt: Sendable {
         _ greeted: EventLoopPromise<GRPCConnection>,
         _ make: @escaping @Sendable (any Channel, ClientConnection) -> GRPCConnection
     ) -> GRPCClientHandler {
-        let link = Link()
+        let link = WeakConnectionRefs()
         let connection = ClientConnection(
             eventLoop: loop,
             authority: host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)",
@@ -76,7 +76,7 @@ struct ConnectAttempt: Sendable {
                     // and another address may still work.
                     let id = ObjectIdentifier(channel)
                     connected.whenSuccess {
-                        if $0 == id { greeted.fail(NoGreeting(reason: failure)) }
+                        if $0 == id { greeted.fail(HTTP2HandshakeFailure(reason: failure)) }
                     }
                     return
                 }
@@ -92,7 +92,7 @@ struct ConnectAttempt: Sendable {
     }
 
     /// Lets the callbacks refer to objects that are created after them.
-    private final class Link {
+    private final class WeakConnectionRefs {
         weak var connection: ClientConnection?
         weak var made: GRPCConnection?
     }
@@ -106,7 +106,7 @@ struct ConnectAttempt: Sendable {
 
     func reason(_ error: any Error) -> String {
         switch error {
-        case let error as NoGreeting: handshakeFailure(error.reason)
+        case let error as HTTP2HandshakeFailure: handshakeFailure(error.reason)
         case ChannelError.connectTimeout:
             "timed out after \(Double(configuration.connectTimeout.nanoseconds) / 1e9)s"
         case let error as NIOConnectionError:

@@ -3,7 +3,7 @@ import NIOCore
 /// Passes the calls of this event loop's connections to a `RelayServer` on another loop. Deadlines
 /// are enforced here. Responses keep their order, also across calls.
 package final class RelayRouter: GRPCRouter {
-    private final class Forwarded {
+    private final class ForwardedCall {
         let call: ServerCall
         /// Bytes of responses that have arrived from the server.
         var receivedBytes = 0
@@ -15,7 +15,7 @@ package final class RelayRouter: GRPCRouter {
 
     private let methods: [String: (index: Int, isUnary: Bool)]
     private let outbox: RelayOutbox<RelayRequest>
-    private var calls = SlotTable<Forwarded>()
+    private var calls = SlotTable<ForwardedCall>()
 
     /// Call once per address, on its connection loop.
     package init(to address: RelayServer.Address) {
@@ -41,7 +41,7 @@ package final class RelayRouter: GRPCRouter {
     // MARK: Requests
 
     private func register(_ call: ServerCall) -> Int {
-        let slot = calls.insert(Forwarded(call))
+        let slot = calls.insert(ForwardedCall(call))
         call.onCancel = {
             self.outbox.append(.cancel(slot: slot, self.calls[slot]?.call.abortStatus))
         }

@@ -96,7 +96,7 @@ package class ServerCall {
         isCancelled = true
         let call = onCancel
         onCancel = nil
-        letGo()
+        releaseRequestBuffers()
         call?()
     }
 
@@ -107,7 +107,7 @@ package class ServerCall {
         abortStatus = status
         end(status, [:])
         isCancelled = true
-        letGo()
+        releaseRequestBuffers()
         notify?()
     }
 
@@ -118,7 +118,7 @@ package class ServerCall {
     }
 
     /// Frees the request of a cancelled call.
-    func letGo() {}
+    func releaseRequestBuffers() {}
 
     func received(_ chunk: ByteBuffer) {}
 

@@ -126,7 +126,7 @@ final class ServerConnection: HTTP2Connection {
     }
 
     /// Records that a waiting call was cancelled, and purges such calls once they are the majority.
-    func stopsWaiting() {
+    func waitingCallWasCancelled() {
         endedWaiting += 1
         guard 2 * endedWaiting > waiting.count else { return }
         waiting.removeAll { $0.isOver }

@@ -86,14 +86,14 @@ package final class UnaryCall: ServerCall {
         if let connection { connection.dispatch(self) } else { run() }
     }
 
-    override func letGo() {
+    override func releaseRequestBuffers() {
         request = ByteBuffer()
         reader = MessageReader(limit: 0)
         connection?.release(heldBytes)
         heldBytes = 0
         if isWaiting {
             isWaiting = false
-            connection?.stopsWaiting()
+            connection?.waitingCallWasCancelled()
         }
     }
 

@@ -26,7 +26,7 @@ package final class LocalRuntime: ProcessHost {
     private struct State {
         var running: [String: Running] = [:]
         var foreign: [String: String] = [:]
-        var ended: [String: [EndedProcess]] = [:]
+        var ended: [String: [ExitedProcess]] = [:]
         var scanned: Duration?
         /// How long the last scan took.
         var scanDuration = Duration.zero
@@ -149,7 +149,7 @@ package final class LocalRuntime: ProcessHost {
         state.withLock { $0.running[data]?.killed }
     }
 
-    package func takeEnded(_ data: String) -> [EndedProcess] {
+    package func takeEnded(_ data: String) -> [ExitedProcess] {
         state.withLock { $0.ended.removeValue(forKey: data) ?? [] }
     }
 
@@ -410,7 +410,7 @@ package final class LocalRuntime: ProcessHost {
             guard let running = state.running[data], running.facts.id == id else { return nil }
             guard let status = ExitStatus(reaping: running.descriptor) else { return nil }
             state.running[data] = nil
-            let end = EndedProcess(
+            let end = ExitedProcess(
                 status: status,
                 at: monotonicNow(),
                 ranFor: monotonicNow() - running.since,

@@ -9,7 +9,7 @@ import StateFiles
 import Synchronization
 import SystemClock
 
-extension ProgramStore {
+extension BinaryStore {
     /// Searches PATH for a binary that is named without a directory.
     package func path(of engine: ClusterSpec.Engine) -> String {
         switch engine {
@@ -21,7 +21,7 @@ extension ProgramStore {
 
 /// Finds member binaries and pins them. Members run the operator's own copy, so a package upgrade
 /// does not change which binary a restart runs (safety rule 35, inert upgrades).
-package final class MemberProgram: ProgramStore {
+package final class MemberProgram: BinaryStore {
     private let folder: String
     private let disk: any Disk
     /// The path of the embedded member's binary, which may not exist.

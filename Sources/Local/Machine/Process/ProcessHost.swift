@@ -20,7 +20,7 @@ package protocol ProcessHost: Sendable {
     func killedAt(_ data: String) -> Duration?
 
     /// Removes and returns the exits recorded since the last call, oldest first.
-    func takeEnded(_ data: String) -> [EndedProcess]
+    func takeEnded(_ data: String) -> [ExitedProcess]
 
     /// The data directories below `directory` that a managed or foreign process is using.
     func directoriesInUse(below directory: String) -> [String]
@@ -48,7 +48,7 @@ extension ProcessHost {
 }
 
 /// A process's exit.
-package struct EndedProcess: Hashable, Sendable {
+package struct ExitedProcess: Hashable, Sendable {
     package let status: ExitStatus
     /// On the monotonic clock.
     package let at: Duration

@@ -101,7 +101,7 @@ final class ProcessScanner: Sendable {
                 if skipped.contains(disk) { return nil }
                 return timed(scan, disk) { body(path) }
             }
-            let queries = ProcessTable.Questions(
+            let queries = ProcessTable.BlockingQueries(
                 identity: { runQuery($0, self.identity) },
                 names: { runQuery($0, self.names) },
                 command: { process in

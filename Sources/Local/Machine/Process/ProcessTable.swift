@@ -49,7 +49,7 @@ struct ProcessTable: Sendable {
     }
 
     /// All processes, except those that disappear during the scan.
-    private func all(_ queries: Questions) throws(OperatorError) -> [ProcessFacts] {
+    private func all(_ queries: BlockingQueries) throws(OperatorError) -> [ProcessFacts] {
         let found: [ProcessFacts]
         do throws(DiskError) {
             found = try FileDisk().list(root).compactMap { Int32($0) }.sorted()
@@ -75,7 +75,7 @@ struct ProcessTable: Sendable {
     }
 
     /// The queries about paths and processes that may block for a long time, or indefinitely.
-    struct Questions {
+    struct BlockingQueries {
         /// Returns a path's device and inode.
         let identity: (String) -> FileIdentity?
         /// Lists a directory.
@@ -87,7 +87,7 @@ struct ProcessTable: Sendable {
     /// The processes that use a data directory below the state directory, keyed by data directory.
     ///
     /// A path that `queries` cannot resolve is compared as text.
-    func users(_ queries: Questions) throws(OperatorError) -> [String: [ProcessFacts]] {
+    func users(_ queries: BlockingQueries) throws(OperatorError) -> [String: [ProcessFacts]] {
         var found: [String: [ProcessFacts]] = [:]
         let resolver = DataDirectoryResolver(clusters: clusters, queries)
         for process in try all(queries) where !process.isZombie {
@@ -187,7 +187,7 @@ private struct DataDirectoryResolver {
     /// The data directories by device and inode, to recognize those reached through a symlink.
     private let known: [FileIdentity: String]
 
-    init(clusters: String, _ queries: ProcessTable.Questions) {
+    init(clusters: String, _ queries: ProcessTable.BlockingQueries) {
         self.clusters = clusters
         identity = queries.identity(clusters)
         var known: [FileIdentity: String] = [:]

@@ -8,16 +8,18 @@ import Storage
 /// temporary etcd that serves only the operator.
 package struct MemberTools: RecoveryTools {
     private let runner: ToolRunner
-    private let programs: any ProgramStore
+    private let programs: any BinaryStore
     private let disk: any Disk
 
-    package init(events: FileEvents, programs: any ProgramStore, disk: any Disk) {
+    package init(events: FileEvents, programs: any BinaryStore, disk: any Disk) {
         runner = ToolRunner(events: events)
         self.programs = programs
         self.disk = disk
     }
 
-    package func salvage(_ copy: SurvivorCopy) async throws(OperatorError) -> Recovery.Salvaged {
+    package func salvage(_ copy: SurvivorCopy) async throws(OperatorError)
+        -> Recovery.SourceSnapshot
+    {
         var salvaged = try await takeSnapshot(of: copy)
         // The count is only for the status, and must not prevent a recovery.
         salvaged.leases = try? await traits(of: salvaged.snapshot).leases
@@ -25,7 +27,7 @@ package struct MemberTools: RecoveryTools {
     }
 
     private func takeSnapshot(of copy: SurvivorCopy) async throws(OperatorError)
-        -> Recovery.Salvaged
+        -> Recovery.SourceSnapshot
     {
         if let etcd = copy.etcd { return try await force(etcd, copy) }
         let snapshot = copy.folder + "/salvaged.db"
@@ -38,7 +40,12 @@ package struct MemberTools: RecoveryTools {
             log: copy.folder + "/salvage.log"
         )
         let revision = try Self.revision(in: output, of: "snapshot salvage")
-        return Recovery.Salvaged(snapshot: snapshot, hasHash: true, revision: revision, bump: 0)
+        return Recovery.SourceSnapshot(
+            snapshot: snapshot,
+            hasHash: true,
+            revision: revision,
+            bump: 0
+        )
     }
 
     package func stage(
@@ -106,7 +113,7 @@ package struct MemberTools: RecoveryTools {
     private func force(
         _ etcd: String,
         _ copy: SurvivorCopy
-    ) async throws(OperatorError) -> Recovery.Salvaged {
+    ) async throws(OperatorError) -> Recovery.SourceSnapshot {
         do throws(WALError) {
             try WAL.raiseCommit(on: disk, directory: copy.data + "/member/wal")
         } catch {
@@ -145,7 +152,7 @@ package struct MemberTools: RecoveryTools {
                 previous = reached
             }
             guard let revision else { continue }
-            return Recovery.Salvaged(
+            return Recovery.SourceSnapshot(
                 snapshot: database,
                 hasHash: false,
                 revision: revision,
@@ -157,7 +164,7 @@ package struct MemberTools: RecoveryTools {
     /// What upstream etcd logs when it learns, from its WAL or from a peer, that it was removed.
     private static let removalMessage = "permanently removed from the cluster"
 
-    package func restore(_ member: FirstMember) async throws(OperatorError) {
+    package func restore(_ member: SeedParameters) async throws(OperatorError) {
         let cluster = member.cluster.map { "\($0.key)=\($0.value)" }.sorted()
         var arguments = [
             "snapshot", "restore", member.snapshot, "--data-dir", member.data, "--name",

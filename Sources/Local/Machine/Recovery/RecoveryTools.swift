@@ -6,7 +6,7 @@ package protocol RecoveryTools: Sendable {
     /// Takes a snapshot of everything in a copy of a member's data. The copy cannot be reused.
     ///
     /// - Returns: The snapshot's path and its revision, without the bump.
-    func salvage(_ copy: SurvivorCopy) async throws(OperatorError) -> Recovery.Salvaged
+    func salvage(_ copy: SurvivorCopy) async throws(OperatorError) -> Recovery.SourceSnapshot
 
     /// Reads a snapshot file or an embedded member's data directory, which may be in use.
     func traits(of path: String) async throws(OperatorError) -> DatabaseTraits
@@ -23,7 +23,7 @@ package protocol RecoveryTools: Sendable {
     func enforcesAuthentication(_ binary: String) async throws(OperatorError) -> Bool
 
     /// Creates the data directory of one member of a new cluster from a snapshot.
-    func restore(_ member: FirstMember) async throws(OperatorError)
+    func restore(_ member: SeedParameters) async throws(OperatorError)
 
     /// Loads a snapshot into a new directory, or applies a delta log segment to it. With neither,
     /// checks it, and throws `.damaged` if it is. Returns the directory's revision.
@@ -55,9 +55,9 @@ package struct SurvivorCopy: Hashable, Sendable {
 }
 
 /// The parameters for restoring one of the first members of a new cluster.
-package struct FirstMember: Hashable, Sendable {
+package struct SeedParameters: Hashable, Sendable {
     package var snapshot: String
-    package var salvaged: Recovery.Salvaged
+    package var salvaged: Recovery.SourceSnapshot
     package var data: String
     package var name: String
     package var peerURL: String
@@ -76,7 +76,7 @@ package struct FirstMember: Hashable, Sendable {
 
     package init(
         snapshot: String,
-        salvaged: Recovery.Salvaged,
+        salvaged: Recovery.SourceSnapshot,
         data: String,
         name: String,
         peerURL: String,

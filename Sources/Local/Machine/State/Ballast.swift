@@ -44,7 +44,7 @@ package final class Ballast: Sendable {
 
     /// Deletes the file if the disk is full. Called at startup, because on a full disk the operator
     /// could not even take its lock.
-    package func giveBackIfFull() {
+    package func deleteIfDiskIsFull() {
         // Errors are ignored: opening the state directory comes next and reports them.
         guard let free = try? disk.freeSpace(path.parent), free < Ballast.full else { return }
         try? disk.remove(path)

@@ -74,7 +74,7 @@ package struct ClusterDirectory: Sendable {
     /// later upgrades do not change them (safety rule 35, inert upgrades).
     package func loadAndUpgradeRecord() throws(OperatorError) -> ClusterRecord? {
         guard var record = try record() else { return nil }
-        record.latchDefaults()
+        record.pinDefaults()
         let bytes = encoder.encode(record)
         let isComplete = try onDisk { () throws(DiskError) in
             try disk.read(path + "/cluster.json") == bytes
@@ -223,7 +223,7 @@ package struct ClusterDirectory: Sendable {
     }
 
     /// The changes that were in progress when the previous operator died.
-    package func changesUnderWay() -> [JournalEntry] {
+    package func changesInProgress() -> [JournalEntry] {
         guard let bytes = try? disk.read(underWay, maxSize: 1 << 20) else { return [] }
         return (try? JSON.decode([JournalEntry].self, from: bytes)) ?? []
     }

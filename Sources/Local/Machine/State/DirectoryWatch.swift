@@ -7,13 +7,13 @@ import Libc
 /// to learn what changed, so an overflow of the event queue is harmless.
 package final class DirectoryWatch: Sendable {
     /// Signaled on every change. Several changes may coalesce into one wakeup.
-    package let bell: Bell
+    package let bell: WakeSignal
     private let inotify: Descriptor
     private let events: FileEvents
     private let key: FileEvents.Key
 
     package init(events: FileEvents) throws(OperatorError) {
-        let bell = Bell()
+        let bell = WakeSignal()
         let descriptor = clinux_inotify_create()
         guard descriptor >= 0 else {
             throw OperatorError(

@@ -3,9 +3,9 @@ import Planning
 
 extension MemberDirectory {
     /// This directory's evidence for rebuilding a lost cluster record.
-    package func trace() throws(OperatorError) -> RecordTrace {
+    package func trace() throws(OperatorError) -> VolumeIdentity {
         let stamp = try identity()
-        var trace = RecordTrace(name: member)
+        var trace = VolumeIdentity(name: member)
         trace.stampedMember = stamp?.member
         trace.stampedUID = stamp?.uid
         trace.copy = try recordCopy()

@@ -294,15 +294,15 @@ package struct MemberDirectory: Sendable {
         cluster.member(aside(member)).state(in: record) == .misplaced(owner: member)
     }
 
-    private enum Stamp {
+    private enum IdentityReadResult {
         case absent
         case found(Identity)
         case unusable(String)
     }
 
-    private func readIdentity() throws(DiskError) -> Stamp {
+    private func readIdentity() throws(DiskError) -> IdentityReadResult {
         do throws(OperatorError) {
-            return try identity().map(Stamp.found) ?? .absent
+            return try identity().map(IdentityReadResult.found) ?? .absent
         } catch {
             return .unusable(error.description)
         }
@@ -330,7 +330,7 @@ package struct MemberDirectory: Sendable {
     /// Marks the data as retired, so that no member starts on it again. Data on a separate disk
     /// that rejects writes stays unmarked, because the new cluster must not wait for that disk.
     /// Only the link to it is discarded later.
-    package func retire(_ stamp: RetiredStamp) throws(OperatorError) {
+    package func retire(_ stamp: RetiredMarker) throws(OperatorError) {
         // Never write to data that a process holds (safety rule 12, proven stopped).
         guard let claim = try claimToMove() else { return }
         claim.release()

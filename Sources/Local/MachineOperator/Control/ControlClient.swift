@@ -74,7 +74,7 @@ package struct ControlClient: Sendable {
                 continue
             }
             defer { lock.release() }
-            return try await performAlone(command, name)
+            return try await performWithoutOperator(command, name)
         }
     }
 
@@ -101,8 +101,8 @@ package struct ControlClient: Sendable {
         }
         do {
             return try await withThrowingTaskGroup(of: ControlReply?.self) { tasks in
-                tasks.addTask { try await converse(request, connection) }
-                tasks.addTask { try await tellProgress(of: name) }
+                tasks.addTask { try await sendAndReceive(request, connection) }
+                tasks.addTask { try await reportProgressUntilTimeout(of: name) }
                 defer { tasks.cancelAll() }
                 return try await tasks.next() ?? nil
             }
@@ -118,7 +118,7 @@ package struct ControlClient: Sendable {
         }
     }
 
-    private func converse(
+    private func sendAndReceive(
         _ request: ControlRequest,
         _ connection: Connection
     ) async throws -> ControlReply {
@@ -147,7 +147,7 @@ package struct ControlClient: Sendable {
     }
 
     /// Reports what the operator is waiting for. Never returns; throws once `limit` has passed.
-    private func tellProgress(of name: ClusterName) async throws -> ControlReply? {
+    private func reportProgressUntilTimeout(of name: ClusterName) async throws -> ControlReply? {
         let start = ContinuousClock.now
         var told = ""
         while true {
@@ -171,7 +171,7 @@ package struct ControlClient: Sendable {
     }
 
     /// Performs `down` or `up` without an operator. The caller holds the lock.
-    private func performAlone(
+    private func performWithoutOperator(
         _ command: ClusterCommand,
         _ name: ClusterName
     ) async throws(OperatorError) {

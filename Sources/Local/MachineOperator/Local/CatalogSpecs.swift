@@ -43,7 +43,7 @@ final class CatalogSpecs: SpecProvider {
         lastRejection.withLock { $0 = refused }
     }
 
-    private func entry(in specs: SpecCatalog) -> SpecCatalog.Declared? {
+    private func entry(in specs: SpecCatalog) -> SpecCatalog.AcceptedSpec? {
         specs.clusters.first { $0.cluster.name == name }
     }
 }

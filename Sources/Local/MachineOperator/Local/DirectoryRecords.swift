@@ -61,7 +61,7 @@ package struct DirectoryRecords: Records {
     }
 
     package func unfinishedSteps() async -> [JournalEntry] {
-        directory.changesUnderWay()
+        directory.changesInProgress()
     }
 
     package func saveUnfinishedSteps(_ entries: [JournalEntry]) async {

@@ -22,7 +22,7 @@ package struct LocalWorker: Sendable {
         catalog: @escaping @Sendable () async -> SpecCatalog,
         processes: any ProcessHost,
         members: any Members,
-        programs: any ProgramStore,
+        programs: any BinaryStore,
         tools: any RecoveryTools,
         ports: Ports,
         adoptionBlocker: @escaping @Sendable (String) -> String? = SupervisorCheck.objection,
@@ -35,7 +35,7 @@ package struct LocalWorker: Sendable {
         clocks: Clocks = .machine,
         newUID: @escaping @Sendable () -> String = randomUID,
         background: @escaping ClusterWorker.Background = { body in
-            _ = Task { await OwnThread.run(body) }
+            _ = Task { await BlockingTaskExecutor.run(body) }
         },
         progress: AsyncStream<Progress>.Continuation,
         logger: Logger

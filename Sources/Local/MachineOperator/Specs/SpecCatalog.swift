@@ -11,7 +11,7 @@ import YAML
 /// deletion; safety rule 37, stable inputs).
 package struct SpecCatalog: Sendable {
     /// The result of reading one file in a scan.
-    package enum Reading: Hashable, Sendable {
+    package enum FileReadResult: Hashable, Sendable {
         /// `age` is the time since the file's last change, by the wall clock.
         case content([UInt8], age: Duration)
         /// The file exists but cannot be read.
@@ -19,7 +19,7 @@ package struct SpecCatalog: Sendable {
     }
 
     /// An accepted declaration.
-    package struct Declared: Hashable, Sendable {
+    package struct AcceptedSpec: Hashable, Sendable {
         package let declaration: Declaration
         package let file: String
         /// The file's directory when it was last read.
@@ -48,7 +48,7 @@ package struct SpecCatalog: Sendable {
     private var acceptedUsers: [String: [UserResource]] = [:]
     /// The users that a file has stopped declaring.
     private var formerUsers: Set<UserResource> = []
-    private var declared: [ClusterName: Declared] = [:]
+    private var declared: [ClusterName: AcceptedSpec] = [:]
     private var vanishedAt: [ClusterName: Duration] = [:]
     /// The times of the last scan, and of the first scan since the last long gap.
     private var looked: (last: Duration, first: Duration)?
@@ -74,13 +74,13 @@ package struct SpecCatalog: Sendable {
 
     package init() {}
 
-    package var clusters: [Declared] {
+    package var clusters: [AcceptedSpec] {
         declared.keys.sorted().compactMap { declared[$0] }
     }
 
     /// The parts of the catalog whose changes must be reported to its readers.
     struct Declarations: Hashable {
-        let clusters: [Declared]
+        let clusters: [AcceptedSpec]
         let backups: Set<EtcdBackup>
         let users: [UserResource]
         let knowsAllUsers: Bool
@@ -176,7 +176,7 @@ package struct SpecCatalog: Sendable {
     ///     that is watched by name.
     ///   - skipped: Notes on the directory entries that were not read.
     package mutating func look(
-        _ readings: [String: Reading],
+        _ readings: [String: FileReadResult],
         in folders: [String: FileIdentity],
         unreadable: [String: String],
         skipped: [String] = [],
@@ -190,7 +190,7 @@ package struct SpecCatalog: Sendable {
         rejections = []
         isSettling = false
         for path in Set(candidates.keys).union(files.keys).sorted() where readings[path] == nil {
-            if isOutOfReach(path) { continue }
+            if isInUnreadableLocation(path) { continue }
             candidates[path] = nil
             files[path] = nil
             texts[path] = nil
@@ -246,7 +246,7 @@ package struct SpecCatalog: Sendable {
     private mutating func decide(_ now: Duration, _ broken: [String]) {
         problems = broken
         doubled = [:]
-        var claims: [ClusterName: [Declared]] = [:]
+        var claims: [ClusterName: [AcceptedSpec]] = [:]
         for file in files.keys.sorted().compactMap({ files[$0] }) {
             if file.isUnrelated, mayBeUnrelated(file.path) {
                 notes.append(SpecFile.skipNote(file.path, because: "not a Kubernetes manifest"))
@@ -265,7 +265,7 @@ package struct SpecCatalog: Sendable {
                     continue
                 }
                 claims[name, default: []].append(
-                    Declared(
+                    AcceptedSpec(
                         declaration: declaration,
                         file: file.path,
                         folder: folder(of: file.path) ?? declared[name]?.folder
@@ -357,7 +357,7 @@ package struct SpecCatalog: Sendable {
     }
 
     /// The rejection of a valid declaration that its cluster cannot apply.
-    func refusal(of refused: Declared, because error: String) -> SpecRejection {
+    func refusal(of refused: AcceptedSpec, because error: String) -> SpecRejection {
         SpecRejection(
             file: refused.file,
             cluster: refused.declaration.name,
@@ -371,12 +371,12 @@ package struct SpecCatalog: Sendable {
     /// clusters.
     private func isUncertain(_ file: String) -> Bool {
         files[file]?.errors.isEmpty == false || candidates[file] != nil || closed.contains(file)
-            || isOutOfReach(file)
+            || isInUnreadableLocation(file)
     }
 
     /// Whether the declaration's directory is watched, is still the same directory, and no longer
     /// declares the cluster. An empty file proves nothing: a copy onto a full disk leaves one.
-    private func isSeenToBeAbsent(_ old: Declared) -> Bool {
+    private func isSeenToBeAbsent(_ old: AcceptedSpec) -> Bool {
         guard !isUncertain(old.file), texts[old.file] != [], let folder = folder(of: old.file)
         else { return false }
         return folder == old.folder
@@ -394,7 +394,7 @@ package struct SpecCatalog: Sendable {
         at now: Duration
     ) {
         guard declared[cluster.name] == nil else { return }
-        declared[cluster.name] = Declared(
+        declared[cluster.name] = AcceptedSpec(
             declaration: Declaration(cluster),
             file: file,
             folder: folder
@@ -450,7 +450,7 @@ package struct SpecCatalog: Sendable {
         looked.map { now - $0.last <= SpecCatalog.longestGap } ?? false
     }
 
-    private func isOutOfReach(_ file: String) -> Bool {
+    private func isInUnreadableLocation(_ file: String) -> Bool {
         unreadable[file] != nil || unreadable[file.parent] != nil
     }
 }

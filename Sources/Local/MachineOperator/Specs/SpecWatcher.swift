@@ -56,7 +56,7 @@ package final class SpecWatcher: Sendable {
     /// Scans all files once, and returns the time until the next scan is due.
     @discardableResult
     package func look() -> Duration {
-        var readings: [String: SpecCatalog.Reading] = [:]
+        var readings: [String: SpecCatalog.FileReadResult] = [:]
         var folders: [String: FileIdentity] = [:]
         var listed: Set<FileIdentity> = []
         var unreadable: [String: String] = [:]
@@ -83,7 +83,7 @@ package final class SpecWatcher: Sendable {
     /// file that is missing from an existing directory counts as removed.
     private func look(
         at path: String,
-        _ readings: inout [String: SpecCatalog.Reading],
+        _ readings: inout [String: SpecCatalog.FileReadResult],
         _ folders: inout [String: FileIdentity],
         _ listed: inout Set<FileIdentity>,
         _ skipped: inout [String]
@@ -109,7 +109,7 @@ package final class SpecWatcher: Sendable {
         folders[path] = status.identity
     }
 
-    private func read(_ path: String, into readings: inout [String: SpecCatalog.Reading]) {
+    private func read(_ path: String, into readings: inout [String: SpecCatalog.FileReadResult]) {
         do throws(DiskError) {
             // Follow links, and skip those to directories. A dangling link may point to an
             // unmounted disk.

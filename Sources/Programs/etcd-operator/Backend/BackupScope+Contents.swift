@@ -128,6 +128,6 @@ extension BackupScope {
     {
         let line = StatusLine()
         defer { line.end() }
-        return try await withFolder { try await make($0, line) }
+        return try await withTemporaryDirectory { try await make($0, line) }
     }
 }

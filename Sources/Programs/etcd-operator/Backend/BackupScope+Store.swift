@@ -11,7 +11,7 @@ extension BackupScope: BackupSource {
 
     static var jobs: [any ParsableCommand.Type] {
         [
-            BackupPrepare.self, BackupStandBy.self, BackupLook.self, BackupFollow.self,
+            BackupPrepare.self, BackupStandBy.self, BackupCheckStore.self, BackupFollow.self,
             BackupRewind.self, BackupAnnounce.self,
         ]
     }
@@ -61,10 +61,13 @@ extension BackupScope: BackupSource {
 
     /// Warns of a gap that stops a restore of `latest`, and notes the others.
     private func reportGaps(in contents: BackupSeries.Contents, uploaded: StoredChange?) throws {
-        let current = contents.backup("latest", of: try uid)?.lineage
-        for lineage in Set(contents.kept.map(\.lineage)).sorted() {
-            for gap in contents.gaps(in: lineage, uploaded: uploaded?.lastRevision(in: lineage)) {
-                if lineage == current, gap.closedBy == nil {
+        let current = contents.backup("latest", of: try uid)?.timelineName
+        for timelineName in Set(contents.kept.map(\.timelineName)).sorted() {
+            for gap in contents.gaps(
+                in: timelineName,
+                uploaded: uploaded?.lastRevision(in: timelineName)
+            ) {
+                if timelineName == current, gap.closedBy == nil {
                     warn(of: gap)
                     refreshStatus()
                 } else {
@@ -100,7 +103,7 @@ extension BackupScope: BackupSource {
             layout.pair("Incarnation", "\(backup.incarnation)"),
             layout.pair(
                 "Timeline",
-                backup.lineage + (backup.origin.map { " (\($0.summary))" } ?? "")
+                backup.timelineName + (backup.origin.map { " (\($0.summary))" } ?? "")
             ),
             layout.pair("Time", "\(Timestamp(seconds: backup.time.seconds))"),
             layout.pair("Cause", backup.causeText),
@@ -129,11 +132,11 @@ extension BackupScope: BackupSource {
                 }
             }
             // This can fail while another backup is running, but the backup is deleted regardless.
-            _ = try? isForgotten(name, isDiscarded: true)
+            _ = try? forgetMissingBackup(name, isDiscarded: true)
             Terminal.standardOutput.write("\(name) permanently deleted\n")
             return
         }
-        if !undo, try isForgotten(name) {
+        if !undo, try forgetMissingBackup(name) {
             Terminal.standardOutput.write("\(name) is no longer reported as missing\n")
             return
         }
@@ -148,7 +151,7 @@ extension BackupScope: BackupSource {
     }
 
     /// Stops reporting a backup as missing from the store. Returns whether it was being reported.
-    private func isForgotten(_ backup: String, isDiscarded: Bool = false) throws -> Bool {
+    private func forgetMissingBackup(_ backup: String, isDiscarded: Bool = false) throws -> Bool {
         guard filename == nil else { return false }
         let cluster = try state.open().cluster(try name)
         return try cluster.backups.forget(backup, isDiscarded: isDiscarded)

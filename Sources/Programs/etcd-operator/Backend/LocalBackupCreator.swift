@@ -39,7 +39,7 @@ struct LocalBackupCreator: LocalBackend, BackupCreator {
             memberBinary: memberBinary,
             report: { line.show($0) }
         )
-        var order = BackupJob.Order()
+        var order = BackupJob.BackupOptions()
         order.cause = scheduled && request == nil ? .scheduled : .manual
         order.isAutomatic = automatic
         order.request = request

@@ -70,7 +70,7 @@ struct LocalBackupVerifier: LocalBackend, BackupVerifier {
     {
         let past = try scope.past(moment)
         let drill = try RestoreDrill(of: try scope.resource.spec.engine, memberBinary: memberBinary)
-        return try await withFolder { folder in
+        return try await withTemporaryDirectory { folder in
             try await drill.run(past, in: folder, log: folder + "/member.log") { line.show($0) }
         } whenInterrupted: {
             drill.abandon()

@@ -24,7 +24,7 @@ extension LocalClusters: RolloutSource {
         let found = try cluster(words)
         let (name, directory) = (found.name, found.directory)
         let changes = try StateWatch()
-        var note = PresenceNote()
+        var note = OperatorPresenceNotifier()
         try await untilInterrupted(changes, deadline: deadline) {
             changes.add([directory.cluster(name).path])
             let presence = OperatorPresence(directory, asking: true)

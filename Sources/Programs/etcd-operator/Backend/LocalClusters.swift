@@ -82,7 +82,8 @@ struct LocalCluster: ClusterHandle {
 
     func podFinder() -> (_ address: String) throws -> String? { { _ in nil } }
 
-    func execute(_ call: ProgramCall, at endpoints: [String], of resource: EtcdCluster) async throws
+    func execute(_ call: ExecInvocation, at endpoints: [String], of resource: EtcdCluster)
+        async throws
     {
         call.setEndpoints(endpoints)
         if endpoints[0].hasPrefix("https://") {
@@ -108,7 +109,7 @@ struct LocalCluster: ClusterHandle {
     }
 
     func replace(_ member: String, id: EtcdMemberID) async throws {
-        try await ControlClient(directory, waiting: Terminal.tellWaiting).replace(id, in: name)
+        try await ControlClient(directory, waiting: Terminal.reportWaiting).replace(id, in: name)
     }
 
     func user(named name: String) throws -> UserResource? {

@@ -22,7 +22,7 @@ struct LocalJournal: LocalBackend, JournalSource {
         var follower = directory.cluster(name).followJournal()
         guard isWatching else { return _ = show(name, try follower.next()) }
         let changes = try StateWatch()
-        var presence = PresenceNote()
+        var presence = OperatorPresenceNotifier()
         try await untilInterrupted(changes) {
             changes.add(try directory.watchedFolders { $0 == name })
             if warns { presence.tell(directory) }

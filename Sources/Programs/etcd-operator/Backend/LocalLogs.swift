@@ -33,7 +33,7 @@ struct LocalLogs: LocalBackend, LogSource {
             output: Terminal.standardOutput
         )
         guard shown.follow else {
-            try checkThere(selection, cluster, isPrevious: shown.previous)
+            try checkLogExists(selection, cluster, isPrevious: shown.previous)
             try logs.read(selection.members(in: directory), of: cluster)
             if try logs.write() { try logs.writeUnfinished() }
             return
@@ -68,7 +68,7 @@ struct LocalLogs: LocalBackend, LogSource {
     }
 
     /// Throws if the member's log does not exist, instead of showing it as empty.
-    private func checkThere(
+    private func checkLogExists(
         _ selection: LogSelection,
         _ cluster: ClusterDirectory,
         isPrevious: Bool

@@ -30,7 +30,7 @@ struct LocalPlans: LocalBackend, PlanSource {
 
     func showPlans(as format: OutputFormat?) async throws {
         let directory = try state.open()
-        guard filename.isEmpty else { return try await foresee(in: directory, format) }
+        guard filename.isEmpty else { return try await previewEdits(in: directory, format) }
         guard !watching.watch else { return try await watch(directory, format) }
         let reports = try reports(in: directory)
         if reports.isEmpty, format?.isTable ?? true {
@@ -46,10 +46,10 @@ struct LocalPlans: LocalBackend, PlanSource {
         }
     }
 
-    private func foresee(in directory: StateDirectory, _ format: OutputFormat?) async throws {
+    private func previewEdits(in directory: StateDirectory, _ format: OutputFormat?) async throws {
         let files = try FileOptions.validSpecs(at: filename)
         let preview = try Preview(directory)
-        var reports: [ForecastReport] = []
+        var reports: [EditPreviewReport] = []
         for file in files {
             for cluster in file.declarations {
                 guard try scope.words.isEmpty || scope.contains(cluster.name) else { continue }
@@ -62,7 +62,7 @@ struct LocalPlans: LocalBackend, PlanSource {
                 }
                 let forecast = try await preview.forecast(of: cluster)
                 reports.append(
-                    ForecastReport(wanted: cluster.cluster, file: file.path, forecast: forecast)
+                    EditPreviewReport(wanted: cluster.cluster, file: file.path, forecast: forecast)
                 )
             }
         }
@@ -87,7 +87,7 @@ struct LocalPlans: LocalBackend, PlanSource {
         let changes = try StateWatch()
         var shown: [ClusterName: PlanReport] = [:]
         var stream = format.map { PrintStream<PlanReport>($0, namespaces: scope.allNamespaces) }
-        var presence = PresenceNote()
+        var presence = OperatorPresenceNotifier()
         if !scope.words.isEmpty { _ = try reports(in: directory) }
         var isFirst = true
         try await untilInterrupted(changes) {

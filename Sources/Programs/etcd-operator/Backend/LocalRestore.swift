@@ -68,7 +68,7 @@ private struct RestoreRun {
         var snapshot: RestorePreflight.LocalSnapshot?
         if let path = wanted.file {
             do {
-                snapshot = try await withFolder { scratch in
+                snapshot = try await withTemporaryDirectory { scratch in
                     try await RestorePreflight.LocalSnapshot.read(
                         path,
                         named: path,
@@ -105,7 +105,7 @@ private struct RestoreRun {
         var wanted = request
         (wanted.backup, wanted.file) = (nil, copy.path)
         let isPreview = options.plan || file.dryRun
-        try await withFolder { (scratch: String) async throws -> Void in
+        try await withTemporaryDirectory { (scratch: String) async throws -> Void in
             let received = scratch + "/received"
             try PipedSnapshot.receive(from: descriptor, to: received)
             let snapshot = try await RestorePreflight.LocalSnapshot.read(
@@ -326,7 +326,7 @@ private struct RestoreRun {
         let past = try PastSnapshot(at: options.goal, of: name, spec, uid: uid, cluster)
         let line = StatusLine()
         defer { line.end() }
-        let keys = try await withFolder { folder in
+        let keys = try await withTemporaryDirectory { folder in
             try await PrefixRestore(
                 of: cluster,
                 to: past,

@@ -47,13 +47,13 @@ struct BackupRewind: AsyncParsableCommand {
     @OptionGroup var state: StateOptions
 
     func run() async throws {
-        let order = try JSON.decode(RewindOrder.self, from: Array(order.utf8))
+        let order = try JSON.decode(RewindJobRequest.self, from: Array(order.utf8))
         let directory = try state.open().cluster(namespace.name(cluster))
         try await RewindJob(of: directory, order, memberBinary: memberBinary).run()
     }
 }
 
-struct BackupLook: ParsableCommand {
+struct BackupCheckStore: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "look",
         abstract: "Check the backup store for missing backups (internal).",
@@ -104,7 +104,7 @@ struct BackupAnnounce: AsyncParsableCommand {
     @OptionGroup var state: StateOptions
 
     func run() async throws {
-        let order = try JSON.decode(StopOrder.self, from: Array(order.utf8))
+        let order = try JSON.decode(StopJobRequest.self, from: Array(order.utf8))
         try await StopJob(of: try state.open().cluster(namespace.name(cluster)), order).run()
     }
 }
@@ -123,7 +123,7 @@ struct BackupStandBy: AsyncParsableCommand {
     @OptionGroup var state: StateOptions
 
     func run() async throws {
-        let order = try JSON.decode(StandbyOrder.self, from: Array(order.utf8))
+        let order = try JSON.decode(StandbyFetchRequest.self, from: Array(order.utf8))
         let name = namespace.name(cluster)
         let restore = try RestoreJob(of: name, in: try state.open(), memberBinary: memberBinary)
         try await StandbyJob(order, using: restore).run()

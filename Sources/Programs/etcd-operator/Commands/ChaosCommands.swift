@@ -105,7 +105,7 @@ struct ChaosRun: AsyncParsableCommand {
                 remedy: "pass --allow-downtime to run it anyway"
             )
         }
-        let game = try GameDay(directory, name)
+        let game = try ChaosRunner(directory, name)
         var reports: [ChaosResult] = []
         for round in 1...rounds {
             let report = try await game.play(scenario, within: try limit) { victims in
@@ -130,7 +130,7 @@ extension ChaosScenario: ExpressibleByArgument {}
 
 private struct ChaosResult: Printable {
     let cluster: ClusterName
-    let report: GameDay.Report
+    let report: ChaosRunner.Report
 
     static func headings(wide: Bool) -> [String] {
         ["SCENARIO", "MEMBERS", "DETECTED", "HEALED", "FIRST REACTION"]

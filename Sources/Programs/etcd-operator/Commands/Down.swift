@@ -46,7 +46,7 @@ extension ControlClient {
     init(reportingOn directory: StateDirectory) {
         self.init(
             directory,
-            waiting: Terminal.tellWaiting,
+            waiting: Terminal.reportWaiting,
             warn: { Terminal.standardError.write("warning: \($0)\n") }
         )
     }

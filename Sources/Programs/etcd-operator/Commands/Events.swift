@@ -80,7 +80,7 @@ struct EventListing {
         var followers: [ClusterName: LineFollower<Event>] = [:]
         var specEvents = directory.followSpecEvents()
         var stream = PrintStream<Event>(output.format, noHeaders: output.noHeaders)
-        var presence = PresenceNote()
+        var presence = OperatorPresenceNotifier()
         var isFirst = true
         try await untilInterrupted(changes) {
             changes.add(try directory.watchedFolders { filter.mayInclude($0) })

@@ -130,13 +130,13 @@ struct Get: AsyncParsableCommand {
             _ = try Kind.find(name, in: directory, OperatorPresence(directory, asking: true))
         }
         let changes = try StateWatch()
-        var news = News<Kind>(output.format)
+        var news = ResourceChangeTracker<Kind>(output.format)
         var stream = PrintStream<Kind>(
             output.format,
             namespaces: allNamespaces,
             noHeaders: output.noHeaders
         )
-        var note = PresenceNote()
+        var note = OperatorPresenceNotifier()
         var troubles: Set<String> = []
         var isFirst = true
         try await untilInterrupted(changes) {
@@ -201,7 +201,7 @@ private struct Listing {
 }
 
 /// Tracks which resources have changed since `get --watch` last printed them.
-private struct News<Kind: ListedResource> {
+private struct ResourceChangeTracker<Kind: ListedResource> {
     private let format: OutputFormat
     private var shown: [ClusterName: Kind] = [:]
 

@@ -25,7 +25,7 @@ struct Up: AsyncParsableCommand {
     func run() async throws {
         let directory = try state.open()
         try await selection.forEach(in: directory) { name in
-            try await ControlClient(directory, waiting: Terminal.tellWaiting).up(name)
+            try await ControlClient(directory, waiting: Terminal.reportWaiting).up(name)
             let isRun = OperatorPresence(directory).processID != nil
             let who = isRun ? "the operator will" : "no operator is running; the next one will"
             print("\(name.argument) is marked as up: \(who) start its members")

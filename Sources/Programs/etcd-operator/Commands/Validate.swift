@@ -53,7 +53,7 @@ struct Validate: AsyncParsableCommand {
 
     func run() async throws {
         let preview = runtime == .machine ? openPreview() : nil
-        var verdict = Verdict()
+        var verdict = ValidationResults()
         for path in paths {
             // A missing path must not prevent checking the others.
             do {
@@ -118,7 +118,7 @@ struct Validate: AsyncParsableCommand {
 extension RuntimeKind: ExpressibleByArgument {}
 
 /// Accumulates the results of `validate`, and prints errors as they are found.
-private struct Verdict {
+private struct ValidationResults {
     private var files: Set<String> = []
     private var declaredIn: [ClusterName: String] = [:]
     private var declarations: [(path: String, declaration: Declaration)] = []

@@ -79,7 +79,7 @@ struct Wait: AsyncParsableCommand {
             if pending.isEmpty { throw CommandFailure(.failed, "no matching resources found") }
         }
         let changes = try StateWatch()
-        var note = PresenceNote()
+        var note = OperatorPresenceNotifier()
         try await untilInterrupted(changes, deadline: deadline) {
             changes.add(try directory.watchedFolders { _ in true })
             note.tell(OperatorPresence(directory, asking: true), directory)

@@ -14,10 +14,10 @@ extension Backup: Printable {
             name, Timestamp(seconds: time.seconds).description, "\(revision)",
             Quantity(bytes: object.size).rounded.replacing(" ", with: ""), causeText,
         ]
-        guard wide else { return basic + [lineage] }
+        guard wide else { return basic + [timelineName] }
         return basic + [
             Quantity(bytes: snapshot.size).rounded.replacing(" ", with: ""), "\(incarnation)",
-            "\(hash)", confirmedBy ?? "", keyID ?? "", lineage,
+            "\(hash)", confirmedBy ?? "", keyID ?? "", timelineName,
         ]
     }
 

@@ -100,7 +100,7 @@ struct MemberLogs {
             put(sources[index].lines.removeFirst().bytes, of: sources[index])
             _ = try sources[index].fill(from: options.start)
         }
-        tellGaps()
+        reportLostLines()
         flush()
         return canWrite
     }
@@ -141,7 +141,7 @@ struct MemberLogs {
         pending = []
     }
 
-    private mutating func tellGaps() {
+    private mutating func reportLostLines() {
         for index in sources.indices where sources[index].hasGap {
             sources[index].hasGap = false
             flush()

@@ -48,7 +48,8 @@ struct RunReport {
             if event.reason == "Discarded" { forget(event.cluster) }
             return [line(for: event)]
         case .status(let name, let status): return change(of: name, to: status)
-        case .leaving(let running, let stopped): return farewell(running: running, stopped: stopped)
+        case .leaving(let running, let stopped):
+            return shutdownLines(running: running, stopped: stopped)
         }
     }
 
@@ -120,7 +121,7 @@ struct RunReport {
                 + "`etcd-operator down \(name.argument)\(state)`."
     }
 
-    private func farewell(running: Int, stopped: Int) -> [Line] {
+    private func shutdownLines(running: Int, stopped: Int) -> [Line] {
         if stopped > 0 || running == 0 {
             let members = counted(stopped, "member")
             let what =

@@ -26,7 +26,7 @@ extension KubernetesChecker {
         if let container = world.container(of: name) { operatorStopped(container) }
     }
 
-    func checkRemoval(ofOriginal member: Roster.Member) {
+    func checkRemoval(ofOriginal member: SimulatedMembership.Member) {
         for name in world.statefulSet?.podNames ?? []
         where SimulatedStatefulSet.peerURL(of: name) == member.url {
             // `removeUnstartedMembers` may remove one that added itself and then failed.

@@ -31,7 +31,7 @@ extension KubernetesChecker {
         disrupt(voter.id, of: voter.roster, how: "stopped by the operator")
     }
 
-    func operatorRemoves(_ member: Roster.Member, from roster: Roster) {
+    func operatorRemoves(_ member: SimulatedMembership.Member, from roster: SimulatedMembership) {
         checkRemoval(ofOriginal: member)
         guard !member.isLearner, disrupted[member.id] == nil,
             let container = world.container(of: member.name), servingVoter(in: container) != nil
@@ -67,20 +67,21 @@ extension KubernetesChecker {
     }
 
     /// The member's ID and its leader's member list, if the member is a voter that serves.
-    private func servingVoter(in container: Container) -> (id: UInt64, roster: Roster)? {
+    private func servingVoter(in container: Container) -> (id: UInt64, roster: SimulatedMembership)?
+    {
         guard container.node.state == .up, let replica = container.memberProcess?.replica,
             let leader = world.leader(ofServingVoter: replica)
         else { return nil }
         return (id: replica.id, roster: leader.roster)
     }
 
-    private func disrupt(_ id: UInt64, of roster: Roster, how: String) {
+    private func disrupt(_ id: UInt64, of roster: SimulatedMembership, how: String) {
         guard disrupted[id] == nil, let member = roster.member(id) else { return }
         disrupted[id] = "\(how) at \(world.stage.now / 1_000_000)s"
         checkQuorum(of: roster.voters, after: "\(member.name) was \(how)")
     }
 
-    private func checkQuorum(of voters: [Roster.Member], after event: String) {
+    private func checkQuorum(of voters: [SimulatedMembership.Member], after event: String) {
         var out: [String] = []
         for voter in voters {
             if let how = disrupted[voter.id] { out.append("\(voter.name) \(how)") }

@@ -11,7 +11,7 @@ extension KubernetesChecker {
         for step in plan.steps {
             switch step {
             case .rollBack(let name, _) where record.rollout?.halted == nil:
-                let isWanted = record.member(name).map { !record.isLaunchedOtherwise($0) } == true
+                let isWanted = record.member(name).map { !record.hasOutdatedConfig($0) } == true
                 guard isWanted, record.rollout?.target.spec.pod == record.accepted.spec.pod,
                     plan.reason.contains(KubernetesWorld.noRoom), hasJustServed(name)
                 else { continue }

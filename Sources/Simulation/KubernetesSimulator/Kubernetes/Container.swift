@@ -26,7 +26,7 @@ final class Container: ProcessHost, @unchecked Sendable {  // because one thread
     var isHung = false
     /// When its readiness probe last succeeded.
     var readyAt: Int?
-    private var exits: [EndedProcess] = []
+    private var exits: [ExitedProcess] = []
     private var logPath = ""
 
     init(_ world: KubernetesWorld, podUID: String, node: SimulatedNode, volume: SimulatedVolume) {
@@ -43,7 +43,7 @@ final class Container: ProcessHost, @unchecked Sendable {  // because one thread
     /// agent.
     var isOriginal: Bool { world.statefulSet?.podNames.contains(volume.member) == true }
 
-    /// Whether the agent lacks `Order.leaveService`, as in earlier releases. The Pod is then still
+    /// Whether the agent lacks `MemberCommand.leaveService`, as in earlier releases. The Pod is then still
     /// ready when the member stops, and only the raised PDB blocks evictions.
     var hasOldAgent: Bool {
         volume.member.hasSuffix("1") || world.options.bug == .skipsEvictionHold
@@ -61,7 +61,7 @@ final class Container: ProcessHost, @unchecked Sendable {  // because one thread
         let truncates = world.options.bug == .truncatesSnapshot
         var tools = SimulatedTools(
             disk: volume.disk,
-            mistake: truncates ? OperatorMistake.losesLastWrite : nil,
+            mistake: truncates ? OperatorBug.losesLastWrite : nil,
             willRestore: { clusterID, _ in checker.seedBuilt(clusterID) }
         )
         tools.restoredUsers = { [unowned self] clusterID, snapshot, seed throws(OperatorError) in
@@ -112,7 +112,7 @@ final class Container: ProcessHost, @unchecked Sendable {  // because one thread
 
     func run(_ arguments: [String]) { memberProcess = world.startProcess(in: self, arguments) }
 
-    func recordExit(_ exit: EndedProcess, lastWords: String) {
+    func recordExit(_ exit: ExitedProcess, lastWords: String) {
         memberProcess = nil
         exits.append(exit)
         if lastWords.isEmpty || isOriginal { return }
@@ -136,7 +136,7 @@ final class Container: ProcessHost, @unchecked Sendable {  // because one thread
 
     func isStopping(_ data: String) -> Bool { memberProcess?.terminatedAt != nil }
 
-    func takeEnded(_ data: String) -> [EndedProcess] {
+    func takeEnded(_ data: String) -> [ExitedProcess] {
         let taken = exits
         exits = []
         return taken

@@ -44,7 +44,7 @@ extension KubernetesWorld {
         for container in containers where container.node === node {
             stop(container)
             let volume = container.volume
-            let tear = stage.generator.pick([MemoryDisk.Tear.nothing, .sectors, .bytes])
+            let tear = stage.generator.pick([MemoryDisk.TornWriteMode.nothing, .sectors, .bytes])
             volume.disk = volume.disk.afterPowerLoss(seed: stage.generator.next(), tear: tear)
         }
     }

@@ -40,8 +40,10 @@ final class SimulatedWork: @unchecked Sendable {  // because one thread drives t
         return report
     }
 
-    func execute(_ request: AgentRequest.ExecuteWork) async throws(OperatorError) -> OrderResult {
-        var result = OrderResult()
+    func execute(_ request: AgentRequest.ExecuteWork) async throws(OperatorError)
+        -> AgentCommandResult
+    {
+        var result = AgentCommandResult()
         switch request.order {
         case .startJob(.fetch(let restore)):
             try fetch(restore)

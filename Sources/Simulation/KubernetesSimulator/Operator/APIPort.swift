@@ -110,7 +110,9 @@ struct APIPort: APIServer {
         let reason: String = event["reason"].stringValue ?? ""
         let message: String = event["message"].stringValue ?? ""
         let isNormal = event["type"].stringValue == "Normal"
-        if isNormal, let step = Occasion(rawValue: "step" + reason) { world.stage.count(step) }
+        if isNormal, let step = CoverageCounter(rawValue: "step" + reason) {
+            world.stage.count(step)
+        }
         world.note(isNormal ? .message : .answer, "\(process.name): event \(reason): \(message)")
         return event
     }

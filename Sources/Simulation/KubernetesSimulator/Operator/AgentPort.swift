@@ -37,10 +37,10 @@ struct AgentPort: AgentConnection {
     }
 
     func send(
-        _ order: Order,
+        _ order: MemberCommand,
         uid: String,
-        serial: Order.Serial
-    ) async throws(OperatorError) -> OrderResult {
+        serial: MemberCommand.Serial
+    ) async throws(OperatorError) -> AgentCommandResult {
         await process.delayMutation()
         let container = try await connect()
         let request = AgentRequest.Execute(order, to: recipient, uid: uid, serial: serial)
@@ -79,7 +79,7 @@ struct AgentPort: AgentConnection {
         _ request: AgentRequest.Execute,
         _ summary: String,
         to container: Container
-    ) async throws(OperatorError) -> OrderResult {
+    ) async throws(OperatorError) -> AgentCommandResult {
         world.note(.message, "\(recipient.member) receives \(summary)")
         do throws(OperatorError) {
             return try await agent(in: container).execute(request)
@@ -120,7 +120,7 @@ struct AgentPort: AgentConnection {
     }
 }
 
-extension Order {
+extension MemberCommand {
     /// The name of the case. Printing the order would print a whole record.
     fileprivate var label: String { Mirror(reflecting: self).children.first?.label ?? "\(self)" }
 }

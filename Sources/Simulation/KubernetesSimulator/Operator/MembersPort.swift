@@ -12,28 +12,30 @@ struct MembersPort: Members {
 
     // MARK: - Reads
 
-    func look(at urls: [String]) async -> [MemberLook] {
+    func look(at urls: [String]) async -> [MemberProbeResult] {
         await process.delay()
         return urls.map { examine($0) }
     }
 
-    func surveyClients(
+    func queryClientCertificates(
         at urls: [String],
-        reconnect: ClientSurvey.Reconnect
-    ) async -> [ClientSurvey.Report] { urls.map { _ in .unsupported } }
+        reconnect: ClientCertificateReports.Reconnect
+    ) async -> [ClientCertificateReports.Report] { urls.map { _ in .unsupported } }
 
-    func greet(_ urls: [String]) async -> [Probe] { urls.map { examine($0).probe } }
+    func probeUnmanaged(_ urls: [String]) async -> [Probe] { urls.map { examine($0).probe } }
 
-    private func examine(_ url: String) -> MemberLook {
+    private func examine(_ url: String) -> MemberProbeResult {
         guard let member = reachable(url) else {
-            return MemberLook(probe: Probe(.unreachable, message: "no response"))
+            return MemberProbeResult(probe: Probe(.unreachable, message: "no response"))
         }
         let leader = world.leader(ofServingVoter: member)
         let isServing = member.isLearner ? member.leader != 0 : leader != nil
         var probe = isServing ? Probe(.serving) : Probe(.noLeader, message: "it has no leader")
         member.describe(in: &probe)
-        guard isServing else { return MemberLook(probe: probe, leaderlessList: listing(member)) }
-        return MemberLook(probe: probe, list: leader.map { listing($0) })
+        guard isServing else {
+            return MemberProbeResult(probe: probe, leaderlessList: listing(member))
+        }
+        return MemberProbeResult(probe: probe, list: leader.map { listing($0) })
     }
 
     func list(from url: String) async throws(MemberError) -> MemberList {
@@ -146,7 +148,7 @@ struct MembersPort: Members {
     }
 
     private func listing(_ member: Replica) -> MemberList {
-        member.memberList { (entry: Roster.Member) -> String? in
+        member.memberList { (entry: SimulatedMembership.Member) -> String? in
             entry.name.isEmpty ? nil : "\(entry.url.dropLast(4))2379"
         }
     }

@@ -113,7 +113,7 @@ extension OperatorProcess {
     }
 
     private func runInBackground(_ body: @escaping @Sendable () async -> Void) {
-        let started = Task(executorPreference: world.stagehand) { [self] in
+        let started = Task(executorPreference: world.taskExecutor) { [self] in
             await body()
             sleeper.ring()
         }

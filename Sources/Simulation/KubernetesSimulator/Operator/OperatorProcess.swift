@@ -40,7 +40,9 @@ final class OperatorProcess: @unchecked Sendable {  // because one thread drives
 
     func start() {
         world.note(.lead, "\(name) acquires the Lease")
-        tasks = [Task(executorPreference: world.stagehand) { [self] in await reconcileUntilDead() }]
+        tasks = [
+            Task(executorPreference: world.taskExecutor) { [self] in await reconcileUntilDead() }
+        ]
     }
 
     func kill(_ cause: String) {

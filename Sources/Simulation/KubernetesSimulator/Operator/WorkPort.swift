@@ -24,10 +24,10 @@ struct WorkPort: WorkConnection {
     }
 
     func sendWork(
-        _ order: WorkOrder,
+        _ order: WorkCommand,
         uid: String,
-        serial: Order.Serial
-    ) async throws(OperatorError) -> OrderResult {
+        serial: MemberCommand.Serial
+    ) async throws(OperatorError) -> AgentCommandResult {
         await process.delayMutation()
         let work = try await connect()
         let label = Mirror(reflecting: order).children.first?.label ?? "\(order)"

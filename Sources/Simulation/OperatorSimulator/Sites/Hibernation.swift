@@ -111,7 +111,7 @@ extension SiteWorld {
 extension Site {
     /// Checks that a promotion claims "nothing was lost" only when true, and always after an
     /// undisturbed switchover.
-    func checkCleanStop(_ data: Replica.Story, of source: Site, saying text: String) {
+    func checkCleanStop(_ data: Replica.AppliedState, of source: Site, saying text: String) {
         guard text.contains("nothing was lost") else {
             guard expectsCleanStop else { return }
             return report(SiteChecker.stop, "an undisturbed switchover promoted \(text)")

@@ -12,12 +12,12 @@ final class TrueTimeline {
 
     let clusterID: UInt64
     /// The timeline's ID, which names its directory in the stores.
-    let lineage: String
+    let timelineName: String
     let origin: Origin
     /// The timeline that this one replaced.
     let previous: TrueTimeline?
     let beganAt: Int
-    private(set) var story = Replica.Story()
+    private(set) var story = Replica.AppliedState()
     private var position = 0
     /// For each revision: the hash of the keyspace, when it was first applied, and the auth
     /// revision at that time.
@@ -37,12 +37,12 @@ final class TrueTimeline {
 
     init(
         _ replica: Replica,
-        _ lineage: String,
+        _ timelineName: String,
         _ origin: Origin,
         after previous: TrueTimeline?,
         at now: Int
     ) {
-        self.lineage = lineage
+        self.timelineName = timelineName
         (clusterID, self.origin, self.previous, beganAt) = (
             replica.clusterID, origin, previous, now
         )
@@ -51,7 +51,7 @@ final class TrueTimeline {
 
     init(copying other: TrueTimeline) {
         clusterID = other.clusterID
-        lineage = other.lineage
+        timelineName = other.timelineName
         origin = other.origin
         previous = other.previous
         beganAt = other.beganAt
@@ -87,7 +87,7 @@ final class TrueTimeline {
     }
 
     /// Whether it held this data at a revision or later.
-    func held(_ data: Replica.Story, since revision: Int64 = 0) -> Bool {
+    func held(_ data: Replica.AppliedState, since revision: Int64 = 0) -> Bool {
         let hash = data.hash
         return states.contains { $0.revision >= revision && $0.hash == hash }
     }
@@ -95,10 +95,10 @@ final class TrueTimeline {
 
 /// The timelines of all sites.
 final class History {
-    private unowned let stage: Stage
+    private unowned let stage: SimulationScheduler
     var timelines: [UInt64: TrueTimeline] = [:]
 
-    init(_ stage: Stage) { self.stage = stage }
+    init(_ stage: SimulationScheduler) { self.stage = stage }
 
     func observe(_ replica: Replica) {
         timelines[replica.clusterID]?.extend(with: replica, at: stage.now)

@@ -30,7 +30,7 @@ final class Bucket {
     /// The times of each site's heartbeats, by site name.
     private(set) var heartbeats: [String: [Int]] = [:]
     /// The ownership decisions that have reached this store.
-    var decisions: [Decision] = []
+    var decisions: [OwnershipDecision] = []
 
     init(_ path: String, in world: SiteWorld) {
         self.path = path
@@ -61,8 +61,8 @@ final class Bucket {
             return
         } else if let segment = DeltaObject(name: name, size: 0) {
             world.stage.count(.segmentStored)
-            let index = logs[segment.lineage]?.lastIndex { $0.name < name } ?? -1
-            logs[segment.lineage, default: []].insert((name, segment, now), at: index + 1)
+            let index = logs[segment.timelineName]?.lastIndex { $0.name < name } ?? -1
+            logs[segment.timelineName, default: []].insert((name, segment, now), at: index + 1)
             site.checkHistory(of: segment, in: self)
         } else if name.contains("/full-"), name.hasSuffix(".json"),
             let backup = try? JSON.decode(Backup.self, from: bytes)
@@ -76,7 +76,9 @@ final class Bucket {
 
     private func learn(of site: Site) {
         guard !decisions.contains(where: { $0.site === site }) else { return }
-        decisions.append(Decision(site: site, madeAt: site.foundedAt, toldAt: world.stage.now))
+        decisions.append(
+            OwnershipDecision(site: site, madeAt: site.foundedAt, toldAt: world.stage.now)
+        )
     }
 
     func remove(_ name: String) {
@@ -87,14 +89,16 @@ final class Bucket {
     private func discount(_ name: String) {
         manifests[name] = nil
         guard let segment = DeltaObject(name: name, size: 0) else { return }
-        logs[segment.lineage]?.removeAll { $0.name == name }
+        logs[segment.timelineName]?.removeAll { $0.name == name }
     }
 
     /// After a revert, discounts the timeline's backups and segments beyond `revision`, which
     /// belong to the abandoned branch.
-    func abandon(_ lineage: String, after revision: Int64) {
-        let fulls = manifests.filter { $0.value.lineage == lineage && $0.value.revision > revision }
-        let log = (logs[lineage] ?? []).filter { $0.segment.last > revision }
+    func abandon(_ timelineName: String, after revision: Int64) {
+        let fulls = manifests.filter {
+            $0.value.timelineName == timelineName && $0.value.revision > revision
+        }
+        let log = (logs[timelineName] ?? []).filter { $0.segment.last > revision }
         for name in Array(fulls.keys) + log.map(\.name) {
             world.abandonedObjects.insert(name)
             discount(name)
@@ -119,11 +123,11 @@ final class Bucket {
     /// from the objects, independently of the operator's code.
     func reach(of clusterID: UInt64, asOf time: Int) -> Int64? {
         guard let full = backups(of: clusterID, asOf: time).last else { return nil }
-        return reach(of: full.lineage, from: full.revision, asOf: time)
+        return reach(of: full.timelineName, from: full.revision, asOf: time)
     }
 
-    func reach(of lineage: String, from revision: Int64, asOf time: Int) -> Int64 {
-        segments(of: lineage, asOf: time).reduce(revision) { reached, segment in
+    func reach(of timelineName: String, from revision: Int64, asOf time: Int) -> Int64 {
+        segments(of: timelineName, asOf: time).reduce(revision) { reached, segment in
             segment.first <= reached + 1 ? max(reached, segment.last) : reached
         }
     }
@@ -131,15 +135,15 @@ final class Bucket {
     /// The last revision of a timeline that was stored by a time, even beyond a gap.
     func lastSaved(of timeline: TrueTimeline, asOf time: Int) -> Int64? {
         let fulls = backups(of: timeline.clusterID, asOf: time).map(\.revision)
-        return (fulls + segments(of: timeline.lineage, asOf: time).map(\.last)).max()
+        return (fulls + segments(of: timeline.timelineName, asOf: time).map(\.last)).max()
     }
 
     func hasOrigin(of timeline: TrueTimeline, asOf time: Int) -> Bool {
-        objects["default/world/timelines/\(timeline.lineage)"]?.storedAt ?? .max <= time
+        objects["default/world/timelines/\(timeline.timelineName)"]?.storedAt ?? .max <= time
     }
 
-    func segments(of lineage: String, asOf time: Int) -> [DeltaObject] {
-        (logs[lineage] ?? []).filter { $0.storedAt <= time }.map(\.segment)
+    func segments(of timelineName: String, asOf time: Int) -> [DeltaObject] {
+        (logs[timelineName] ?? []).filter { $0.storedAt <= time }.map(\.segment)
     }
 }
 
@@ -185,7 +189,7 @@ struct SimulatedStore: ObjectStore {
         bucket.add(bytes, as: name, from: site)
     }
 
-    func create(_ name: String, _ bytes: [UInt8]) throws(StoreError) -> Creation {
+    func create(_ name: String, _ bytes: [UInt8]) throws(StoreError) -> CreateResult {
         try connect()
         guard bucket.objects[name] == nil else { return .refused }
         bucket.add(bytes, as: name, from: site)

@@ -52,11 +52,11 @@ extension Site {
         } else if message.contains("name the one to follow") || isStranded,
             let timeline = source.timeline
         {
-            machine.note(.fault, "it is sent to timeline \(timeline.lineage): \(message)")
+            machine.note(.fault, "it is sent to timeline \(timeline.timelineName): \(message)")
             stage.count(.timelineNamed)
-            spec.timeline = timeline.lineage
+            spec.timeline = timeline.timelineName
         } else if message.contains("remove that field"),
-            source.timeline?.line.contains(where: { $0.lineage == spec.timeline }) == false
+            source.timeline?.line.contains(where: { $0.timelineName == spec.timeline }) == false
         {
             machine.note(.fault, "its spec no longer names a timeline: \(message)")
             spec.timeline = nil
@@ -89,7 +89,7 @@ extension Site {
         actsAt = Int.max
         let asked = stage.now
         if takesOver { tookOverAt = asked }
-        _ = Task(executorPreference: world.stagehand) { [self] in
+        _ = Task(executorPreference: world.taskExecutor) { [self] in
             let stores = buckets
             let backup = await machine.createBackup(takingOver: takesOver)
             actsAt = nil
@@ -101,12 +101,17 @@ extension Site {
 
     private func noteTakeOver(in stores: [Bucket], askedAt asked: Int) {
         stage.count(.nameTakenOver)
-        let decision = Decision(site: self, madeAt: asked, toldAt: stage.now, isTakeOver: true)
+        let decision = OwnershipDecision(
+            site: self,
+            madeAt: asked,
+            toldAt: stage.now,
+            isTakeOver: true
+        )
         for store in stores where store.downUntil < asked { store.decisions.append(decision) }
     }
 
     private func requestRestore(of backup: Backup) {
-        guard let timeline, timeline.lineage == backup.lineage else { return }
+        guard let timeline, timeline.timelineName == backup.timelineName else { return }
         stage.count(.revertRepaired)
         let request = SiteSpec.Request(
             id: "repair-\(name.lowercased())\(requests.count)",

@@ -6,7 +6,7 @@ import SimulationKit
 /// lossless; that its origin records this; and that no later rebuild revives revoked leases.
 extension Site {
     /// - Parameter data: The data that the cluster's seeds were built from.
-    func checkLeases(ofRebuilt replica: Replica, from data: Replica.Story) {
+    func checkLeases(ofRebuilt replica: Replica, from data: Replica.AppliedState) {
         let isLossless =
             machine.record?.origin?.cause == .promotion
             && machine.record?.restores?.last?.source.contains("nothing was lost") == true
@@ -20,12 +20,13 @@ extension Site {
         if (origin.revokesLeases == true) == keepsLeases {
             report(SiteChecker.leases, "the origin of \(origin.timeline) is wrong about leases")
         }
-        guard let lineage = origin.parent?.timeline.description else { return }
+        guard let timelineName = origin.parent?.timeline.description else { return }
         let hasReturned = world.history.timelines.values.contains { parent in
-            parent.lineage == lineage && data.leases.lowerBound < parent.story.leases.lowerBound
+            parent.timelineName == timelineName
+                && data.leases.lowerBound < parent.story.leases.lowerBound
         }
         if hasReturned {
-            report(SiteChecker.leases, "the data of \(lineage) has leases that it had revoked")
+            report(SiteChecker.leases, "the data of \(timelineName) has leases that it had revoked")
         }
     }
 }

@@ -3,18 +3,21 @@ import Backup
 /// No two clusters save data under one timeline ID, and a delta log never joins two branches.
 extension Site {
     func checkHistory(of backup: Backup, in store: Bucket) {
-        if backup.cause != .safety { checkAuthor(backup.clusterID, of: backup.lineage, in: store) }
+        if backup.cause != .safety {
+            checkAuthor(backup.clusterID, of: backup.timelineName, in: store)
+        }
     }
 
     func checkHistory(of segment: DeltaObject, in store: Bucket) {
-        guard let timeline = timelines.last(where: { $0.lineage == segment.lineage }) else {
+        guard let timeline = timelines.last(where: { $0.timelineName == segment.timelineName })
+        else {
             return
         }
-        checkAuthor(String(timeline.clusterID, radix: 16), of: segment.lineage, in: store)
+        checkAuthor(String(timeline.clusterID, radix: 16), of: segment.timelineName, in: store)
         guard let revert = timeline.revert, segment.last > revert.revision,
             world.abandonedObjects.contains(where: { name in
                 guard store.objects[name] != nil, let old = DeltaObject(name: name, size: 0),
-                    old.lineage == segment.lineage
+                    old.timelineName == segment.timelineName
                 else { return false }
                 // The operator compares only overlapping segments that it can decrypt. With two
                 // stores, those may have gone to the other one while this one was down.
@@ -29,8 +32,8 @@ extension Site {
         )
     }
 
-    private func checkAuthor(_ clusterID: String, of lineage: String, in store: Bucket) {
-        let path = "\(store.path)/\(lineage)"
+    private func checkAuthor(_ clusterID: String, of timelineName: String, in store: Bucket) {
+        let path = "\(store.path)/\(timelineName)"
         guard let first = world.authors.updateValue(clusterID, forKey: path), first != clusterID
         else { return }
         report(SiteChecker.history, "clusters \(first) and \(clusterID) both wrote \(path)")

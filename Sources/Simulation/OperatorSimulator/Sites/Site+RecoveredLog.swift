@@ -28,8 +28,10 @@ extension Site {
     }
 
     /// Checks an automatic restore that replaces a recovered cluster without a backup.
-    func checkRecoveredLog(in data: Replica.Story, _ restore: RestoreRecord, asOf time: Int) {
-        guard let timeline, timeline.origin == .survivor, let id = TimelineID(timeline.lineage),
+    func checkRecoveredLog(in data: Replica.AppliedState, _ restore: RestoreRecord, asOf time: Int)
+    {
+        guard let timeline, timeline.origin == .survivor,
+            let id = TimelineID(timeline.timelineName),
             restore.id == RestoreOrigin.dataLossID(incarnation: id.incarnation),
             let first = timeline.states.first?.revision
         else { return }
@@ -38,7 +40,7 @@ extension Site {
             guard bucket.downUntil < max(0, time - 60_000_000),
                 bucket.backups(of: timeline.clusterID, asOf: stage.now).isEmpty
             else { return }
-            saved = max(saved, bucket.reach(of: timeline.lineage, from: first, asOf: time))
+            saved = max(saved, bucket.reach(of: timeline.timelineName, from: first, asOf: time))
         }
         guard saved > first, !timeline.held(data, since: saved) else { return }
         let what = "\(restore.id) lacks the saved revision \(saved) of a recovery"

@@ -44,11 +44,11 @@ extension Site {
 
     private func take(_ branch: TrueTimeline, insteadOf abandoned: [TrueTimeline]) {
         let revision = branch.story.revision
-        machine.note(.fault, "timeline \(branch.lineage) forks after revision \(revision)")
+        machine.note(.fault, "timeline \(branch.timelineName) forks after revision \(revision)")
         if abandoned.count > 1 { stage.count(.timelineForgotten) }
         branch.revert = TrueTimeline.Revert(at: stage.now, revision: revision, abandoned: abandoned)
         timelines.append(branch)
         world.history.timelines[branch.clusterID] = branch
-        for bucket in world.buckets.values { bucket.abandon(branch.lineage, after: revision) }
+        for bucket in world.buckets.values { bucket.abandon(branch.timelineName, after: revision) }
     }
 }

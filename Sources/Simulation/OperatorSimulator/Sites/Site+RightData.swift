@@ -7,7 +7,7 @@ import SimulationKit
 /// saved data of its own timelines.
 extension Site {
     /// Checks the data of a cluster at its first start, and returns the data's origin.
-    func checkRebuilt(_ data: Replica.Story) -> TrueTimeline.Origin {
+    func checkRebuilt(_ data: Replica.AppliedState) -> TrueTimeline.Origin {
         // `OperatorChecker` checks recoveries from a survivor.
         guard let restore = machine.record?.restores?.last, checked.insert(restore.id).inserted
         else { return .survivor }
@@ -39,7 +39,7 @@ extension Site {
 
     /// Checks an automatic restore. It must never fall back past a timeline that a restore or
     /// promotion began.
-    private func checkRecovered(_ data: Replica.Story, asOf time: Int, _ id: String) {
+    private func checkRecovered(_ data: Replica.AppliedState, asOf time: Int, _ id: String) {
         if isUnstartedRestore(data) { return }
         // After an outage, the status warns that the unreachable store may have newer data.
         let hadOutage = buckets.contains { $0.downUntil > time - 60_000_000 }
@@ -47,7 +47,7 @@ extension Site {
             var saved = buckets.compactMap { $0.reach(of: timeline.clusterID, asOf: time) }.max()
             if saved == nil, timeline.origin == .store, let first = timeline.states.first?.revision
             {
-                saved = buckets.map { $0.reach(of: timeline.lineage, from: first, asOf: time) }
+                saved = buckets.map { $0.reach(of: timeline.timelineName, from: first, asOf: time) }
                     .max()
                 stage.count(.originRepeated)
             }
@@ -66,7 +66,11 @@ extension Site {
 
     /// Checks that a promotion without a caveat has everything that the last chosen cluster
     /// uploaded.
-    private func checkPromoted(_ data: Replica.Story, from stores: [Bucket], saying text: String) {
+    private func checkPromoted(
+        _ data: Replica.AppliedState,
+        from stores: [Bucket],
+        saying text: String
+    ) {
         let hasCaveat = Self.hasCaveat(text)
         if hasCaveat { stage.count(.promotionWarned) }
         let uid = machine.record?.origin?.parent?.timeline.uid
@@ -129,7 +133,7 @@ extension Site {
     }
 
     /// Whether the data is that of a requested restore whose timeline began but never ran a member.
-    private func isUnstartedRestore(_ data: Replica.Story) -> Bool {
+    private func isUnstartedRestore(_ data: Replica.AppliedState) -> Bool {
         unstartedRestores.contains { seeds[$0]?.hash == data.hash }
     }
 
@@ -159,7 +163,7 @@ extension Site {
             guard result.phase == .done, leader.clusterID == request.clusterID else { continue }
             stage.count(.rewindChecked)
             let past = SimulatedSnapshot(leader.commands()).upTo(request.revision).story
-            func own(_ story: Replica.Story) -> [String: String] {
+            func own(_ story: Replica.AppliedState) -> [String: String] {
                 story.store.filter { $0.key.hasPrefix("/\(name)/") }
             }
             let (wanted, found) = (own(past), own(leader.story))

@@ -6,7 +6,7 @@ extension Site {
     func restore(
         _ snapshot: SimulatedSnapshot,
         as clusterID: UInt64,
-        _ member: FirstMember
+        _ member: SeedParameters
     ) throws(OperatorError) -> AuthState? {
         let data = snapshot.story
         seeds[clusterID] = data

@@ -3,7 +3,7 @@ import SimulationKit
 
 /// A user's choice of a site's cluster as the owner of the name, by creation, promotion or
 /// take-over.
-struct Decision {
+struct OwnershipDecision {
     unowned let site: Site
     let madeAt: Int
     /// When it reached the store.
@@ -13,7 +13,7 @@ struct Decision {
 
 extension Bucket {
     /// The decisions in favor of other sites made since `site` was last chosen.
-    func laterDecisions(than site: Site) -> [Decision] {
+    func laterDecisions(than site: Site) -> [OwnershipDecision] {
         decisions.filter { $0.site !== site && $0.madeAt > site.chosenAt }
     }
 }
@@ -42,12 +42,12 @@ extension Site {
         let forgotten = revert.abandoned.dropFirst().first {
             store.hasOrigin(of: $0, asOf: stage.now)
         }
-        return forgotten.map { "its forgotten timeline \($0.lineage)" }
+        return forgotten.map { "its forgotten timeline \($0.timelineName)" }
     }
 
-    var successorUntruths: [Untruth] {
-        func untruth(_ text: String, bound: Int) -> [Untruth] {
-            [Untruth(text: text, bound: bound, checker: SiteChecker.superseded)]
+    var successorUntruths: [FalseClaim] {
+        func untruth(_ text: String, bound: Int) -> [FalseClaim] {
+            [FalseClaim(text: text, bound: bound, checker: SiteChecker.superseded)]
         }
         if saysSuperseded {
             guard
@@ -69,9 +69,9 @@ extension Site {
         return saysSuperseded ? [] : untruth(text, bound: 960)
     }
 
-    func sourceUntruths(of standby: StandbyStatus, isReady: Bool) -> [Untruth] {
-        func untruth(_ text: String, bound: Int) -> [Untruth] {
-            [Untruth(text: "the standby \(text)", bound: bound, checker: SiteChecker.source)]
+    func falseSourceClaims(of standby: StandbyStatus, isReady: Bool) -> [FalseClaim] {
+        func untruth(_ text: String, bound: Int) -> [FalseClaim] {
+            [FalseClaim(text: "the standby \(text)", bound: bound, checker: SiteChecker.source)]
         }
         guard let owner = world.owner(of: standby.timeline),
             let store = spec.follows?.first.map(world.bucket)

@@ -11,10 +11,10 @@ extension Site {
     /// must be overdue.
     private var blindTime: Int { spec.isContinuous ? 110 : 3 * 240 + 20 }
 
-    func lagUntruths(of standby: StandbyStatus, isReady: Bool) -> [Untruth] {
+    func falseLagClaims(of standby: StandbyStatus, isReady: Bool) -> [FalseClaim] {
         if lastClaim?.status != standby { lastClaim = (standby, stage.now - 5_000_000) }
-        func untruth(_ text: String, _ detail: String?) -> Untruth {
-            Untruth(text: text, bound: 10, checker: SiteChecker.lag, detail: detail)
+        func untruth(_ text: String, _ detail: String?) -> FalseClaim {
+            FalseClaim(text: text, bound: 10, checker: SiteChecker.lag, detail: detail)
         }
         guard let lag = standby.lagSeconds, let written = lastClaim?.after else {
             return isReady ? [untruth("the standby was Ready without a lag", nil)] : []
@@ -24,7 +24,7 @@ extension Site {
         var synced = written - (Int(lag) + 1) * 1_000_000
         if isReady { synced = max(synced, stage.now - Self.readyLag * 1_000_000) }
         let claim = "with a lag of \(lag)s at revision \(standby.revision ?? 0), it lacks"
-        var found: [Untruth] = []
+        var found: [FalseClaim] = []
         if let lack = owner.acknowledged(beyond: standby, asOf: synced - blindTime * 1_000_000) {
             found.append(untruth("the lag left out acknowledged writes", "\(claim) \(lack)"))
         }
@@ -45,10 +45,12 @@ extension Site {
     /// Describes data that this site had acknowledged by `time` and the standby lacks.
     private func acknowledged(beyond standby: StandbyStatus, asOf time: Int) -> String? {
         guard let index = position(asOf: time),
-            !timelines[(index + 1)...].contains(where: { $0.lineage == standby.timeline })
+            !timelines[(index + 1)...].contains(where: { $0.timelineName == standby.timeline })
         else { return nil }
         let (timeline, held) = (timelines[index], standby.revision ?? 0)
-        guard timeline.lineage == standby.timeline else { return "timeline \(timeline.lineage)" }
+        guard timeline.timelineName == standby.timeline else {
+            return "timeline \(timeline.timelineName)"
+        }
         if timeline.revert != nil, held > timeline.story.revision {
             return "the branch that site \(name) took after its revert"
         }
@@ -59,7 +61,7 @@ extension Site {
     /// Describes data that this site had uploaded by `time` and the standby lacks.
     private func saved(beyond standby: StandbyStatus, in store: Bucket, asOf time: Int) -> String? {
         guard let line = timeline?.line,
-            let own = line.firstIndex(where: { $0.lineage == standby.timeline }),
+            let own = line.firstIndex(where: { $0.timelineName == standby.timeline }),
             let saved = line[...own].compactMap({ store.lastSaved(of: $0, asOf: time) }).first,
             saved > standby.revision ?? 0
         else { return nil }

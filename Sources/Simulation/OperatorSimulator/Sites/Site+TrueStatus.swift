@@ -4,7 +4,7 @@ import SimulationKit
 /// Checks that a condition that stays True matches reality, within a time bound.
 extension Site {
     /// A claim in the status that is currently false.
-    struct Untruth {
+    struct FalseClaim {
         let text: String
         /// How long the claim may stay false, in seconds.
         let bound: Int
@@ -47,39 +47,41 @@ extension Site {
         }
     }
 
-    private var untruths: [Untruth] {
+    private var untruths: [FalseClaim] {
         guard let status = machine.status else { return [] }
         var found = successorUntruths
         let isReady = status.condition(.ready)?.status == .true
         if let standby = status.standby {
-            found += lagUntruths(of: standby, isReady: isReady)
-            found += sourceUntruths(of: standby, isReady: isReady)
+            found += falseLagClaims(of: standby, isReady: isReady)
+            found += falseSourceClaims(of: standby, isReady: isReady)
         } else if isReady, leader == nil {
-            found.append(Untruth(text: "the cluster was Ready without a quorum", bound: 30))
+            found.append(FalseClaim(text: "the cluster was Ready without a quorum", bound: 30))
         }
         if status.condition(.backupHealthy)?.status == .true { found += backupUntruths }
         if hasUnloggedRecovery {
             let text = "a recovered cluster took writes without a delta log"
-            found.append(Untruth(text: text, bound: Self.unloggedBound, checker: SiteChecker.data))
+            found.append(
+                FalseClaim(text: text, bound: Self.unloggedBound, checker: SiteChecker.data)
+            )
         }
-        found += excessAccess.map { Untruth(text: $0, bound: 90, checker: SiteChecker.access) }
+        found += excessAccess.map { FalseClaim(text: $0, bound: 90, checker: SiteChecker.access) }
         guard let leader else { return found }
         for user in userResources where user.status?.conditions.first?.status == .true {
             readyUsers.insert(user.name)
             guard spec.users[user.name] != nil, stage.now - editedAt > 10_000_000,
                 let difference = difference(of: user.name, in: leader.story.auth)
             else { continue }
-            found.append(Untruth(text: "a user was Ready, but \(difference)", bound: 90))
+            found.append(FalseClaim(text: "a user was Ready, but \(difference)", bound: 90))
         }
         return found
     }
 
-    private var backupUntruths: [Untruth] {
+    private var backupUntruths: [FalseClaim] {
         guard let timeline, leader != nil else { return [] }
         let reaches = buckets.map { $0.reach(of: timeline.clusterID, asOf: stage.now) }
         if reaches.contains(nil) {
             let text = "BackupHealthy was True while a store had no backup of the current data"
-            return [Untruth(text: text, bound: 15)]
+            return [FalseClaim(text: text, bound: 15)]
         }
         // The condition tolerates a log that is a minute and three flushes behind, and one late
         // scheduled backup.
@@ -90,7 +92,7 @@ extension Site {
             reaches.allSatisfy({ $0 ?? 0 < written })
         else { return [] }
         return [
-            Untruth(text: "BackupHealthy was True while old writes were in no store", bound: 120)
+            FalseClaim(text: "BackupHealthy was True while old writes were in no store", bound: 120)
         ]
     }
 }

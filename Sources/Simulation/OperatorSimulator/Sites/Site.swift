@@ -24,7 +24,7 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
     var timelines: [TrueTimeline] = []
     var timeline: TrueTimeline? { timelines.last }
     /// The data that each seed was built from, by cluster ID.
-    var seeds: [UInt64: Replica.Story] = [:]
+    var seeds: [UInt64: Replica.AppliedState] = [:]
     /// The cluster IDs of seeds that a requested restore switched to but that never ran.
     var unstartedRestores: Set<UInt64> = []
     /// Whether the spec enabled authentication when the last seeds were chosen.
@@ -98,7 +98,7 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
     private(set) var declaredAt: [String: Int] = [:]
     /// Saving credentials fails until this time.
     var credentialsFailUntil = 0
-    var lastUsers = FileMemo<[UserResource]>()
+    var lastUsers = DecodedFileCache<[UserResource]>()
 
     init(
         _ name: String,
@@ -124,7 +124,7 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
         declare(since: nil)
     }
 
-    var stage: Stage { world.stage }
+    var stage: SimulationScheduler { world.stage }
     var bug: SiteBug? { world.options.bug }
     var isStandby: Bool { spec.follows != nil && !spec.promotes }
     var buckets: [Bucket] { spec.stores.map(world.bucket) }
@@ -232,15 +232,18 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
             report(SiteChecker.data, "an empty cluster took the place of one with data")
         }
         unstartedRestores = []
-        let lineage = machine.record?.lineage ?? ""
+        let timelineName = machine.record?.timelineName ?? ""
         let next = TrueTimeline(
             replica,
-            lineage,
+            timelineName,
             origin,
             after: timeline ?? source?.timeline,
             at: stage.now
         )
-        machine.note(.start, "timeline \(lineage) begins at revision \(replica.story.revision)")
+        machine.note(
+            .start,
+            "timeline \(timelineName) begins at revision \(replica.story.revision)"
+        )
         timelines.append(next)
         world.history.timelines[replica.clusterID] = next
         if origin == .store, isDoomed { loseDataSoon() }

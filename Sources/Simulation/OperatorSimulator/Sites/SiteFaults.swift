@@ -142,7 +142,8 @@ extension Site {
         // The source's restore counts as run if the standby has read a backup that says so.
         if let source, let request = source.spec.restore,
             let synced = machine.status?.standby?.synced,
-            let timeline = source.timeline, machine.status?.standby?.timeline == timeline.lineage
+            let timeline = source.timeline,
+            machine.status?.standby?.timeline == timeline.timelineName
         {
             let known = source.buckets[0].backups(
                 of: timeline.clusterID,
@@ -194,7 +195,8 @@ extension Site {
         let bucket = generator.pick(buckets)
         guard leader != nil, !backups.isEmpty,
             spec.restore.map({ checked.contains($0.id) }) ?? true,
-            let timeline, let last = bucket.segments(of: timeline.lineage, asOf: stage.now).last
+            let timeline,
+            let last = bucket.segments(of: timeline.timelineName, asOf: stage.now).last
         else { return false }
         machine.note(.fault, "\(bucket.path) loses revisions \(last.first) to \(last.last)")
         bucket.remove("default/world/\(last.path)")

@@ -29,12 +29,12 @@ package final class SiteSimulation {
 
     package init(_ seed: Seed, _ options: Options, _ trace: Trace) {
         self.options = options
-        world = SiteWorld(Stage(seed, Network.Options(), trace), options)
+        world = SiteWorld(SimulationScheduler(seed, Network.Options(), trace), options)
         world.stage.ignored = options.ignored + Self.replacedCheckers
         clients = seed.generator(for: 5)
     }
 
-    private var stage: Stage { world.stage }
+    private var stage: SimulationScheduler { world.stage }
 
     package func run() -> Report {
         var spec = SiteSpec(
@@ -75,7 +75,7 @@ package final class SiteSimulation {
     private func run(for seconds: Int, until condition: () -> Bool = { false }) {
         var next = 0
         _ = stage.run(atMost: seconds * 1_000_000) {
-            world.stagehand.drain()
+            world.taskExecutor.drain()
             if hasEnded || stage.now < next { return hasEnded }
             next = stage.now + 5_000_000
             return condition()

@@ -4,8 +4,8 @@ import SimulationKit
 
 /// Machines that each run an operator and one cluster, and share backup stores.
 final class SiteWorld: @unchecked Sendable {  // because one thread drives the world
-    let stage: Stage
-    let stagehand = Stagehand()
+    let stage: SimulationScheduler
+    let taskExecutor = DeterministicExecutor()
     let options: SiteOptions
     let history: History
     private let machineOptions: OperatorOptions
@@ -21,7 +21,7 @@ final class SiteWorld: @unchecked Sendable {  // because one thread drives the w
     /// Generates clock skews; nil if all clocks start at the true time.
     private var skews: Generator?
 
-    init(_ stage: Stage, _ options: Options) {
+    init(_ stage: SimulationScheduler, _ options: Options) {
         self.stage = stage
         self.options = options.sites
         machineOptions = options.operators
@@ -68,17 +68,17 @@ final class SiteWorld: @unchecked Sendable {  // because one thread drives the w
     }
 
     /// The site whose cluster has run a timeline.
-    func owner(of lineage: String?) -> Site? {
-        sites.first { site in site.timelines.contains { $0.lineage == lineage } }
+    func owner(of timelineName: String?) -> Site? {
+        sites.first { site in site.timelines.contains { $0.timelineName == timelineName } }
     }
 
     @discardableResult
     func addSite(_ spec: SiteSpec, following source: Site? = nil) -> Site {
         let name = String(UnicodeScalar(UInt8(ascii: "A") + UInt8(sites.count)))
-        let machine = OperatorWorld(stage, stagehand, machineOptions)
+        let machine = OperatorWorld(stage, taskExecutor, machineOptions)
         sites.append(Site(name, machine, spec, following: source, in: self))
         machine.delays = 1_000...machineOptions.slowest
-        machine.beginBeating()
+        machine.startTicking()
         machine.startOperator()
         return sites[sites.count - 1]
     }
@@ -98,6 +98,6 @@ final class SiteWorld: @unchecked Sendable {  // because one thread drives the w
     /// Ends everything, so that no task is left waiting.
     func close() {
         for site in living { site.destroy() }
-        stagehand.close()
+        taskExecutor.close()
     }
 }

@@ -2,7 +2,7 @@ extension MemberSimulation {
     /// The checkers of the members and core worlds.
     package static let checkerNames: [String] = [
         AcknowledgedWritesChecker.name, AppliedOnceChecker.name, AppliedStateChecker.name,
-        Chronicle.name, CommittedLogChecker.name, DurabilityChecker.name, LeaderChecker.name,
+        ReferenceHistory.name, CommittedLogChecker.name, DurabilityChecker.name, LeaderChecker.name,
         LeaseChecker.earlyName, LeaseChecker.equalName, LeaseChecker.foundName,
         LeaseChecker.lateName, LeaseChecker.replacedName, LeaseChecker.wholeName,
         LinearizabilityChecker.name, LogMatchingChecker.name, MembershipChecker.name,

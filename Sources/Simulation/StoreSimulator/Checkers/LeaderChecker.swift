@@ -7,13 +7,13 @@ struct LeaderChecker {
     private var leaders: [Term: NodeID] = [:]
 
     /// Whether an observed leader is already known, is new, or conflicts with another.
-    enum News {
+    enum LeaderObservation {
         case known
         case first
         case violation(Violation)
     }
 
-    mutating func note(_ node: NodeID, leads term: Term) -> News {
+    mutating func note(_ node: NodeID, leads term: Term) -> LeaderObservation {
         guard let other = leaders[term] else {
             leaders[term] = node
             return .first

@@ -25,14 +25,14 @@ struct LeaseChecker {
     }
 
     /// A TTL that a grant or renewal returned to a client.
-    private struct Promise {
+    private struct PromisedTTL {
         let sent: Int
         let ttl: Int64
         /// For a renewal, the leader that served it and when.
         var renewal: (by: Server, at: Int)?
     }
 
-    private struct End {
+    private struct RecordedRevocation {
         /// The leader that expired the lease; nil if a client revoked it.
         let by: Server?
         /// When the leader appended the revocation.
@@ -43,14 +43,14 @@ struct LeaseChecker {
         let applied: Int
     }
 
-    private struct Known {
+    private struct TrackedLease {
         let ttl: Int64
         let granted: Int
-        var promises: [Promise] = []
-        var end: End?
+        var promises: [PromisedTTL] = []
+        var end: RecordedRevocation?
     }
 
-    private var leases: [Int64: Known] = [:]
+    private var leases: [Int64: TrackedLease] = [:]
     /// The IDs of the live leases, sorted.
     private(set) var living: [Int64] = []
     /// The lease of each attached key.
@@ -89,7 +89,7 @@ struct LeaseChecker {
     /// Records a newly committed entry. `isClients` is true if a client requested it.
     mutating func note(
         _ entry: Entry,
-        _ step: Chronicle.Step?,
+        _ step: ReferenceHistory.Step?,
         isClients: Bool,
         at time: Int,
         fastestClock: Int
@@ -110,7 +110,7 @@ struct LeaseChecker {
     }
 
     private mutating func note(
-        _ step: Chronicle.Step,
+        _ step: ReferenceHistory.Step,
         _ entry: Entry,
         _ isClients: Bool,
         _ time: Int,
@@ -125,7 +125,7 @@ struct LeaseChecker {
             if living.contains(id) {
                 return Violation(Self.wholeName, "lease \(id) was granted twice")
             }
-            leases[id] = Known(ttl: response.ttl, granted: time)
+            leases[id] = TrackedLease(ttl: response.ttl, granted: time)
             living.insert(id, at: living.firstIndex { $0 > id } ?? living.count)
         }
         if step.request.hasPut, step.request.put.lease != 0 {
@@ -143,7 +143,7 @@ struct LeaseChecker {
 
     /// Checks that a revocation deletes all of the lease's keys in one revision, and is not early.
     private mutating func end(
-        _ step: Chronicle.Step,
+        _ step: ReferenceHistory.Step,
         _ entry: Entry,
         _ isClients: Bool,
         _ time: Int,
@@ -182,7 +182,7 @@ struct LeaseChecker {
                 "lease \(id) was expired by a member that was not the primary lessor"
             )
         }
-        leases[id]?.end = End(
+        leases[id]?.end = RecordedRevocation(
             by: isClients ? nil : origin?.server,
             decided: origin?.at ?? time,
             promoted: promotion?.at ?? 0,
@@ -219,7 +219,7 @@ struct LeaseChecker {
                 "grant of lease \(id) returned TTL \(ttl)s, which does not match the log"
             )
         }
-        return add(Promise(sent: sent, ttl: ttl), to: id, fastestClock)
+        return add(PromisedTTL(sent: sent, ttl: ttl), to: id, fastestClock)
     }
 
     /// Checks the response to a renewal that was sent at `sent`. `ignorance` is how long a deposed
@@ -255,7 +255,7 @@ struct LeaseChecker {
                 "lease \(id) was renewed after it expired or was revoked"
             )
         }
-        return add(Promise(sent: sent, ttl: ttl, renewal: (server, time)), to: id, fastestClock)
+        return add(PromisedTTL(sent: sent, ttl: ttl, renewal: (server, time)), to: id, fastestClock)
     }
 
     /// Checks a "lease not found" response to a request that was sent at `sent`.
@@ -294,7 +294,7 @@ struct LeaseChecker {
     }
 
     private mutating func add(
-        _ promise: Promise,
+        _ promise: PromisedTTL,
         to id: Int64,
         _ fastestClock: Int
     ) -> Violation? {
@@ -302,7 +302,7 @@ struct LeaseChecker {
         return check(promise, of: id, fastestClock)
     }
 
-    private func check(_ promise: Promise, of id: Int64, _ fastestClock: Int) -> Violation? {
+    private func check(_ promise: PromisedTTL, of id: Int64, _ fastestClock: Int) -> Violation? {
         guard let end = leases[id]?.end, let leader = end.by else { return nil }
         var start = promise.sent
         if let renewal = promise.renewal, renewal.by.term < leader.term,

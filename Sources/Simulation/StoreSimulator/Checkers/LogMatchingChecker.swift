@@ -5,7 +5,7 @@ import SimulationKit
 /// by an entry of the same term in every log.
 struct LogMatchingChecker {
     static let name = "logs match"
-    private struct Place: Hashable {
+    private struct EntryID: Hashable {
         let index: LogIndex
         let term: Term
     }
@@ -13,7 +13,7 @@ struct LogMatchingChecker {
         let entry: Entry
         let previousTerm: Term?
     }
-    private var contents: [Place: Content] = [:]
+    private var contents: [EntryID: Content] = [:]
 
     /// Records entries that a machine writes. `previousTerm` is the preceding entry's term, if
     /// known.
@@ -35,7 +35,7 @@ struct LogMatchingChecker {
         after previous: Term?,
         _ machine: String
     ) -> Violation? {
-        let place = Place(index: entry.index, term: entry.term)
+        let place = EntryID(index: entry.index, term: entry.term)
         guard let known = contents[place] else {
             contents[place] = Content(entry: entry, previousTerm: previous)
             return nil

@@ -10,7 +10,7 @@ import SimulationKit
 struct MembershipChecker {
     static let name = "equal membership"
 
-    private struct Stretch {
+    private struct MembershipSpan {
         let first: LogIndex
         var last: LogIndex
         let membership: Membership
@@ -18,7 +18,7 @@ struct MembershipChecker {
     }
 
     /// In ascending order.
-    private var stretches: [Stretch] = []
+    private var stretches: [MembershipSpan] = []
 
     /// Checks a member that is between entries.
     mutating func note(_ member: Member, of machine: String) -> Violation? {
@@ -53,7 +53,7 @@ struct MembershipChecker {
             return
         }
         stretches.append(
-            Stretch(
+            MembershipSpan(
                 first: index,
                 last: index,
                 membership: member.membership,

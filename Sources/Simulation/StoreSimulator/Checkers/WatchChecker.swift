@@ -29,7 +29,7 @@ struct WatchChecker {
     }
 
     /// Checks the response that the watch was created at this revision.
-    mutating func created(at revision: Int64, _ chronicle: Chronicle) -> Violation? {
+    mutating func created(at revision: Int64, _ chronicle: ReferenceHistory) -> Violation? {
         if revision > chronicle.revision {
             return violation("was created at revision \(revision), which does not exist yet")
         }
@@ -40,7 +40,7 @@ struct WatchChecker {
     }
 
     /// Checks a cancellation because the next revision is compacted.
-    mutating func compacted(at revision: Int64, _ chronicle: Chronicle) -> Violation? {
+    mutating func compacted(at revision: Int64, _ chronicle: ReferenceHistory) -> Violation? {
         guard position < revision, revision <= chronicle.compacted else {
             return violation(
                 "was wrongly canceled as compacted at \(revision)"
@@ -53,7 +53,7 @@ struct WatchChecker {
     }
 
     /// Checks a progress notification for this revision.
-    mutating func progressed(to revision: Int64, _ chronicle: Chronicle) -> Violation? {
+    mutating func progressed(to revision: Int64, _ chronicle: ReferenceHistory) -> Violation? {
         guard revision <= chronicle.revision else {
             return violation("received progress for revision \(revision), which does not exist yet")
         }
@@ -68,7 +68,7 @@ struct WatchChecker {
     mutating func take(
         _ events: [WatchEvent],
         header: Int64,
-        _ chronicle: Chronicle
+        _ chronicle: ReferenceHistory
     ) -> Violation? {
         guard let last = events.last?.revision.main, last <= header, header <= chronicle.revision
         else {
@@ -85,19 +85,19 @@ struct WatchChecker {
     }
 
     /// Checks that the watch has received everything by the end of the run.
-    mutating func checkEnd(_ chronicle: Chronicle) -> Violation? {
+    mutating func checkEnd(_ chronicle: ReferenceHistory) -> Violation? {
         isComplete(chronicle)
             ? nil : Violation(Self.endName, "\(self) missed \(text(of: row, chronicle))")
     }
 
-    mutating func isComplete(_ chronicle: Chronicle) -> Bool {
+    mutating func isComplete(_ chronicle: ReferenceHistory) -> Bool {
         while row < chronicle.rows.count, !wants(chronicle.rows[row]) { row += 1 }
         return row == chronicle.rows.count
     }
 
     // MARK: One event
 
-    private mutating func take(_ event: WatchEvent, _ chronicle: Chronicle) -> Violation? {
+    private mutating func take(_ event: WatchEvent, _ chronicle: ReferenceHistory) -> Violation? {
         if let found = passOver(before: event.revision, chronicle) { return found }
         guard row < chronicle.rows.count, chronicle.rows[row].revision == event.revision,
             wants(chronicle.rows[row])
@@ -118,8 +118,8 @@ struct WatchChecker {
     /// Checks `prev_kv`: the key's value before the event's transaction, unless that is compacted.
     private func checkPrevious(
         _ event: WatchEvent,
-        _ expected: Chronicle.Row,
-        _ chronicle: Chronicle
+        _ expected: ReferenceHistory.Row,
+        _ chronicle: ReferenceHistory
     ) -> Violation? {
         var before = expected.previous.map { chronicle.rows[$0] }
         while let row = before, row.revision.main == expected.revision.main {
@@ -136,7 +136,8 @@ struct WatchChecker {
     }
 
     /// Skips the changes before `revision`, and reports any that the watch should have delivered.
-    private mutating func passOver(before revision: Revision, _ chronicle: Chronicle) -> Violation?
+    private mutating func passOver(before revision: Revision, _ chronicle: ReferenceHistory)
+        -> Violation?
     {
         while row < chronicle.rows.count, chronicle.rows[row].revision < revision {
             if wants(chronicle.rows[row]) {
@@ -147,7 +148,7 @@ struct WatchChecker {
         return nil
     }
 
-    private func wants(_ row: Chronicle.Row) -> Bool {
+    private func wants(_ row: ReferenceHistory.Row) -> Bool {
         row.revision.main >= position && range.contains(row.key)
             && !options.contains(row.isTombstone ? .noDeletions : .noPuts)
     }
@@ -156,7 +157,7 @@ struct WatchChecker {
         Violation(Self.name, "\(self) \(text)")
     }
 
-    private func text(of row: Int, _ chronicle: Chronicle) -> String {
+    private func text(of row: Int, _ chronicle: ReferenceHistory) -> String {
         let row = chronicle.rows[row]
         let key = String(decoding: row.key, as: UTF8.self)
         return "\(row.isTombstone ? "the deletion" : "the put") of \(key) at \(row.revision)"

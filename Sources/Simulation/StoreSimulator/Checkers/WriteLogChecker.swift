@@ -9,13 +9,13 @@ struct WriteLogChecker {
     /// The revisions of the puts acknowledged in the current turn.
     var acknowledged: [Int64] = []
 
-    mutating func check(_ writes: [LoggedWrite], of name: String, _ chronicle: Chronicle)
+    mutating func check(_ writes: [LoggedWrite], of name: String, _ chronicle: ReferenceHistory)
         -> Violation?
     {
         let byRevision = Dictionary(grouping: writes, by: \.revision)
         for (revision, writes) in byRevision.sorted(by: { $0.key < $1.key }) {
             guard logged.insert(revision).inserted else {
-                return Violation(Chronicle.name, "\(name) logged revision \(revision) again")
+                return Violation(ReferenceHistory.name, "\(name) logged revision \(revision) again")
             }
             let rows = chronicle.rows[chronicle.position(of: revision)...]
                 .prefix { $0.revision.main == revision }
@@ -27,14 +27,17 @@ struct WriteLogChecker {
             }
             if !rows.elementsEqual(told, by: { ($0.key, $0.isTombstone) == $1 }) {
                 return Violation(
-                    Chronicle.name,
+                    ReferenceHistory.name,
                     "\(name) logged other keys at revision \(revision)"
                 )
             }
         }
         defer { acknowledged = [] }
         return acknowledged.first { !logged.contains($0) }.map {
-            Violation(Chronicle.name, "\(name) acknowledged revision \($0) without logging it")
+            Violation(
+                ReferenceHistory.name,
+                "\(name) acknowledged revision \($0) without logging it"
+            )
         }
     }
 }

@@ -8,7 +8,7 @@ import StorageDoubles
 package final class CoreSimulation {
     private let options: Options
     private let world: CoreWorld
-    private let saboteur: Saboteur
+    private let saboteur: ClusterFaultInjector
     private var generator: Generator
     private var clients: Generator
     private var proposals: UInt64 = 0
@@ -21,7 +21,7 @@ package final class CoreSimulation {
         clients = seed.generator(for: 5)
         world = CoreWorld(seed, options, trace)
         world.stage.ignored = options.ignored
-        saboteur = Saboteur(world, options.faults, downtime: options.downtime)
+        saboteur = ClusterFaultInjector(world, options.faults, downtime: options.downtime)
     }
 
     package func run() -> Report {

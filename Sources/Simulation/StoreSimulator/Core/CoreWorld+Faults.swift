@@ -3,7 +3,7 @@ import SeededRandom
 import SimulationKit
 import Storage
 
-extension CoreWorld: Sabotaged {
+extension CoreWorld: FaultTarget {
     var machineCount: Int { machines.count }
 
     /// The machine that leads with the highest term.

@@ -10,7 +10,7 @@ import StorageDoubles
 ///
 /// It shares its scheduler, network, fault injector and checkers with the member simulation.
 final class CoreWorld {
-    let stage: Stage
+    let stage: SimulationScheduler
     let options: Options
     private(set) var machines: [CoreMachine] = []
     var processEnded: ((Int) -> Void)?
@@ -33,7 +33,7 @@ final class CoreWorld {
 
     init(_ seed: Seed, _ options: Options, _ trace: Trace) {
         self.options = options
-        stage = Stage(seed, options.world.network, trace)
+        stage = SimulationScheduler(seed, options.world.network, trace)
         let term = Term(rawValue: 1)
         let first = LogIndex(rawValue: 1)
         let founders = (1...options.world.members).map { NodeID(rawValue: UInt64($0)) }
@@ -61,7 +61,7 @@ final class CoreWorld {
         }
     }
 
-    private var bugs: PlantedBugs { options.world.bugs }
+    private var bugs: InjectedBugs { options.world.bugs }
 
     private func configuration(_ machine: CoreMachine, run: Int) -> RaftNode.Configuration {
         let core = options.core
@@ -108,7 +108,7 @@ extension CoreWorld {
         stage.plan(for: index, in: first, isTick: true) { [unowned self] in tick(index) }
     }
 
-    func crash(_ index: Int, tear: MemoryDisk.Tear) {
+    func crash(_ index: Int, tear: MemoryDisk.TornWriteMode) {
         let machine = machines[index]
         stage.nextRun(of: index)
         machine.node = nil

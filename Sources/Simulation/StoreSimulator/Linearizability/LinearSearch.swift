@@ -31,7 +31,7 @@ struct LinearSearch<Model: SequentialModel> {
         case undecided(longest: [Int])
     }
 
-    private struct Reached: Hashable {
+    private struct VisitedState: Hashable {
         let done: [UInt64]
         let state: Model.State
     }
@@ -57,7 +57,7 @@ struct LinearSearch<Model: SequentialModel> {
     private var done: [UInt64]
     private var openReturns: Int
     private var choices: [Choice] = []
-    private var reached: Set<Reached> = []
+    private var reached: Set<VisitedState> = []
     private var longest: [Int] = []
     private var blocked: Int?
 
@@ -123,7 +123,7 @@ struct LinearSearch<Model: SequentialModel> {
             let after = choice.states[choice.position]
             choice.position += 1
             done[operation / 64] |= 1 << UInt64(operation % 64)
-            if reached.insert(Reached(done: done, state: after)).inserted {
+            if reached.insert(VisitedState(done: done, state: after)).inserted {
                 state = after
                 unlink(choice.event)
                 if let end = returnOf[operation] {
@@ -169,7 +169,7 @@ struct LinearSearch<Model: SequentialModel> {
 }
 
 /// The whole store, with revisions.
-struct WholeStore: SequentialModel {
+struct FullStoreModel: SequentialModel {
     let initial = StoreModel()
 
     func states(after operation: Operation, in state: StoreModel) -> [StoreModel] {

@@ -12,7 +12,7 @@ package import SimulationKit
 ///
 /// Each is complete for what it checks, within the step limit.
 package enum LinearizabilityChecker {
-    package enum Way: Hashable, Sendable, CaseIterable {
+    package enum CheckMethod: Hashable, Sendable, CaseIterable {
         case revisions
         case keys
         case search
@@ -35,7 +35,7 @@ package enum LinearizabilityChecker {
     /// starts empty, at revision 1.
     package static func check(_ history: [Operation]) -> Violation? {
         var reasons: [String] = []
-        for way in Way.allCases {
+        for way in CheckMethod.allCases {
             switch verdict(on: history, by: way) {
             case .linearizable:
                 // Keys alone say nothing about the order between them.
@@ -49,10 +49,10 @@ package enum LinearizabilityChecker {
 
     package static func verdict(
         on history: [Operation],
-        by way: Way,
+        by way: CheckMethod,
         steps: Int = stepsMax
     ) -> Verdict {
-        let history = history.map(\.withoutHalfKnownOutcome)
+        let history = history.map(\.withNormalizedOutcome)
         var steps = steps
         switch way {
         case .revisions:
@@ -64,7 +64,7 @@ package enum LinearizabilityChecker {
             }
         case .keys: return verdictByKeys(history, &steps)
         case .search:
-            return search(WholeStore(), history, "", &steps)
+            return search(FullStoreModel(), history, "", &steps)
         }
     }
 
@@ -78,7 +78,7 @@ package enum LinearizabilityChecker {
         }
         var undecided: Verdict?
         for (key, operations) in byKey.sorted(by: { $0.key < $1.key }) {
-            switch search(OneKey(key: key), operations, " on the key \(key)", &steps) {
+            switch search(SingleKeyModel(key: key), operations, " on the key \(key)", &steps) {
             case .linearizable: break
             case .violation(let violation): return .violation(violation)
             case .undecided(let reason): undecided = .undecided(reason)
@@ -135,7 +135,7 @@ package enum LinearizabilityChecker {
 
 extension Operation {
     /// The operation with an unknown outcome if it lacks either its return time or its response.
-    fileprivate var withoutHalfKnownOutcome: Operation {
+    fileprivate var withNormalizedOutcome: Operation {
         guard returned == nil || response == nil else { return self }
         var operation = self
         operation.returned = nil

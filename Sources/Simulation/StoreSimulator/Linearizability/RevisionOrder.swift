@@ -36,7 +36,7 @@ struct RevisionOrder {
     }
 
     private let operations: [Operation]
-    private let timeline: RevisionTimeline
+    private let timeline: RevisionSequence
     private let groups: KeyGroups
     /// The possible writes of unknown outcome, by invocation time.
     private let unknown: [Int]
@@ -53,7 +53,7 @@ struct RevisionOrder {
     private var furthest: (position: Int, revision: Int64, text: String)?
 
     static func check(_ operations: [Operation], steps: inout Int) -> Outcome {
-        switch RevisionTimeline.order(operations) {
+        switch RevisionSequence.order(operations) {
         case .failure(let contradiction): return .violation(contradiction.text)
         case .success(let timeline):
             var order = RevisionOrder(operations, timeline, steps)
@@ -63,7 +63,7 @@ struct RevisionOrder {
         }
     }
 
-    private init(_ operations: [Operation], _ timeline: RevisionTimeline, _ steps: Int) {
+    private init(_ operations: [Operation], _ timeline: RevisionSequence, _ steps: Int) {
         self.operations = operations
         self.timeline = timeline
         self.steps = steps

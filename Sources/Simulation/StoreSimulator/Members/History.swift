@@ -23,7 +23,7 @@ package final class History {
     private(set) var acknowledgedWrites = AcknowledgedWritesChecker()
     private(set) var revisions = RevisionChecker()
 
-    private struct Open {
+    private struct PendingOperation {
         let token: Int
         let operation: Operation
         let machine: Int
@@ -32,7 +32,7 @@ package final class History {
         let finish: (Outcome) -> Void
     }
 
-    private var open: [Open] = []
+    private var open: [PendingOperation] = []
     private var nextToken = 0
 
     package var acknowledged: [(key: String, value: String, revision: Int64)] {
@@ -53,7 +53,7 @@ package final class History {
         nextToken += 1
         let operation = Operation(client: client, invoked: time, request: request)
         open.append(
-            Open(
+            PendingOperation(
                 token: nextToken,
                 operation: operation,
                 machine: machine,
@@ -115,7 +115,7 @@ package final class History {
         ended.finish(.unknown(nil))
     }
 
-    private func leaveOpen(_ ended: Open) {
+    private func leaveOpen(_ ended: PendingOperation) {
         unknown.append((operations.count, ended.token))
         operations.append(ended.operation)
     }
@@ -137,7 +137,7 @@ package final class History {
         for ended in open { abandon(ended.token) }
     }
 
-    private func take(_ token: Int) -> Open? {
+    private func take(_ token: Int) -> PendingOperation? {
         open.firstIndex { $0.token == token }.map { open.remove(at: $0) }
     }
 

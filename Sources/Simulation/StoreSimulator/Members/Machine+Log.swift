@@ -25,7 +25,7 @@ extension Machine {
     var hasWork: Bool { !queue.isEmpty }
 
     /// The result of `beginWriting`.
-    enum Begun {
+    enum WriteStartResult {
         case nothing
         /// A sync has to follow.
         case needsSync
@@ -34,7 +34,7 @@ extension Machine {
     }
 
     /// Writes the queued batches, up to the next segment release. No write may be unsynced.
-    func beginWriting() throws(WALError) -> Begun {
+    func beginWriting() throws(WALError) -> WriteStartResult {
         guard let wal else { return .nothing }
         while case .release(let index)? = queue.first {
             queue.removeFirst()
@@ -56,7 +56,7 @@ extension Machine {
     }
 
     /// Picks a WAL bit whose corruption must be detected: one synced before the last sync.
-    func spotToRot(_ random: UInt64) -> (path: String, offset: Int64, bit: Int)? {
+    func bitToCorrupt(_ random: UInt64) -> (path: String, offset: Int64, bit: Int)? {
         guard let wal, let names = try? disk.list(Self.logDirectory) else { return nil }
         let segments = names.filter { $0.hasSuffix(".wal") }
         guard let last = segments.last else { return nil }

@@ -11,7 +11,7 @@ package import Storage
 package import StorageDoubles
 
 /// A corrupted WAL opened without error, but with other contents than were synced.
-struct UnnoticedDamage: Error, CustomStringConvertible {
+struct UndetectedCorruption: Error, CustomStringConvertible {
     let found: DurableState
     let durable: DurableState
 
@@ -44,7 +44,7 @@ package final class Machine {
     private(set) var found: WAL.Contents?
 
     /// The snapshot that is being received.
-    var receiving: Transfer?
+    var receiving: SimulatedTransfer?
     /// The index of the snapshot that Raft has accepted, until the member is reopened with it.
     var taken: LogIndex?
     /// Whether the member is about to be closed and reopened from disk.
@@ -52,7 +52,7 @@ package final class Machine {
     private var spoolCount = 0
 
     /// The member's watch streams, which survive a snapshot installation.
-    var watches: WatchPost?
+    var watches: SimulatedWatchService?
     /// When the next tick is due.
     var tickDue = 0
     /// An injected bug: the lessor will count time from before the member was elected.
@@ -70,7 +70,7 @@ package final class Machine {
     /// Written and not yet synced.
     var unsynced: [(number: UInt64, batch: LogBatch)] = []
 
-    private let first: Startup.First
+    private let first: Startup.FirstStartMode
     let options: WorldOptions
 
     private static let directory = "/data/member"
@@ -78,7 +78,7 @@ package final class Machine {
     static let logDirectory = directory + "/wal"
 
     /// Creates an empty machine. `first` says how its member starts without a WAL.
-    init(_ name: String, _ id: MemberID, _ first: Startup.First, _ options: WorldOptions) {
+    init(_ name: String, _ id: MemberID, _ first: Startup.FirstStartMode, _ options: WorldOptions) {
         self.name = name
         self.id = id
         self.first = first
@@ -120,7 +120,7 @@ package final class Machine {
         )
         if wasJustDamaged, found != durable {
             open.wal.close()
-            throw UnnoticedDamage(found: found, durable: durable)
+            throw UndetectedCorruption(found: found, durable: durable)
         }
         wasJustDamaged = false
         taken = nil
@@ -176,7 +176,7 @@ package final class Machine {
 
     /// Simulates a kill (`.everything`) or a power loss. After a kill, unsynced writes stay in the
     /// page cache: visible to the next run, but not durable.
-    func crash(_ tear: MemoryDisk.Tear, seed: UInt64) {
+    func crash(_ tear: MemoryDisk.TornWriteMode, seed: UInt64) {
         close()
         if tear != .everything || disk.isCrashed {
             disk = disk.afterPowerLoss(seed: seed, tear: tear == .everything ? nil : tear)

@@ -10,7 +10,7 @@ import StorageDoubles
 package final class MemberSimulation {
     private let options: Options
     private let world: World
-    private let saboteur: Saboteur
+    private let saboteur: ClusterFaultInjector
     private let workload: Workload
     private var generator: Generator
 
@@ -23,9 +23,9 @@ package final class MemberSimulation {
             fatalError("cannot create the simulated cluster: \(error)")
         }
         world.stage.ignored = options.ignored
-        saboteur = Saboteur(world, options.faults, downtime: options.downtime)
+        saboteur = ClusterFaultInjector(world, options.faults, downtime: options.downtime)
         workload = Workload(world, options)
-        if options.faults[.reconfiguration] > 0 { world.administrator = Administrator(world) }
+        if options.faults[.reconfiguration] > 0 { world.administrator = MembershipClient(world) }
     }
 
     package func run() -> Report {
@@ -135,7 +135,7 @@ package final class MemberSimulation {
     private func checkLeases() {
         phase("waiting for leases to expire")
         let quiet = world.stage.now
-        let bound = world.leaseBound(ttl: Holder.longestTTL)
+        let bound = world.leaseBound(ttl: LeaseClient.longestTTL)
         while let first = world.leases.living.first {
             let start = max(quiet, world.lastPromotion)
             let end = start / 1_000 + bound
@@ -148,7 +148,7 @@ package final class MemberSimulation {
             world.run(atMost: end - world.now) { world.leases.living.isEmpty || isViolated }
             if isViolated { return }
         }
-        if world.isAlike { return }
+        if world.allMembersCaughtUp { return }
         if !world.converges(within: patience), !isViolated {
             world.stage.report(
                 "convergence",

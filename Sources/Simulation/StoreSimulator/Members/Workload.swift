@@ -2,18 +2,18 @@ import SeededRandom
 import SimulationKit
 
 /// The simulated clients. Each `Client` sends one request at a time to a preferred member, on few
-/// keys so that they conflict. `Observer`s watch keys, and `Holder`s hold leases.
+/// keys so that they conflict. `WatchingClient`s watch keys, and `LeaseClient`s hold leases.
 final class Workload {
     private let world: World
     private let clients: [Client]
-    private let observers: [Observer]
-    private let holders: [Holder]
+    private let observers: [WatchingClient]
+    private let holders: [LeaseClient]
 
     init(_ world: World, _ options: Options) {
         self.world = world
         clients = (0..<options.clients).map { Client($0, world, options) }
-        observers = (0..<options.observers).map { Observer($0, world, options) }
-        holders = (0..<options.holders).map { Holder($0, world) }
+        observers = (0..<options.observers).map { WatchingClient($0, world, options) }
+        holders = (0..<options.holders).map { LeaseClient($0, world) }
     }
 
     func start() {

@@ -93,14 +93,14 @@ extension World {
             run(atMost: end - now) { barrier.result != nil || !violations.isEmpty }
             if !violations.isEmpty { return true }
         }
-        let isQuiet = run(atMost: max(1, end - now)) { history.pending == 0 && isAlike }
+        let isQuiet = run(atMost: max(1, end - now)) { history.pending == 0 && allMembersCaughtUp }
         guard isQuiet, let leader else { return false }
         compareMembers(leader)
         return true
     }
 
     /// Whether all members have caught up with the leader.
-    var isAlike: Bool {
+    var allMembersCaughtUp: Bool {
         guard let leader, let member = machines[leader].member else { return false }
         return machines.indices.allSatisfy { isUpToDate($0, leader: leader, member) }
     }

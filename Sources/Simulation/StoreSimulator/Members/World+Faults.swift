@@ -8,7 +8,7 @@ import SeededRandom
 import SimulationKit
 import StorageDoubles
 
-extension World: Sabotaged {
+extension World: FaultTarget {
     var machineCount: Int { machines.count }
 
     func isGone(_ index: Int) -> Bool {
@@ -23,7 +23,7 @@ extension World: Sabotaged {
         case .transfer: transfer(&generator)
         case .compaction: compact(&generator)
         case .reconfiguration: administrator?.reconfigure(&generator) ?? false
-        case .snapshotCrash: lieInWait(&generator)
+        case .snapshotCrash: armTransferFault(&generator)
         default: false
         }
     }
@@ -57,7 +57,7 @@ extension World: Sabotaged {
         let machine = machines[index]
         guard isRunning(index), !machine.isRotten, !machine.isWriting, !machine.isReopening,
             canLose(index),
-            administrator?.isBusy != true, let spot = machine.spotToRot(place)
+            administrator?.isBusy != true, let spot = machine.bitToCorrupt(place)
         else { return false }
         crash(index, tear: .everything)
         guard machine.damage(spot) else { return false }

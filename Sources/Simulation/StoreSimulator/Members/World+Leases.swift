@@ -5,11 +5,11 @@ import Raft
 import SeededRandom
 import SimulationKit
 
-// Simulates `LeaseAsker` and `LeaseEndpoints`: grants and revocations go through the log, and the
+// Simulates `LeaseForwarder` and `LeaseEndpoints`: grants and revocations go through the log, and the
 // member that receives a renewal or TimeToLive request forwards it to the leader.
 
 /// A lease request that only the leader can serve.
-struct LeaseQuestion {
+struct SimulatedLeaseRequest {
     enum Kind {
         case renewal
         case timeToLive
@@ -59,13 +59,13 @@ extension World {
     }
 
     /// Sends a client's lease request to a member.
-    func askAboutLease(
-        _ kind: LeaseQuestion.Kind,
+    func sendLeaseRequest(
+        _ kind: SimulatedLeaseRequest.Kind,
         _ id: Int64,
         on index: Int,
-        _ reply: @escaping (LeaseQuestion.Answer) -> Void
+        _ reply: @escaping (SimulatedLeaseRequest.Answer) -> Void
     ) {
-        let question = LeaseQuestion(
+        let question = SimulatedLeaseRequest(
             kind: kind,
             id: id,
             sent: stage.now,
@@ -75,7 +75,7 @@ extension World {
         stage.planArrival(at: index, in: 100) { [unowned self] in attempt(question, index) }
     }
 
-    private func attempt(_ question: LeaseQuestion, _ index: Int) {
+    private func attempt(_ question: SimulatedLeaseRequest, _ index: Int) {
         guard let member = machines[index].member, !machines[index].isReopening else { return }
         guard stage.now < question.deadline else { return question.reply(.failed) }
         guard member.hasLeader else { return finish(question, index, .unclear) }
@@ -92,16 +92,16 @@ extension World {
         }
     }
 
-    private func askLeader(_ question: LeaseQuestion, _ member: Member, _ index: Int) {
+    private func askLeader(_ question: SimulatedLeaseRequest, _ member: Member, _ index: Int) {
         guard let to = machines.firstIndex(where: { $0.id == member.leader }),
-            let way = wayOfLeaseQuestion(index, to)
+            let way = leaseRequestDelay(index, to)
         else { return finish(question, index, .unclear) }
         stage.planArrival(at: to, in: way) { [unowned self] in
             guard let leader = machines[to].member, !machines[to].isReopening else {
                 return finish(question, index, .unclear)
             }
             answer(question, leader, to) { [unowned self] outcome in
-                guard let back = wayOfLeaseQuestion(to, index) else {
+                guard let back = leaseRequestDelay(to, index) else {
                     return finish(question, index, .unclear)
                 }
                 stage.planArrival(at: index, in: back) { [unowned self] in
@@ -111,14 +111,14 @@ extension World {
         }
     }
 
-    private func wayOfLeaseQuestion(_ from: Int, _ to: Int) -> Int? {
+    private func leaseRequestDelay(_ from: Int, _ to: Int) -> Int? {
         stage.network.arrivals(from: from, to: to, isOnce: true, now: stage.now).0
     }
 
     private func finish(
-        _ question: LeaseQuestion,
+        _ question: SimulatedLeaseRequest,
         _ index: Int,
-        _ outcome: LeaseQuestion.Outcome
+        _ outcome: SimulatedLeaseRequest.Outcome
     ) {
         switch outcome {
         case .answer(let answer): question.reply(answer)
@@ -129,10 +129,10 @@ extension World {
 
     /// Serves the request if the member leads.
     private func answer(
-        _ question: LeaseQuestion,
+        _ question: SimulatedLeaseRequest,
         _ member: Member,
         _ index: Int,
-        _ reply: @escaping (LeaseQuestion.Outcome) -> Void
+        _ reply: @escaping (SimulatedLeaseRequest.Outcome) -> Void
     ) {
         noticeLateness(index)
         switch question.kind {
@@ -169,7 +169,7 @@ extension World {
     // MARK: Reports to the checker, deferred until it has seen the applied entries
 
     private func noteRenewal(
-        _ question: LeaseQuestion,
+        _ question: SimulatedLeaseRequest,
         _ member: Member,
         _ index: Int,
         _ ttl: Int64
@@ -188,14 +188,14 @@ extension World {
                     by: server,
                     at: time,
                     fastestClock: fastestClock,
-                    ignorance: leaderIgnorance
+                    ignorance: maxStaleLeaderMicros
                 )
             )
             stage.count(.leaseRenewedInVain, by: leases.staleRenewals - before)
         }
     }
 
-    private func noteMissing(_ question: LeaseQuestion, _ member: Member, _ index: Int) {
+    private func noteMissing(_ question: SimulatedLeaseRequest, _ member: Member, _ index: Int) {
         let server = LeaseChecker.Server(machine: index, term: member.term)
         stage.note(.lease, index, UInt64(bitPattern: question.id), 1) {
             "does not find lease \(question.id)"
@@ -206,7 +206,7 @@ extension World {
     }
 
     private func noteTimeToLive(
-        _ question: LeaseQuestion,
+        _ question: SimulatedLeaseRequest,
         _ member: Member,
         _ index: Int,
         _ info: Member.LeaseInfo
@@ -264,7 +264,7 @@ extension World {
     /// How long a deposed leader may keep serving, in microseconds. CheckQuorum runs once per
     /// election timeout by its own clock, and responses may be delayed. A stall of three ticks
     /// forces a quorum check; shorter ones go unnoticed.
-    private var leaderIgnorance: Int {
+    private var maxStaleLeaderMicros: Int {
         (2 * 10 + 10) * options.tick * slowestClock + 600_000
     }
 

@@ -61,7 +61,7 @@ extension World {
             endProcess(index, "disk error during startup")
         } catch StartError.backend(let error) where error.kind != .corrupted {
             endProcess(index, "backend error during startup")
-        } catch let damage as UnnoticedDamage {
+        } catch let damage as UndetectedCorruption {
             stage.report("damaged logs are noticed", "\(machines[index].name): \(damage)")
         } catch {
             if machines[index].isRotten {
@@ -77,8 +77,8 @@ extension World {
     }
 
     /// Kills the process (`.everything`) or cuts the machine's power.
-    package func crash(_ index: Int, tear: MemoryDisk.Tear = .everything) {
-        breakOff(transfersOf: index, isSilent: tear != .everything)
+    package func crash(_ index: Int, tear: MemoryDisk.TornWriteMode = .everything) {
+        abortTransfer(transfersOf: index, isSilent: tear != .everything)
         stage.nextRun(of: index)
         machines[index].crash(tear, seed: stage.generator.next())
         stage.note(.end, index, UInt64(bitPattern: Int64(tear.hashOrder))) {
@@ -106,7 +106,7 @@ extension World {
     }
 }
 
-extension MemoryDisk.Tear {
+extension MemoryDisk.TornWriteMode {
     fileprivate var hashOrder: Int {
         switch self {
         case .nothing: 0

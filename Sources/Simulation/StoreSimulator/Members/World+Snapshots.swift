@@ -31,7 +31,7 @@ extension World {
             member.snapshotSent(to: peer, failed: true)
             return wake(index)
         }
-        let transfer = Transfer(message, from: index, to: to, member)
+        let transfer = SimulatedTransfer(message, from: index, to: to, member)
         transfers.append(transfer)
         guard reaches(.ordered, index) else { return }
         let delay = stage.diskDelay(options.backendDelay.micros, on: index)
@@ -39,11 +39,11 @@ extension World {
     }
 
     /// Copies the rows into a file.
-    private func seal(_ transfer: Transfer, _ view: any BackendView) {
+    private func seal(_ transfer: SimulatedTransfer, _ view: any BackendView) {
         guard transfer.isSending else { return }
         let machine = machines[transfer.from]
         let isForgetful = options.bugs.contains(.forgetsConfState)
-        let rows = isForgetful ? ForgetfulView(view, remembering: founders) : view
+        let rows = isForgetful ? StaleConfStateView(view, remembering: founders) : view
         defer { view.close() }
         do {
             let file = try machine.createSpoolFile()
@@ -75,7 +75,7 @@ extension World {
         sendPiece(transfer)
     }
 
-    private func sendPiece(_ transfer: Transfer) {
+    private func sendPiece(_ transfer: SimulatedTransfer) {
         guard transfer.isSending, reaches(.sending, transfer.from) else { return }
         let arrival = stage.network.arrivals(
             from: transfer.from,
@@ -84,17 +84,17 @@ extension World {
             now: stage.now
         ).0
         guard stage.network.areConnected(transfer.from, transfer.to) else {
-            return breakOff(transfer, after: Self.patience)
+            return abortTransfer(transfer, after: Self.patience)
         }
         guard let arrival else {
-            if stage.generator.chance(0.2) { return breakOff(transfer, after: Self.patience) }
+            if stage.generator.chance(0.2) { return abortTransfer(transfer, after: Self.patience) }
             return stage.planArrival(at: transfer.from, in: 200_000) { [unowned self] in
                 sendPiece(transfer)
             }
         }
         let offset = transfer.offset
         guard let bytes = try? transfer.file?.read(at: offset, count: options.pieceBytes) else {
-            return breakOff(transfer, after: 0)
+            return abortTransfer(transfer, after: 0)
         }
         transfer.offset += Int64(bytes.count)
         stage.planArrival(at: transfer.to, in: arrival) { [unowned self] in
@@ -103,7 +103,7 @@ extension World {
     }
 
     /// Reports the transfer's result to the sender.
-    private func tell(_ transfer: Transfer, hasFailed: Bool) {
+    private func tell(_ transfer: SimulatedTransfer, hasFailed: Bool) {
         transfer.progress = .over
         transfers.removeAll { $0 === transfer }
         let machine = machines[transfer.from]
@@ -120,18 +120,18 @@ extension World {
 
     /// Breaks the transfers of a process that exits. Its peers notice at once after a kill, but
     /// only by timeout after a power loss (`isSilent`).
-    func breakOff(transfersOf index: Int, isSilent: Bool) {
+    func abortTransfer(transfersOf index: Int, isSilent: Bool) {
         for transfer in transfers where transfer.from == index || transfer.to == index {
             switch transfer.progress {
             // Unaffected: not connected yet, or the receiver already has the whole file.
             case .sealing where transfer.from != index, .loading where transfer.to != index: break
             case .over: break
-            default: breakOff(transfer, after: isSilent ? Self.patience : 1_000)
+            default: abortTransfer(transfer, after: isSilent ? Self.patience : 1_000)
             }
         }
     }
 
-    private func breakOff(_ transfer: Transfer, after delay: Int) {
+    private func abortTransfer(_ transfer: SimulatedTransfer, after delay: Int) {
         if case .sealing = transfer.progress {} else { stage.count(.snapshotCutOff) }
         transfer.progress = .over
         stage.note(.snapshot, transfer.to) {
@@ -146,12 +146,12 @@ extension World {
 
 // MARK: - Receiving
 extension World {
-    private func receive(_ bytes: [UInt8], at offset: Int64, _ transfer: Transfer) {
+    private func receive(_ bytes: [UInt8], at offset: Int64, _ transfer: SimulatedTransfer) {
         guard transfer.isSending else { return }
         let machine = machines[transfer.to]
         guard let member = machine.member, !machine.isReopening,
             offset == 0 || machine.receiving === transfer
-        else { return breakOff(transfer, after: 1_000) }
+        else { return abortTransfer(transfer, after: 1_000) }
         if offset == 0 {
             let sender = machines[transfer.from].id
             guard machine.receiving == nil, machine.taken == nil,
@@ -187,7 +187,7 @@ extension World {
     }
 
     /// Handles a transfer whose last byte has arrived.
-    private func finish(_ transfer: Transfer) {
+    private func finish(_ transfer: SimulatedTransfer) {
         if case .wasting(let isTaken) = transfer.progress {
             stage.count(isTaken ? .snapshotUnwanted : .snapshotRefused)
             return answer(transfer, isTaken: isTaken)
@@ -198,7 +198,7 @@ extension World {
         stage.plan(for: transfer.to, in: delay) { [unowned self] in load(transfer) }
     }
 
-    private func load(_ transfer: Transfer) {
+    private func load(_ transfer: SimulatedTransfer) {
         let machine = machines[transfer.to]
         guard let file = transfer.received, let snapshot = transfer.message.snapshot else { return }
         do {
@@ -215,7 +215,7 @@ extension World {
     }
 
     /// Offers the snapshot to Raft, now that its rows are durable.
-    private func install(_ transfer: Transfer) {
+    private func install(_ transfer: SimulatedTransfer) {
         let machine = machines[transfer.to]
         guard let member = machine.member, !machine.isReopening else { return }
         let isTaken = member.install(transfer.message)
@@ -238,7 +238,7 @@ extension World {
         _ = reaches(.taken, transfer.to)
     }
 
-    private func answer(_ transfer: Transfer, isTaken: Bool) {
+    private func answer(_ transfer: SimulatedTransfer, isTaken: Bool) {
         release(transfer)
         transfer.progress = .over
         let arrival = stage.network.arrivals(
@@ -253,7 +253,7 @@ extension World {
     }
 
     /// Frees the receiver for another transfer.
-    private func release(_ transfer: Transfer) {
+    private func release(_ transfer: SimulatedTransfer) {
         let machine = machines[transfer.to]
         guard machine.receiving === transfer else { return }
         machine.receiving = nil
@@ -280,7 +280,7 @@ extension World {
                 if machine.disk.isCrashed { return endProcess(index, "power loss") }
             }
             guard reaches(.closed, index) else { return }
-            breakOff(transfersOf: index, isSilent: false)
+            abortTransfer(transfersOf: index, isSilent: false)
             history.processEnded(index)
             let taken = machine.taken
             machine.close()
@@ -301,11 +301,11 @@ extension World {
 // MARK: - Faults during a transfer
 extension World {
     /// Arms a fault for a random step of a later snapshot transfer.
-    func lieInWait(_ generator: inout Generator) -> Bool {
-        let moment = generator.pick(Ambush.Moment.allCases)
+    func armTransferFault(_ generator: inout Generator) -> Bool {
+        let moment = generator.pick(TransferFault.TransferStep.allCases)
         let pieces = generator.below(8)
-        let fates: [Ambush.Fate] = [
-            .crash(generator.pick(MemoryDisk.Tear.allCases)),
+        let fates: [TransferFault.FaultEffect] = [
+            .crash(generator.pick(MemoryDisk.TornWriteMode.allCases)),
             .powerLossInSync(generator.below(6)),
             .failedSync(generator.below(6)),
             .fullDisk(Int64(generator.below(60_000))),
@@ -314,7 +314,7 @@ extension World {
         let fate = fates[generator.pick([0, 0, 1, 1, 2, 3])]
         guard ambush == nil || isImpatient else { return false }
         let isPiece = moment == .sending || moment == .receiving
-        ambush = Ambush(
+        ambush = TransferFault(
             moment: moment,
             count: isPiece ? pieces : 0,
             fate: fate
@@ -323,7 +323,7 @@ extension World {
     }
 
     /// Reports that a machine reached this step. Returns false if a fault crashed it there.
-    func reaches(_ moment: Ambush.Moment, _ index: Int) -> Bool {
+    func reaches(_ moment: TransferFault.TransferStep, _ index: Int) -> Bool {
         guard ambush?.moment == moment, let fate = ambush?.fate else { return true }
         if let count = ambush?.count, count > 0 {
             ambush?.count = count - 1

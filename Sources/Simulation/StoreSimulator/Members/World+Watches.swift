@@ -13,12 +13,12 @@ extension World {
     func openWatches(_ member: Member, _ index: Int) {
         let machine = machines[index]
         guard let post = machine.watches else {
-            machine.watches = WatchPost(newHub(member))
+            machine.watches = SimulatedWatchService(newHub(member))
             return
         }
         post.isCatchUpDue = false
         if options.bugs.contains(.beginsWatchesAnew) {
-            beginAnew(post, member)
+            recreateWatches(post, member)
         } else {
             post.hub.restore(member.keyspace)
         }
@@ -32,7 +32,7 @@ extension World {
         return WatchHub(revision: member.keyspace.revision, limits: limits)
     }
 
-    private func beginAnew(_ post: WatchPost, _ member: Member) {
+    private func recreateWatches(_ post: SimulatedWatchService, _ member: Member) {
         post.hub = newHub(member)
         for connection in post.connections { connection.stream = post.hub.openStream() }
         for connection in post.connections {
@@ -150,7 +150,7 @@ extension World {
 // MARK: - The client's side
 extension World {
     /// Connects a client with a member; nil when none runs there.
-    func openWatchConnection(_ index: Int, _ client: Observer) -> WatchConnection? {
+    func openWatchConnection(_ index: Int, _ client: WatchingClient) -> WatchConnection? {
         guard let post = machines[index].watches, isRunning(index) else { return nil }
         let connection = WatchConnection(index, post.hub.openStream(), client)
         post.connections.append(connection)

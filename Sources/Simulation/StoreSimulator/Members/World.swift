@@ -11,10 +11,10 @@ package import SimulationKit
 /// the place of `MemberLoop`. Invariants are checked during the run, and failures are collected in
 /// `violations`.
 ///
-/// Start reading at `World+Processes`. `Saboteur` injects the faults; `Workload` and
-/// `Administrator` send the requests.
+/// Start reading at `World+Processes`. `ClusterFaultInjector` injects the faults; `Workload` and
+/// `MembershipClient` send the requests.
 package final class World {
-    package let stage: Stage
+    package let stage: SimulationScheduler
     package let options: WorldOptions
     package internal(set) var machines: [Machine] = []
     package let clusterID: ClusterID
@@ -31,14 +31,14 @@ package final class World {
     var memberRemoved: ((Int) -> Void)?
 
     /// Changes the membership; nil if the run has no reconfiguration.
-    var administrator: Administrator?
+    var administrator: MembershipClient?
     /// The membership at the highest index that any member has applied.
     var knownMembership: Membership
 
     var pendingTurns: [Bool] = []
     /// Snapshot transfers in progress.
-    var transfers: [Transfer] = []
-    var ambush: Ambush?
+    var transfers: [SimulatedTransfer] = []
+    var ambush: TransferFault?
     var clockGenerator: Generator
     /// The random source for the members' watch scheduling.
     var watchGenerator: Generator
@@ -51,7 +51,7 @@ package final class World {
     var applied = AppliedStateChecker(interval: 128)
     var appliedOnce = AppliedOnceChecker()
     var memberships = MembershipChecker()
-    var chronicle: Chronicle
+    var chronicle: ReferenceHistory
     var writeLog = WriteLogChecker()
     var leases = LeaseChecker()
     /// When a leader last became the primary lessor.
@@ -59,10 +59,10 @@ package final class World {
 
     package init(_ seed: Seed, _ options: WorldOptions, trace: Trace = Trace()) throws {
         self.options = options
-        stage = Stage(seed, options.network, trace)
+        stage = SimulationScheduler(seed, options.network, trace)
         clockGenerator = seed.generator(for: 3)
         watchGenerator = seed.generator(for: 6)
-        chronicle = try Chronicle()
+        chronicle = try ReferenceHistory()
         let names = (1...options.members).map { "n\($0)" }
         let cluster = try InitialCluster(
             parsing: names.map { "\($0)=http://\($0):2380" }.joined(separator: ","),
@@ -72,7 +72,7 @@ package final class World {
         knownMembership = Membership(members: cluster.members)
         for name in names {
             guard let member = cluster.member(named: name) else { continue }
-            let first = Startup.First.bootstrap(cluster, member: member.id)
+            let first = Startup.FirstStartMode.bootstrap(cluster, member: member.id)
             add(Machine(name, member.id, first, options))
         }
     }

@@ -47,7 +47,7 @@ extension Keyspace {
         do throws(EtcdError) {
             let response = try entry.command.step(self, &entry.transaction, work: &work)
             if response == nil || hasPartialWrites {
-                pending.excuse(pending.open.byteCount - entry.openBytes)
+                pending.noteSlicedEntry(pending.open.byteCount - entry.openBytes)
             }
             hasPartialWrites = response == nil && !entry.transaction.changes.isEmpty
             guard let response else { return nil }

@@ -24,7 +24,7 @@ struct PendingWrites: Sendable {
     }
 
     /// Notes the size of a sliced entry in the open batch.
-    mutating func excuse(_ bytes: Int) {
+    mutating func noteSlicedEntry(_ bytes: Int) {
         if bytes > excusedBytes { (excusedBytes, excusedBatch) = (bytes, open.number) }
     }
 

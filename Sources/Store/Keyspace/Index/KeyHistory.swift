@@ -12,7 +12,7 @@
 /// kept only when it is at exactly that revision, for watchers that start there.
 package struct KeyHistory: Sendable {
     /// A packed revision other than the latest.
-    private struct Older: Sendable {
+    private struct PastRevision: Sendable {
         let main: Int64
         let sub: UInt32
         let isTombstone: Bool
@@ -28,7 +28,7 @@ package struct KeyHistory: Sendable {
     package private(set) var version: Int64
     /// The revision that started the last generation; 0 if only the tombstone is left.
     package private(set) var createRevision: Int64
-    private var older: [Older] = []
+    private var older: [PastRevision] = []
 
     /// The most changes that one revision can hold.
     static let maximalSub = Int64(UInt32.max)
@@ -114,7 +114,7 @@ package struct KeyHistory: Sendable {
         guard modified.revision < revision else {
             fatalError("revision \(revision) does not follow \(modified.revision) of the same key")
         }
-        older.append(Older(main: main, sub: sub, isTombstone: version == 0))
+        older.append(PastRevision(main: main, sub: sub, isTombstone: version == 0))
     }
 
     // MARK: Compaction

@@ -11,7 +11,7 @@ extension Keyspace {
     func grant(_ request: LeaseGrantRequest) throws(EtcdError) -> LeaseGrantResponse {
         let id = LeaseID(request.id)
         guard request.id != 0 else { throw .leaseNotFound }
-        guard request.ttl <= LeaseRules.maximumTTL else { throw .leaseTTLTooLarge }
+        guard request.ttl <= LeaseSettings.maximumTTL else { throw .leaseTTLTooLarge }
         guard leases[id] == nil else { throw .leaseExist }
         let lease = Lease(id: id, grantedTTL: max(request.ttl, leaseRules.minimumTTL))
         leases.insert(lease)

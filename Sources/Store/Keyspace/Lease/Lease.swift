@@ -51,7 +51,7 @@ package struct Lease: Sendable {
 }
 
 /// Lease settings that are not replicated. All members must be configured with the same values.
-package struct LeaseRules: Hashable, Sendable {
+package struct LeaseSettings: Hashable, Sendable {
     /// Shorter TTLs are raised to this many seconds.
     package var minimumTTL: Int64
     /// Whether checkpoints outlive the process.

@@ -4,13 +4,13 @@
 /// they are rebuilt at startup.
 package struct LeaseTable {
     /// A key's lease, and its index in that lease's `keys`.
-    private struct Place {
+    private struct LeaseAttachment {
         var lease: LeaseID
         var position: Int
     }
 
     private var leases: [LeaseID: Lease] = [:]
-    private var places: [[UInt8]: Place] = [:]
+    private var places: [[UInt8]: LeaseAttachment] = [:]
 
     package var count: Int { leases.count }
 
@@ -55,7 +55,7 @@ package struct LeaseTable {
             detach(key, from: place)
         }
         guard lease != 0, let position = leases[id]?.keys.count else { return }
-        places[key] = Place(lease: id, position: position)
+        places[key] = LeaseAttachment(lease: id, position: position)
         leases[id]?.keys.append(key)
     }
 
@@ -64,7 +64,7 @@ package struct LeaseTable {
     }
 
     /// Removes the key by moving the lease's last key into its slot.
-    private mutating func detach(_ key: [UInt8], from place: Place) {
+    private mutating func detach(_ key: [UInt8], from place: LeaseAttachment) {
         places[key] = nil
         guard let last = leases[place.lease]?.keys.popLast() else {
             fatalError("lease \(place.lease) has no key to detach")

@@ -95,17 +95,17 @@ struct RangeTree {
     private static func balanced(_ node: Node) -> Node {
         node.update()
         if node.balance > 1, let left = node.left {
-            if left.balance < 0 { node.left = turnLeft(left) }
-            return turnRight(node)
+            if left.balance < 0 { node.left = rotateLeft(left) }
+            return rotateRight(node)
         }
         if node.balance < -1, let right = node.right {
-            if right.balance > 0 { node.right = turnRight(right) }
-            return turnLeft(node)
+            if right.balance > 0 { node.right = rotateRight(right) }
+            return rotateLeft(node)
         }
         return node
     }
 
-    private static func turnRight(_ node: Node) -> Node {
+    private static func rotateRight(_ node: Node) -> Node {
         guard let top = node.left else { fatalError("cannot rotate a tree node without a child") }
         node.left = top.right
         top.right = node
@@ -114,7 +114,7 @@ struct RangeTree {
         return top
     }
 
-    private static func turnLeft(_ node: Node) -> Node {
+    private static func rotateLeft(_ node: Node) -> Node {
         guard let top = node.right else { fatalError("cannot rotate a tree node without a child") }
         node.right = top.left
         top.left = node

@@ -22,7 +22,7 @@
 package final class WatchHub {
     /// The last revision that was published.
     package internal(set) var revision: Int64
-    package let meter = EventMeter()
+    package let meter = EventWorkTicker()
     let limits: Limits
     var index = WatcherIndex()
     var streams: [WatchStreamID: WatchStream] = [:]

@@ -58,7 +58,7 @@ final class WatcherSet {
         events.append(event)
     }
 
-    func clearEvents(_ meter: EventMeter) {
+    func clearEvents(_ meter: EventWorkTicker) {
         while events.popLast() != nil { meter.count() }
         events = []
         selections = []
@@ -72,7 +72,7 @@ final class WatcherSet {
         for watcher: Watcher,
         _ keyspace: Keyspace,
         _ number: inout UInt64,
-        _ meter: EventMeter,
+        _ meter: EventWorkTicker,
         mostBytes: Int = .max
     ) -> WatchEvents? {
         let key = Selection(first: firstEvent(from: watcher.next), content: watcher.options.content)

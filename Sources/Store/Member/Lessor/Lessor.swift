@@ -275,7 +275,7 @@ package struct Lessor {
 
     /// The number of ticks after which at least `seconds` have passed.
     private func ticks(_ seconds: Int64) -> Int {
-        let bounded = min(max(seconds, 0), LeaseRules.maximumTTL)
+        let bounded = min(max(seconds, 0), LeaseSettings.maximumTTL)
         let length = Int64(rules.tickMilliseconds)
         return Int((bounded * 1_000 + length - 1) / length) + 1
     }

@@ -43,7 +43,7 @@ struct ReadRounds {
     }
 
     /// Returns the round's context if its request is `ticks` old and should be resent as lost.
-    mutating func takeRepeat(at tick: Tick, after ticks: Int) -> [UInt8]? {
+    mutating func takeRetry(at tick: Tick, after ticks: Int) -> [UInt8]? {
         guard var current = round, tick - current.askedAt >= ticks else { return nil }
         current.askedAt = tick
         round = current

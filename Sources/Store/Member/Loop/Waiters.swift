@@ -54,7 +54,7 @@ struct Waiters {
     }
 
     /// Removes and returns the waiters of leader-only proposals. Call when leadership is lost.
-    mutating func takeLeaders() -> [Waiter] {
+    mutating func takeLeaderOnly() -> [Waiter] {
         waiters.keys.sorted().filter { waiters[$0]?.isLeaders == true }
             .compactMap { waiters.removeValue(forKey: $0) }
     }

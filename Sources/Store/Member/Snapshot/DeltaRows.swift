@@ -10,7 +10,7 @@ struct DeltaRows {
     /// The last revision that has been turned into rows.
     private(set) var reached: Int64
     private var sub: Int64 = 0
-    private var rows = RecordRows()
+    private var rows = RecordValidator()
 
     init(after revision: Int64) {
         reached = revision

@@ -5,7 +5,7 @@ import Keyspace
 struct SnapshotLoad {
     private let backend: any Backend
     private var batch = WriteBatch(number: 1)
-    private var rows = RecordRows()
+    private var rows = RecordValidator()
     private var versionCount = 0
     private var meta = SnapshotMeta()
     private let progress: (Int64) -> Void

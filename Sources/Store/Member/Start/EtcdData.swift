@@ -69,7 +69,7 @@ struct EtcdData {
                 if case .unknown = command { throw .v2Data(path: wal) }
                 if entry.index <= replayed { members.replay(command) }
             } else if entry.index <= replayed {
-                members.foresee(entry, maxLearners: maxLearners)
+                members.applyMembershipChange(entry, maxLearners: maxLearners)
             }
         }
         log = contents

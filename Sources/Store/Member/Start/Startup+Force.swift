@@ -15,7 +15,7 @@ import Storage
 // like all others.
 extension Startup {
     /// The result of forcing a new cluster.
-    package struct Forced {
+    package struct ForceResult {
         package let log: OpenLog
         package let removed: [MemberID]
         /// How many entries were not known to be committed.
@@ -35,15 +35,15 @@ extension Startup {
         on disk: any Disk,
         directory: String,
         segmentSize: Int64 = WAL.defaultSegmentSize
-    ) throws(StartError) -> Forced {
+    ) throws(StartError) -> ForceResult {
         let contents = log.contents
         guard contents.lastIndex > .zero else { throw .nothingToForce(directory: directory) }
         let state = try RecoveredState(contents: contents, keyspace: keyspace)
         var membership = state.membership
         for entry in contents.entries where entry.index > state.applied {
-            membership.foresee(entry, maxLearners: maxLearners)
+            membership.applyMembershipChange(entry, maxLearners: maxLearners)
         }
-        let changes = try membership.changesToBeAlone(log.memberID, peerURLs: peerURLs)
+        let changes = try membership.changesToLeaveOnly(log.memberID, peerURLs: peerURLs)
         var hardState = contents.stateCommittingAll
         let decided = contents.lastIndex.rawValue - state.log.hardState.commit.rawValue
         var entries: [Entry] = []
@@ -67,7 +67,7 @@ extension Startup {
             }
         }
         log.wal.close()
-        return Forced(
+        return ForceResult(
             log: try openLog(
                 on: disk,
                 directory: directory,
@@ -85,7 +85,7 @@ extension Startup {
 
 extension Membership {
     /// Applies the entry's membership change, if it has a valid one, as `Member.applyChange` would.
-    mutating func foresee(_ entry: Entry, maxLearners: Int) {
+    mutating func applyMembershipChange(_ entry: Entry, maxLearners: Int) {
         guard entry.kind == .confChange, let proposed = try? ConfChange(decoding: entry.data),
             let change = try? MembershipChange(proposed),
             problem(with: change, maxLearners: maxLearners) == nil
@@ -95,7 +95,7 @@ extension Membership {
 
     /// The changes that leave `id` as the only member. It is added or promoted before the others
     /// are removed, since a Raft group always needs a voter.
-    fileprivate func changesToBeAlone(
+    fileprivate func changesToLeaveOnly(
         _ id: MemberID,
         peerURLs: [String]
     ) throws(StartError) -> [MembershipChange] {

@@ -7,7 +7,7 @@ import Storage
 // Founds a new cluster from a snapshot (`snapshot restore`).
 extension Startup {
     /// The changes that a restore makes to the snapshot's data.
-    package struct Rewriting: Hashable, Sendable {
+    package struct RestoreRewrites: Hashable, Sendable {
         /// The amount added to the revision, to put it above any that the old cluster's clients
         /// saw.
         package var bumpRevision: Int64 = 0
@@ -65,7 +65,7 @@ extension Startup {
         _ backend: any Backend,
         loaded summary: SnapshotSummary,
         as cluster: InitialCluster,
-        rewriting: Rewriting
+        rewriting: RestoreRewrites
     ) throws(StartError) {
         var batch = WriteBatch(number: 1)
         if rewriting.bumpRevision > 0 {
@@ -105,7 +105,7 @@ extension Startup {
     package static func restoredState(
         of cluster: InitialCluster,
         _ summary: SnapshotSummary,
-        _ rewriting: Rewriting
+        _ rewriting: RestoreRewrites
     ) -> HardState {
         var state = cluster.bootstrapState
         guard rewriting.raisesIndex else { return state }
@@ -171,14 +171,14 @@ extension Startup {
         do throws(BackendError) {
             let view = try backend.openView()
             defer { view.close() }
-            return try RevokedView.tombstones(in: view, before: revision)
+            return try LeasesRevokedView.tombstones(in: view, before: revision)
         } catch {
             throw .backend(error)
         }
     }
 
     private static func authWrites(
-        _ rewriting: Rewriting,
+        _ rewriting: RestoreRewrites,
         in backend: any Backend
     ) throws(StartError) -> [WriteBatch.Write] {
         guard

@@ -14,7 +14,7 @@ extension Startup {
         _ store: StoreDirectories,
         on disk: any Disk,
         directory: String,
-        first: First?,
+        first: FirstStartMode?,
         segmentSize: Int64 = WAL.defaultSegmentSize
     ) throws(StartError) -> (backend: any Backend, keyspace: Keyspace, log: OpenLog) {
         var backend = try store.open()

@@ -15,7 +15,7 @@ import SwiftProtobuf
 /// relied on a WAL without one.
 package enum Startup {
     /// How a member without a WAL starts.
-    package enum First: Sendable {
+    package enum FirstStartMode: Sendable {
         /// Found a cluster together with the other listed members.
         case bootstrap(InitialCluster, member: MemberID)
         /// Join a running cluster that has already added this member.
@@ -39,7 +39,7 @@ package enum Startup {
     package static func openLog(
         on disk: any Disk,
         directory: String,
-        first: First?,
+        first: FirstStartMode?,
         applied: LogIndex,
         segmentSize: Int64 = WAL.defaultSegmentSize
     ) throws(StartError) -> OpenLog {
@@ -68,7 +68,7 @@ package enum Startup {
     }
 
     /// The owner of a WAL left by an interrupted first start; nil if there is no such WAL.
-    package static func unbegunLog(
+    package static func ownerOfUnstartedLog(
         on disk: any Disk,
         directory: String,
         segmentSize: Int64 = WAL.defaultSegmentSize
@@ -80,7 +80,7 @@ package enum Startup {
     }
 
     private static func begin(
-        _ first: First,
+        _ first: FirstStartMode,
         on disk: any Disk,
         _ directory: String,
         _ segmentSize: Int64
@@ -102,7 +102,7 @@ package enum Startup {
     /// Writes the WAL's initial records and reads them back, so that a member always starts from
     /// what is on disk.
     private static func begin(
-        _ first: First,
+        _ first: FirstStartMode,
         in wal: WAL,
         on disk: any Disk,
         _ directory: String,
@@ -181,7 +181,7 @@ extension WAL.Contents {
     fileprivate var hasBegun: Bool { hardState != HardState() || marker != .zero }
 }
 
-extension Startup.First {
+extension Startup.FirstStartMode {
     var ids: (MemberID, ClusterID) {
         switch self {
         case .bootstrap(let cluster, let member): (member, cluster.clusterID)

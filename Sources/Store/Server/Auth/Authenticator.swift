@@ -19,7 +19,7 @@ final class Authenticator {
     }
 
     /// The unit of fairness for queued work.
-    enum Party: Hashable {
+    enum QueueTenant: Hashable {
         case user(String)
         case connection(SocketAddress?)
     }
@@ -79,7 +79,7 @@ final class Authenticator {
         return (try? identify(call))?.name ?? ""
     }
 
-    func party(of call: ServerCall) -> Party {
+    func party(of call: ServerCall) -> QueueTenant {
         let user = isEnabled ? name(of: call) : ""
         return user.isEmpty ? .connection(call.remoteAddress) : .user(user)
     }

@@ -145,7 +145,7 @@ final class LoginSharing {
         }
     }
 
-    func answer(_ head: HTTPRequestHead, _ reply: @escaping (HTTPAnswer) -> Void) {
+    func answer(_ head: HTTPRequestHead, _ reply: @escaping (BufferedHTTPResponse) -> Void) {
         if let problem = loop.transport.identity.incompatibility(of: head.headers) {
             return reply(.error(.preconditionFailed, problem))
         }
@@ -155,9 +155,13 @@ final class LoginSharing {
         switch head.method {
         case .GET:
             let body = loop.member.loginTable.bytes(at: WallClock.milliseconds())
-            reply(HTTPAnswer(.ok, ["Content-Type": "application/octet-stream"], body: body))
+            reply(
+                BufferedHTTPResponse(.ok, ["Content-Type": "application/octet-stream"], body: body)
+            )
         case .POST:
-            fetch(from: peer) { reply(HTTPAnswer($0 == nil ? .serviceUnavailable : .ok, [:])) }
+            fetch(from: peer) {
+                reply(BufferedHTTPResponse($0 == nil ? .serviceUnavailable : .ok, [:]))
+            }
         default: reply(.methodNotAllowed("GET, POST"))
         }
     }

@@ -16,7 +16,7 @@ final class PasswordHasher {
     private let loop: MemberLoop
     private let auth: Authenticator
     private let cost: Int
-    private var queue = FairQueue<Authenticator.Party, Job>()
+    private var queue = FairQueue<Authenticator.QueueTenant, Job>()
     private var running = 0
 
     private static let maxRunning = max(1, System.coreCount / 2)

@@ -6,7 +6,7 @@ import TLS
 /// HTTP/1.1 on the client port: checks the host name, adds CORS headers, and passes each request to
 /// the JSON gateway or to the other routes.
 final class ClientHTTP {
-    typealias Routes = (HTTPRequestHead, @escaping (HTTPAnswer) -> Void) -> Void
+    typealias Routes = (HTTPRequestHead, @escaping (BufferedHTTPResponse) -> Void) -> Void
 
     private let settings: HTTPSettings
     private let gateway: Gateway?
@@ -49,7 +49,8 @@ final class ClientHTTP {
         )
     }
 
-    private func receive(_ head: HTTPRequestHead, _ channel: any Channel) -> HTTPExchange.Reception
+    private func receive(_ head: HTTPRequestHead, _ channel: any Channel)
+        -> HTTPExchange.BodyHandling
     {
         guard let gateway, Gateway.routeName(of: head) != nil else {
             return .readBody(limit: ClientPort.maxBodyBytes)
@@ -67,16 +68,16 @@ final class ClientHTTP {
         _ body: ByteBuffer,
         _ channel: any Channel,
         _ otherRoutes: Routes,
-        _ reply: @escaping (HTTPAnswer) -> Void
+        _ reply: @escaping (BufferedHTTPResponse) -> Void
     ) -> GatewayCall? {
         let cors = corsHeaders(head)
-        let send: (HTTPAnswer) -> Void = { answer in
+        let send: (BufferedHTTPResponse) -> Void = { answer in
             var answer = answer
             answer.headers.add(contentsOf: cors)
             reply(answer)
         }
         if head.method == .OPTIONS {
-            send(HTTPAnswer(.ok))
+            send(BufferedHTTPResponse(.ok))
         } else if let gateway, let name = Gateway.routeName(of: head) {
             let response = GatewayResponse(to: head, on: channel, streamHeaders: cors, send: send)
             return gateway.serve(name, body, response)
@@ -90,7 +91,7 @@ final class ClientHTTP {
     private func check(
         _ head: HTTPRequestHead,
         _ channel: any Channel,
-        _ done: @escaping (HTTPAnswer?) -> Void
+        _ done: @escaping (BufferedHTTPResponse?) -> Void
     ) {
         let commonName = channel.tlsPeerCertificate?.commonName ?? ""
         guard !commonName.isEmpty, gateway != nil, Gateway.routeName(of: head) != nil else {
@@ -103,7 +104,9 @@ final class ClientHTTP {
         identifiesByCertificate { done($0 ? .error(.badRequest, text) : nil) }
     }
 
-    private func hostRejection(of head: HTTPRequestHead, _ channel: any Channel) -> HTTPAnswer? {
+    private func hostRejection(of head: HTTPRequestHead, _ channel: any Channel)
+        -> BufferedHTTPResponse?
+    {
         // The list guards against DNS rebinding, which TLS prevents by itself.
         guard let allowed = settings.allowedHosts, !Self.usesTLS(channel) else { return nil }
         let host = Self.hostName(head.headers.first(name: "host") ?? "")

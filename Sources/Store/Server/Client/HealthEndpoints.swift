@@ -19,7 +19,7 @@ final class HealthEndpoints {
         self.metrics = metrics
     }
 
-    func answer(_ head: HTTPRequestHead, _ reply: @escaping (HTTPAnswer) -> Void) {
+    func answer(_ head: HTTPRequestHead, _ reply: @escaping (BufferedHTTPResponse) -> Void) {
         let parts = head.uri.split(separator: "?", maxSplits: 1, omittingEmptySubsequences: false)
         let query = Query(parts.count > 1 ? parts[1] : "")
         switch parts[0] {
@@ -48,7 +48,7 @@ final class HealthEndpoints {
 
     private func onGet(
         _ head: HTTPRequestHead,
-        _ reply: (HTTPAnswer) -> Void,
+        _ reply: (BufferedHTTPResponse) -> Void,
         _ body: () -> Void
     ) {
         guard head.method == .GET else { return reply(.methodNotAllowed("GET")) }
@@ -57,7 +57,7 @@ final class HealthEndpoints {
 
     // MARK: /health
 
-    private func health(_ query: Query, _ reply: @escaping (HTTPAnswer) -> Void) {
+    private func health(_ query: Query, _ reply: @escaping (BufferedHTTPResponse) -> Void) {
         let excluded = query.values("exclude")
         if let alarm = loop.member.keyspace.alarms.first(where: {
             !excluded.contains(Alarms.name(of: $0.alarm))
@@ -71,7 +71,7 @@ final class HealthEndpoints {
         }
     }
 
-    private static func document(_ problem: String?) -> HTTPAnswer {
+    private static func document(_ problem: String?) -> BufferedHTTPResponse {
         let text =
             "{\"health\":\"\(problem == nil)\",\"reason\":" + JSONText.string(problem ?? "") + "}"
         if problem == nil { return .json(text) }
@@ -120,7 +120,7 @@ final class HealthEndpoints {
         _ type: String,
         _ wanted: [Check],
         isVerbose: Bool,
-        _ reply: @escaping (HTTPAnswer) -> Void
+        _ reply: @escaping (BufferedHTTPResponse) -> Void
     ) {
         var lines: [String] = []
         var isWell = true
@@ -136,7 +136,13 @@ final class HealthEndpoints {
                 reply(.error(.serviceUnavailable, list))
             } else {
                 let text = isVerbose ? list + "ok\n" : "ok\n"
-                reply(HTTPAnswer(.ok, ["Content-Type": "text/plain"], body: Array(text.utf8)))
+                reply(
+                    BufferedHTTPResponse(
+                        .ok,
+                        ["Content-Type": "text/plain"],
+                        body: Array(text.utf8)
+                    )
+                )
             }
         }
         for check in wanted where check != .linearizableRead {

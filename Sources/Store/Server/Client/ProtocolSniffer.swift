@@ -6,12 +6,12 @@ package final class ProtocolSniffer: ChannelInboundHandler, RemovableChannelHand
     package typealias InboundIn = ByteBuffer
     package typealias InboundOut = ByteBuffer
 
-    package enum Found: Hashable, Sendable {
+    package enum DetectedProtocol: Hashable, Sendable {
         case http2
         case http1
     }
 
-    private let install: (Found, any Channel) throws -> Void
+    private let install: (DetectedProtocol, any Channel) throws -> Void
     private var received: ByteBuffer?
     private var patience: Scheduled<Void>?
     private var isDone = false
@@ -20,12 +20,12 @@ package final class ProtocolSniffer: ChannelInboundHandler, RemovableChannelHand
     private static let patienceLimit = TimeAmount.seconds(30)
 
     /// `install` adds the detected protocol's handlers after this one.
-    package init(_ install: @escaping (Found, any Channel) throws -> Void) {
+    package init(_ install: @escaping (DetectedProtocol, any Channel) throws -> Void) {
         self.install = install
     }
 
     /// The detected protocol, or nil if more bytes are needed.
-    package static func judge(_ bytes: some Sequence<UInt8>) -> Found? {
+    package static func judge(_ bytes: some Sequence<UInt8>) -> DetectedProtocol? {
         var count = 0
         for (byte, expected) in zip(bytes, "PRI * HTTP/2.0".utf8) {
             if byte != expected { return .http1 }

@@ -29,7 +29,7 @@ package struct DataDirectory: Sendable {
     package static func exists(_ path: String, on disk: any Disk) throws(Fatal) -> Bool {
         do throws(DiskError) {
             if try disk.status(path + "/member") != nil { return true }
-            return try RetiredStamp.read(fromDataDirectory: path, on: disk) != nil
+            return try RetiredMarker.read(fromDataDirectory: path, on: disk) != nil
         } catch {
             throw .disk(error)
         }
@@ -53,7 +53,7 @@ package struct DataDirectory: Sendable {
     /// members'.
     package init(
         salvaging path: String,
-        stamp: RetiredStamp,
+        stamp: RetiredMarker,
         on disk: any Disk
     ) throws(Fatal) {
         try Self.refuseUpstream(path, disk)
@@ -95,9 +95,9 @@ package struct DataDirectory: Sendable {
     }
 
     static func refuseRetired(_ path: String, _ disk: any Disk) throws(Fatal) {
-        let found: RetiredStamp?
+        let found: RetiredMarker?
         do throws(DiskError) {
-            found = try RetiredStamp.read(fromDataDirectory: path, on: disk)
+            found = try RetiredMarker.read(fromDataDirectory: path, on: disk)
         } catch {
             throw .disk(error)
         }
@@ -108,7 +108,7 @@ package struct DataDirectory: Sendable {
             .retired,
             """
             data directory \(path) was retired\(when) and is kept only as a safety copy: \
-            \(stamp.why) (\(path)/\(RetiredStamp.name))
+            \(stamp.why) (\(path)/\(RetiredMarker.name))
             """,
             remedy:
                 """
@@ -206,7 +206,7 @@ package struct DataDirectory: Sendable {
     }
 
     /// Refuses to bootstrap in a directory whose member has run before but has lost its WAL.
-    package func refuseLostLog() throws(Fatal) {
+    package func refuseMissingWAL() throws(Fatal) {
         guard try isStamped() else { return }
         throw Fatal(
             .corruption,

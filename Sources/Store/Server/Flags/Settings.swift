@@ -74,7 +74,7 @@ package struct Settings: Sendable {
     /// Lines to log at start.
     package var warnings: [String]
     /// The init system to notify of readiness. Comes from the environment, not from a flag.
-    var initDaemon: InitDaemon?
+    var initDaemon: SystemdNotifier?
 }
 
 extension Settings {

@@ -59,7 +59,9 @@ final class GatewayCall {
         case .success(let json):
             guard route.kind == .unary else { return stream(json) }
             cancel()
-            response.send(HTTPAnswer(.ok, ["Content-Type": "application/json"], body: json))
+            response.send(
+                BufferedHTTPResponse(.ok, ["Content-Type": "application/json"], body: json)
+            )
         }
     }
 

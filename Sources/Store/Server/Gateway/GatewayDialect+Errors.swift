@@ -2,18 +2,18 @@ import GRPC
 import NIOHTTP1
 
 extension GatewayDialect {
-    var notFound: HTTPAnswer {
+    var notFound: BufferedHTTPResponse {
         self == .v1 ? .error(.notFound, "Not Found") : answer(GRPCStatus(.notFound, "Not Found"))
     }
 
-    var methodNotAllowed: HTTPAnswer {
+    var methodNotAllowed: BufferedHTTPResponse {
         guard self == .v2 else { return .methodNotAllowed("POST") }
         return answer(GRPCStatus(.unimplemented, "Method Not Allowed"))
     }
 
     /// The response to a failed unary call, or to a request that started no call.
-    func answer(_ status: GRPCStatus) -> HTTPAnswer {
-        var answer = HTTPAnswer.json(object(status))
+    func answer(_ status: GRPCStatus) -> BufferedHTTPResponse {
+        var answer = BufferedHTTPResponse.json(object(status))
         answer.status = httpStatus(status.code)
         if self == .v2, status.code == .unauthenticated {
             let printable = status.message.utf8.filter { (0x20..<0x7F).contains($0) }

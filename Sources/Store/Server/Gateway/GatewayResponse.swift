@@ -6,7 +6,7 @@ final class GatewayResponse {
     let request: HTTPRequestHead
     let channel: any Channel
     /// Sends a whole response.
-    let send: (HTTPAnswer) -> Void
+    let send: (BufferedHTTPResponse) -> Void
     private let streamHeaders: HTTPHeaders
     private var hasSentHead = false
 
@@ -14,7 +14,7 @@ final class GatewayResponse {
         to request: HTTPRequestHead,
         on channel: any Channel,
         streamHeaders: HTTPHeaders,
-        send: @escaping (HTTPAnswer) -> Void
+        send: @escaping (BufferedHTTPResponse) -> Void
     ) {
         self.request = request
         self.channel = channel

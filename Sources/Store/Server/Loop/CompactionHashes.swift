@@ -26,11 +26,13 @@ extension MemberLoop {
     func hashCompaction() {
         let keyspace = member.keyspace
         guard !compactionHashes.isUnderWay, let due = keyspace.compactionToHash else { return }
-        let hash = HashInSlices(HashWalk(compaction: due), keyspace)
-        compactionHashes.isUnderWay = views.take { self.perform { self.goOn(hash) } }
+        let hash = HashWalkBox(HashWalk(compaction: due), keyspace)
+        compactionHashes.isUnderWay = views.take {
+            self.perform { self.continueCompactionHash(hash) }
+        }
     }
 
-    private func goOn(_ hash: HashInSlices) {
+    private func continueCompactionHash(_ hash: HashWalkBox) {
         func end() {
             compactionHashes.isUnderWay = false
             views.release()
@@ -43,7 +45,7 @@ extension MemberLoop {
         } catch {
             fatalError("cannot read the revision of a scheduled compaction: \(error)")
         }
-        guard let job else { return perform { self.goOn(hash) } }
+        guard let job else { return perform { self.continueCompactionHash(hash) } }
         readView({ view throws(BackendError) in try job.run(on: view) }) { result in
             end()
             guard case .success(let hash) = result else { return }

@@ -200,7 +200,7 @@ final class CorruptionMonitor {
         var headers = loop.transport.identity.headers()
         headers.add(name: "Content-Type", value: "application/json")
         let request = PeerRequest(
-            path: PeerQuestions.hashPath,
+            path: PeerAdminEndpoints.hashPath,
             headers: headers,
             body: PeerHash.question(revision),
             timeout: .milliseconds(Int64(timeout))

@@ -150,7 +150,7 @@ extension MemberLoop {
         _ done: @escaping (Result<KeyspaceHash, EtcdError>) -> Void
     ) {
         do throws(EtcdError) {
-            let walk = HashInSlices(try HashWalk(member.keyspace, at: revision), member.keyspace)
+            let walk = HashWalkBox(try HashWalk(member.keyspace, at: revision), member.keyspace)
             continueHash(walk, at: revision, done)
         } catch {
             done(.failure(error))
@@ -158,7 +158,7 @@ extension MemberLoop {
     }
 
     private func continueHash(
-        _ hash: HashInSlices,
+        _ hash: HashWalkBox,
         at revision: Int64,
         _ done: @escaping (Result<KeyspaceHash, EtcdError>) -> Void
     ) {
@@ -220,7 +220,7 @@ extension MemberLoop {
 }
 
 /// A reference to a `HashWalk`, so that closures can advance it.
-final class HashInSlices {
+final class HashWalkBox {
     var walk: HashWalk
     let keyspace: Keyspace
 

@@ -91,7 +91,7 @@ final class MemberLoop {
         self.logger = logger
         self.onFatal = onFatal
         heartbeat = .milliseconds(Int64(replica.member.configuration.tickMilliseconds))
-        let mailbox = Mailbox()
+        let mailbox = WeakLoopReference()
         let context = PeerContext(
             identity: identity,
             dialer: dialer,
@@ -111,7 +111,7 @@ final class MemberLoop {
     }
 
     /// Lets the transport's closures be created before the loop that they call.
-    private final class Mailbox {
+    private final class WeakLoopReference {
         weak var loop: MemberLoop?
     }
 
@@ -284,7 +284,7 @@ final class MemberLoop {
 
     /// Sends extra heartbeats. Call it during long work between turns, or the followers would take
     /// the silence for a failure.
-    func keepLeading() {
+    func sendExtraHeartbeats() {
         let now = NIODeadline.now()
         guard now > nextTick, now > nextExtraHeartbeat, !isIdle else { return }
         nextExtraHeartbeat = now + heartbeat

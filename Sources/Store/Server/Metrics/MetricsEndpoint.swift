@@ -33,11 +33,11 @@ final class MetricsEndpoint {
     }
 
     /// Counts a response of `/health`.
-    func noteHealth(_ answer: HTTPAnswer) {
+    func noteHealth(_ answer: BufferedHTTPResponse) {
         if answer.status == .ok { healthSuccesses += 1 } else { healthFailures += 1 }
     }
 
-    func answer() -> HTTPAnswer {
+    func answer() -> BufferedHTTPResponse {
         var out = Exposition()
         exportIdentity(to: &out)
         exportConsensus(to: &out)
@@ -54,7 +54,7 @@ final class MetricsEndpoint {
         process.export(to: &out)
         var headers = HTTPHeaders()
         headers.add(name: "Content-Type", value: Exposition.contentType)
-        return HTTPAnswer(.ok, headers, body: Array(out.text.utf8))
+        return BufferedHTTPResponse(.ok, headers, body: Array(out.text.utf8))
     }
 
     private func exportIdentity(to out: inout Exposition) {

@@ -25,7 +25,7 @@ final class LeaseEndpoints {
         _ head: HTTPRequestHead,
         _ path: some StringProtocol,
         _ body: ByteBuffer,
-        _ reply: @escaping (HTTPAnswer) -> Void
+        _ reply: @escaping (BufferedHTTPResponse) -> Void
     ) {
         guard head.method == .POST else {
             return reply(.error(.methodNotAllowed, "Method Not Allowed"))
@@ -35,7 +35,7 @@ final class LeaseEndpoints {
         loop.wake()
     }
 
-    private func renew(_ body: [UInt8], _ reply: @escaping (HTTPAnswer) -> Void) {
+    private func renew(_ body: [UInt8], _ reply: @escaping (BufferedHTTPResponse) -> Void) {
         guard let request = try? LeaseKeepAliveRequest(serializedBytes: body) else {
             return reply(Self.malformed)
         }
@@ -54,7 +54,7 @@ final class LeaseEndpoints {
         }
     }
 
-    private func inform(_ body: [UInt8], _ reply: @escaping (HTTPAnswer) -> Void) {
+    private func inform(_ body: [UInt8], _ reply: @escaping (BufferedHTTPResponse) -> Void) {
         guard let request = try? LeasepbLeaseInternalRequest(serializedBytes: body),
             request.hasLeaseTimeToLiveRequest
         else { return reply(Self.malformed) }
@@ -75,19 +75,24 @@ final class LeaseEndpoints {
         }
     }
 
-    private static let malformed = HTTPAnswer.error(.badRequest, "error unmarshalling request")
-    private static let notFound = HTTPAnswer.error(.notFound, "lease not found")
+    private static let malformed = BufferedHTTPResponse.error(
+        .badRequest,
+        "error unmarshalling request"
+    )
+    private static let notFound = BufferedHTTPResponse.error(.notFound, "lease not found")
 
-    private static func failure(_ error: EtcdError, _ status: HTTPResponseStatus) -> HTTPAnswer {
+    private static func failure(_ error: EtcdError, _ status: HTTPResponseStatus)
+        -> BufferedHTTPResponse
+    {
         guard error == .timeoutWaitAppliedIndex else { return .error(status, error.message) }
         let text = "waiting for node to catch up its applied index has timed out"
         return .error(.requestTimeout, text)
     }
 
-    private static func encoded(_ message: some SwiftProtobuf.Message) -> HTTPAnswer {
+    private static func encoded(_ message: some SwiftProtobuf.Message) -> BufferedHTTPResponse {
         do {
             let body: [UInt8] = try message.serializedBytes()
-            return HTTPAnswer(.ok, ["Content-Type": "application/protobuf"], body: body)
+            return BufferedHTTPResponse(.ok, ["Content-Type": "application/protobuf"], body: body)
         } catch {
             return .error(.internalServerError, "\(error)")
         }

@@ -34,7 +34,7 @@ final class PeerClient {
         case timeout
     }
 
-    typealias Reply = (Result<HTTPAnswer, any Error>) -> Void
+    typealias Reply = (Result<BufferedHTTPResponse, any Error>) -> Void
 
     private let dialer: PeerDialer
     private let eventLoop: any EventLoop
@@ -53,7 +53,7 @@ final class PeerClient {
     /// Calls back exactly once, within the timeout, with the complete response regardless of its
     /// status.
     func ask(_ request: PeerRequest, at place: PeerAddresses.Place, _ reply: @escaping Reply) {
-        let question = PeerConnection.Question(
+        let question = PeerConnection.PendingRequest(
             request: request,
             deadline: .now() + request.timeout,
             reply: reply
@@ -95,7 +95,7 @@ private final class PeerConnection: ChannelInboundHandler {
     typealias InboundIn = HTTPClientResponsePart
     typealias OutboundOut = HTTPClientRequestPart
 
-    struct Question {
+    struct PendingRequest {
         let request: PeerRequest
         let deadline: NIODeadline
         let reply: PeerClient.Reply
@@ -104,8 +104,8 @@ private final class PeerConnection: ChannelInboundHandler {
     let place: PeerAddresses.Place
     private let client: PeerClient
     private let channel: any Channel
-    private var question: Question?
-    private var answer: HTTPAnswer?
+    private var question: PendingRequest?
+    private var answer: BufferedHTTPResponse?
     private var staysOpen = false
     private var wasOpened = false
     private var timer: Scheduled<Void>?
@@ -119,7 +119,7 @@ private final class PeerConnection: ChannelInboundHandler {
         self.place = place
     }
 
-    func ask(_ question: Question) {
+    func ask(_ question: PendingRequest) {
         wasOpened = true
         guard channel.isActive else {
             client.closed(self)
@@ -146,7 +146,7 @@ private final class PeerConnection: ChannelInboundHandler {
     }
 
     /// The connection can be reused only after a complete response.
-    private func finish(_ result: Result<HTTPAnswer, any Error>) {
+    private func finish(_ result: Result<BufferedHTTPResponse, any Error>) {
         guard let question else { return }
         self.question = nil
         answer = nil
@@ -166,7 +166,7 @@ private final class PeerConnection: ChannelInboundHandler {
         switch unwrapInboundIn(data) {
         case .head(let head):
             staysOpen = head.isKeepAlive && question?.request.keepsConnection == true
-            answer = HTTPAnswer(head.status, head.headers)
+            answer = BufferedHTTPResponse(head.status, head.headers)
         case .body(let bytes):
             answer?.body += bytes.readableBytesView
             if let count = answer?.body.count, let question,

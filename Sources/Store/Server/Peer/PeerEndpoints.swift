@@ -10,7 +10,7 @@ import Raft
 final class PeerEndpoints {
     private let loop: MemberLoop
     private let announced: AnnouncedVersion
-    private let questions: PeerQuestions
+    private let questions: PeerAdminEndpoints
     private let leases: LeaseEndpoints
     private let authSupport: PeerAuthSupport
     private let logins: LoginSharing
@@ -19,7 +19,7 @@ final class PeerEndpoints {
         self.loop = loop
         leases = LeaseEndpoints(loop: loop)
         self.announced = announced
-        questions = PeerQuestions(loop: loop, auth: auth)
+        questions = PeerAdminEndpoints(loop: loop, auth: auth)
         authSupport = auth.peerSupport
         logins = auth.sharing
     }
@@ -47,12 +47,12 @@ final class PeerEndpoints {
                 guard Self.path(of: head) == "/raft" else {
                     return .readBody(limit: Self.smallBodyBytes)
                 }
-                return self.objection(to: head).map { .answer($0) }
+                return self.rejectionResponse(to: head).map { .answer($0) }
                     ?? .readBody(limit: Self.messageBytes)
             },
             onRequest: { head, body, reply in
                 let path = Self.path(of: head)
-                if PeerQuestions.serves(path) {
+                if PeerAdminEndpoints.serves(path) {
                     return self.questions.answer(head, path, body, reply)
                 }
                 if LeaseEndpoints.serves(path) {
@@ -116,7 +116,7 @@ final class PeerEndpoints {
     }
 
     private func refuse(_ channel: any Channel, _ status: HTTPResponseStatus, _ body: String) {
-        let answer = HTTPAnswer.error(status, body, identity.answerHeaders)
+        let answer = BufferedHTTPResponse.error(status, body, identity.answerHeaders)
         var head = HTTPResponseHead(version: .http1_1, status: status, headers: answer.headers)
         head.headers.add(name: "Content-Length", value: "\(answer.body.count)")
         head.headers.add(name: "Connection", value: "close")
@@ -130,7 +130,7 @@ final class PeerEndpoints {
 
     // MARK: Single requests
 
-    private func answer(_ head: HTTPRequestHead, _ body: ByteBuffer) -> HTTPAnswer {
+    private func answer(_ head: HTTPRequestHead, _ body: ByteBuffer) -> BufferedHTTPResponse {
         let path = Self.path(of: head)
         if path == "/raft" { return receive(head, body) }
         guard head.method == .GET else { return .methodNotAllowed("GET") }
@@ -155,7 +155,7 @@ final class PeerEndpoints {
     }
 
     /// The response that rejects a message before its body is read, or nil to accept it.
-    private func objection(to head: HTTPRequestHead) -> HTTPAnswer? {
+    private func rejectionResponse(to head: HTTPRequestHead) -> BufferedHTTPResponse? {
         guard head.method == .POST else { return .methodNotAllowed("POST") }
         return identity.incompatibility(of: head.headers).map { problem in
             .error(.preconditionFailed, problem, identity.answerHeaders)
@@ -163,7 +163,7 @@ final class PeerEndpoints {
     }
 
     /// One message by `POST /raft`; 204 once Raft has it.
-    private func receive(_ head: HTTPRequestHead, _ body: ByteBuffer) -> HTTPAnswer {
+    private func receive(_ head: HTTPRequestHead, _ body: ByteBuffer) -> BufferedHTTPResponse {
         let headers = identity.answerHeaders
         let sender = head.headers.first(name: "X-Server-From").flatMap { MemberID(hex: $0) }
         let urls = StreamHandshake.urls(of: head.headers)
@@ -177,21 +177,21 @@ final class PeerEndpoints {
                 var headers = headers
                 headers.add(name: "Content-Type", value: "application/json")
                 let json = "{\"message\":\"\(text)\"}"
-                return HTTPAnswer(.forbidden, headers, body: Array(json.utf8))
+                return BufferedHTTPResponse(.forbidden, headers, body: Array(json.utf8))
             }
             guard MessageFilter.accepts(message, local: identity.memberID) else {
                 return .error(.badRequest, "invalid raft message for this member", headers)
             }
             loop.receive(message)
-            return HTTPAnswer(.noContent, headers)
+            return BufferedHTTPResponse(.noContent, headers)
         } catch {
             return .error(.badRequest, "error unmarshalling raft message", headers)
         }
     }
 
     /// Accepts one snapshot at a time, since each is as large as the keyspace.
-    private func takeSnapshot(_ head: HTTPRequestHead) -> HTTPExchange.Reception {
-        if let objection = objection(to: head) { return .answer(objection) }
+    private func takeSnapshot(_ head: HTTPRequestHead) -> HTTPExchange.BodyHandling {
+        if let rejectionResponse = rejectionResponse(to: head) { return .answer(rejectionResponse) }
         let headers = identity.answerHeaders
         let sender = head.headers.first(name: "X-Server-From").flatMap { MemberID(hex: $0) }
         if let sender, membership.isRemoved(sender) {

@@ -16,7 +16,7 @@ final class PeerLink {
     let isRemote: Bool
     private var writers: [StreamKind: StreamWriter] = [:]
     private(set) var readers: [StreamReader] = []
-    private let poster: Poster
+    private let poster: RaftPostSender
     private var wasConnected = false
     private let events: PeerEvents
     let metrics: PeerMetrics
@@ -38,7 +38,7 @@ final class PeerLink {
         self.isRemote = isRemote
         self.events = events
         self.metrics = metrics
-        poster = Poster(
+        poster = RaftPostSender(
             peer: id,
             addresses: addresses,
             context: context,
@@ -90,7 +90,7 @@ final class PeerLink {
         writers[writer.kind]?.close()
         writers[writer.kind] = writer
         // The peer is up, so skip the backoff before the next dial.
-        for reader in readers { reader.hurry() }
+        for reader in readers { reader.dialNow() }
     }
 
     func detach(_ writer: StreamWriter) {

@@ -18,8 +18,8 @@ final class SnapshotReceiver {
     /// Set while a snapshot that the member needs is in transfer.
     private var onFinish: ((Bool) -> Void)?
     private var isWriting = false
-    private var failure: HTTPAnswer?
-    private var end: ((HTTPAnswer) -> Void)?
+    private var failure: BufferedHTTPResponse?
+    private var end: ((BufferedHTTPResponse) -> Void)?
     private var isAccepted = false
     private var isOver = false
     private var isReleased = false
@@ -45,7 +45,7 @@ final class SnapshotReceiver {
     }
 
     /// The body is complete.
-    func finish(_ reply: @escaping (HTTPAnswer) -> Void) {
+    func finish(_ reply: @escaping (BufferedHTTPResponse) -> Void) {
         end = reply
         writeNext()
     }
@@ -110,7 +110,8 @@ final class SnapshotReceiver {
     private func fail(_ status: HTTPResponseStatus, _ text: String) {
         let headers = loop.transport.identity.answerHeaders
         failure =
-            status == .noContent ? HTTPAnswer(status, headers) : .error(status, text, headers)
+            status == .noContent
+            ? BufferedHTTPResponse(status, headers) : .error(status, text, headers)
         gathered.clear()
     }
 
@@ -131,10 +132,12 @@ final class SnapshotReceiver {
         }
     }
 
-    private func install(_ reply: @escaping (HTTPAnswer) -> Void) {
+    private func install(_ reply: @escaping (BufferedHTTPResponse) -> Void) {
         func answer() {
             recordEnd(isSuccess: failure == nil)
-            reply(failure ?? HTTPAnswer(.noContent, loop.transport.identity.answerHeaders))
+            reply(
+                failure ?? BufferedHTTPResponse(.noContent, loop.transport.identity.answerHeaders)
+            )
             close()
         }
         guard failure == nil else { return answer() }

@@ -37,7 +37,7 @@ final class SpooledSnapshot: SnapshotSink, @unchecked Sendable {  // one thread 
     }
 
     func finish(as expected: Snapshot) throws {
-        if !senderEnforcesAuth { try IgnoredAuth.check(snapshot: file) }
+        if !senderEnforcesAuth { try UnenforcedAuthCheck.check(snapshot: file) }
         try store.prepare(file, as: expected)
     }
 

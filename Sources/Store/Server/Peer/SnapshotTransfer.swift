@@ -100,7 +100,7 @@ struct SnapshotTransfer: Sendable {
             throw error
         }
         defer { channel.close(promise: nil) }
-        try await probeOften(channel)
+        try await enableTCPKeepalive(channel)
         let length = fileSize.map { Int64(start.readableBytes) + $0 }
         try await write(.head(request(length)), to: channel)
         try await write(.body(.byteBuffer(start)), to: channel)
@@ -137,7 +137,9 @@ struct SnapshotTransfer: Sendable {
     private func connect(
         _ answer: EventLoopPromise<HTTPResponseStatus>
     ) async throws -> any Channel {
-        let connected = dialer.connect(to: place, on: eventLoop) { _ in AnswerWaiter(answer) }
+        let connected = dialer.connect(to: place, on: eventLoop) { _ in
+            ResponseStatusHandler(answer)
+        }
         return try await connected.get()
     }
 
@@ -157,7 +159,7 @@ struct SnapshotTransfer: Sendable {
     }
 
     /// Makes the kernel close the connection 30 seconds after the peer's machine has gone.
-    private func probeOften(_ channel: any Channel) async throws {
+    private func enableTCPKeepalive(_ channel: any Channel) async throws {
         guard channel.remoteAddress?.port != nil else { return }
         for (name, value) in [TCP_KEEPIDLE: 10, TCP_KEEPINTVL: 5, TCP_KEEPCNT: 4] as [Int32: Int] {
             let option = NIOBSDSocket.Option(rawValue: name)
@@ -178,7 +180,7 @@ struct SnapshotTransfer: Sendable {
 }
 
 /// Waits for the response status.
-private final class AnswerWaiter: ChannelInboundHandler {
+private final class ResponseStatusHandler: ChannelInboundHandler {
     typealias InboundIn = HTTPClientResponsePart
 
     private let answer: EventLoopPromise<HTTPResponseStatus>

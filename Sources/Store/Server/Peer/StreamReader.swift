@@ -64,7 +64,7 @@ final class StreamReader {
     }
 
     /// Dials immediately, skipping the backoff.
-    func hurry() {
+    func dialNow() {
         failures = 0
         dial()
     }

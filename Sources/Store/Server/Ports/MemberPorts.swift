@@ -32,7 +32,7 @@ struct MemberPorts: Sendable {
     static func bind(
         _ settings: Settings,
         _ security: PortSecurity,
-        _ gate: NIOLoopBoundBox<Gate>,
+        _ gate: NIOLoopBoundBox<ConnectionGate>,
         _ threads: ClientThreads?,
         on eventLoop: any EventLoop
     ) async throws(Fatal) -> MemberPorts {

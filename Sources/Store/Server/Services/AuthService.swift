@@ -12,7 +12,7 @@ final class AuthService {
     private let hasher: PasswordHasher
 
     /// The responses of all changes hold only a header, so one type encodes them.
-    private typealias Changed = AuthEnableResponse
+    private typealias HeaderOnlyResponse = AuthEnableResponse
     /// Likewise for the responses that hold a list of names.
     private typealias Names = AuthRoleListResponse
 
@@ -119,7 +119,7 @@ final class AuthService {
         func serve(
             _ request: Request,
             _ call: ServerCall,
-            _ reply: @escaping ServiceCalls.Reply<Changed>
+            _ reply: @escaping ServiceCalls.Reply<HeaderOnlyResponse>
         ) {
             var command = InternalRaftRequest()
             command[keyPath: field] = request
@@ -131,7 +131,7 @@ final class AuthService {
     private func proposeChange(
         _ command: InternalRaftRequest,
         _ call: ServerCall,
-        _ reply: @escaping ServiceCalls.Reply<Changed>
+        _ reply: @escaping ServiceCalls.Reply<HeaderOnlyResponse>
     ) {
         do throws(EtcdError) {
             // Kept out of the log, from which upstream etcd would accept a longer name.
@@ -142,8 +142,9 @@ final class AuthService {
         }
         calls.auth.peerSupport.check { refusal in
             if let refusal { return reply(.failure(refusal)) }
-            self.calls.propose(command, for: call, reply) { (_: ApplyResponse) -> Changed? in
-                var response = Changed()
+            self.calls.propose(command, for: call, reply) {
+                (_: ApplyResponse) -> HeaderOnlyResponse? in
+                var response = HeaderOnlyResponse()
                 response.header = self.calls.header()
                 return response
             }
@@ -154,7 +155,7 @@ final class AuthService {
     private func addUser(
         _ request: AuthUserAddRequest,
         _ call: ServerCall,
-        _ reply: @escaping ServiceCalls.Reply<Changed>
+        _ reply: @escaping ServiceCalls.Reply<HeaderOnlyResponse>
     ) {
         var command = InternalRaftRequest()
         command.authUserAdd = request
@@ -166,7 +167,7 @@ final class AuthService {
     private func changePassword(
         _ request: AuthUserChangePasswordRequest,
         _ call: ServerCall,
-        _ reply: @escaping ServiceCalls.Reply<Changed>
+        _ reply: @escaping ServiceCalls.Reply<HeaderOnlyResponse>
     ) {
         var command = InternalRaftRequest()
         command.authUserChangePassword = request
@@ -187,7 +188,7 @@ final class AuthService {
         hashing password: String,
         _ field: WritableKeyPath<InternalRaftRequest, String>,
         _ call: ServerCall,
-        _ reply: @escaping ServiceCalls.Reply<Changed>
+        _ reply: @escaping ServiceCalls.Reply<HeaderOnlyResponse>
     ) {
         hasher.hash(password, for: call) { result in
             switch result {

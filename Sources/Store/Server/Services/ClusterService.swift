@@ -106,7 +106,7 @@ final class ClusterService {
         let id = MemberID(rawValue: request.id)
         // Only a token that was just validated is safe to put into an HTTP header.
         let token = calls.auth.isEnabled ? call.authToken : nil
-        let forwarding = PromotionForwarding(id, token: token, calls.loop) { result in
+        let forwarding = PromotionForwarder(id, token: token, calls.loop) { result in
             reply(
                 result.map { members in
                     var response = MemberPromoteResponse()

@@ -23,7 +23,7 @@ final class KVService {
         switch name {
         case "Range": calls.unary(servedByLearners: { $0.serializable }, range)
         case "RangeStream" where member.configuration.serverVersion >= .firstWithRangeStream:
-            calls.streaming { RangeStreaming($0, self.calls).start() }
+            calls.streaming { RangeStreamCall($0, self.calls).start() }
         case "Put": calls.unary(put)
         case "DeleteRange": calls.unary(deleteRange)
         case "Txn": calls.unary(txn)
@@ -158,11 +158,11 @@ final class KVService {
     // MARK: Reading
 
     private func read(
-        _ request: RangeReading.Request,
+        _ request: RangeReadCall.Request,
         _ call: ServerCall,
         fail: @escaping (EtcdError) -> Void
     ) {
-        RangeReading(request, calls, rangeThreads, call, fail: fail).begin()
+        RangeReadCall(request, calls, rangeThreads, call, fail: fail).begin()
     }
 
     private func readSingleKeys(
@@ -176,7 +176,7 @@ final class KVService {
             try member.keyspace.auth.checkUnchanged(since: reader)
             var response = try member.keyspace.read(request)
             response.header = calls.header(revision: response.header.revision)
-            // Redo a large response with `RangeReading`, which waits for the memory budget and
+            // Redo a large response with `RangeReadCall`, which waits for the memory budget and
             // charges it.
             guard response.isLarge else { return reply(.success(response)) }
             read(.transaction(request), call) { reply(.failure($0)) }

@@ -9,7 +9,7 @@ import SwiftProtobuf
 /// queries go directly to the leader.
 final class LeaseService {
     private let calls: ServiceCalls
-    private let asker: LeaseAsker
+    private let asker: LeaseForwarder
     private let accounting: ClientAccounting
 
     /// Reading from a keep-alive stream pauses while more than this is unsent.
@@ -18,7 +18,7 @@ final class LeaseService {
     init(_ calls: ServiceCalls, _ accounting: ClientAccounting) {
         self.accounting = accounting
         self.calls = calls
-        asker = LeaseAsker(loop: calls.loop)
+        asker = LeaseForwarder(loop: calls.loop)
     }
 
     private var member: Member { calls.member }
@@ -73,7 +73,7 @@ final class LeaseService {
             return reply(.failure(error))
         }
         let authRevision = member.keyspace.auth.revision
-        let question = LeaseQuestion.timeToLive(of: id, keys: request.keys)
+        let question = LeaderLeaseRequest.timeToLive(of: id, keys: request.keys)
         asker.ask(question, isWanted: { true }) { result in
             let auth = self.member.keyspace.auth
             if request.keys, auth.isEnabled, auth.revision != authRevision {
@@ -154,7 +154,7 @@ final class LeaseService {
         // Take the header before the renewal, so that a client may rely on the lease at the
         // header's revision.
         response.header = calls.header()
-        let question = LeaseQuestion.renewal(of: LeaseID(request.id))
+        let question = LeaderLeaseRequest.renewal(of: LeaseID(request.id))
         asker.ask(question, isWanted: { !stream.isOver }) { result in
             switch result {
             case .success(let ttl):

@@ -165,7 +165,7 @@ final class MaintenanceService {
             stream.onEnd = nil
             self.calls.admit(stream, self.rootForWholeStore) { denial in
                 if let denial { return stream.finish(ServiceCalls.status(denial)) }
-                SnapshotSending(stream, self.calls.loop).start()
+                SnapshotStreamCall(stream, self.calls.loop).start()
             }
         }
         stream.onEnd = { [weak stream] in

@@ -20,13 +20,13 @@ final class RangeThreads {
     /// Two for each thread, so that none waits for the member's loop.
     private var freeSlots = 2 * count
     /// The limits on connections bound it.
-    private var queue = FairQueue<Authenticator.Party, () -> Void>()
+    private var queue = FairQueue<Authenticator.QueueTenant, () -> Void>()
 
     /// Whether a job would start at once.
     var isIdle: Bool { freeSlots > 0 }
 
     /// Runs `job` now or in the party's turn; the job must call `release`.
-    func acquire(for party: Authenticator.Party, records: Int, _ job: @escaping () -> Void) {
+    func acquire(for party: Authenticator.QueueTenant, records: Int, _ job: @escaping () -> Void) {
         guard isIdle else { return queue.append(job, of: party, cost: records) }
         freeSlots -= 1
         job()

@@ -32,7 +32,7 @@ extension ServiceCalls {
 
 /// Closes streams that require a leader once the member has had none for three election timeouts,
 /// so that their clients can try another member.
-final class LeaderLoss {
+final class LeaderLossMonitor {
     private let loop: MemberLoop
     private var streams: [ObjectIdentifier: ServerStream] = [:]
     private var checksWithoutLeader = 0

@@ -10,7 +10,7 @@ import SwiftProtobuf
 /// statuses, headers and encoding.
 final class ServiceCalls {
     let loop: MemberLoop
-    let leaderLoss: LeaderLoss
+    let leaderLoss: LeaderLossMonitor
     let auth: Authenticator
     let largeResponses: LargeResponses
 
@@ -20,7 +20,7 @@ final class ServiceCalls {
     init(loop: MemberLoop, auth: Authenticator) {
         self.loop = loop
         self.auth = auth
-        leaderLoss = LeaderLoss(loop)
+        leaderLoss = LeaderLossMonitor(loop)
         largeResponses = LargeResponses(eventLoop: loop.eventLoop)
     }
 

@@ -29,7 +29,7 @@ final class WatchService {
             mostBytes: maxRequestBytes,
             meter: hub.meter
         )
-        hub.meter.onInterval = { [weak loop = calls.loop] in loop?.keepLeading() }
+        hub.meter.onInterval = { [weak loop = calls.loop] in loop?.sendExtraHeartbeats() }
         calls.loop.onChanges = { [weak self] in self?.publish($0) }
         calls.loop.onEarlyChanges = { [weak self] in self?.prepare($0) }
         calls.loop.onAuthChanged = { [weak self] in self?.endRevoked() }
@@ -117,7 +117,7 @@ final class WatchService {
     private func send() {
         let term = calls.member.term.rawValue
         for reply in hub.takeReplies() {
-            if case .events(let events) = reply.content { Self.freeElsewhereIfLarge(events) }
+            if case .events(let events) = reply.content { Self.freeInBackgroundIfLarge(events) }
             guard let session = sessions[reply.stream] else { continue }
             messages.encode(reply, term: term) { session.stream.send($0) }
         }
@@ -127,7 +127,7 @@ final class WatchService {
     }
 
     /// Keeps the last reference on another thread, so that freeing them does not block the loop.
-    private static func freeElsewhereIfLarge(_ events: WatchEvents) {
+    private static func freeInBackgroundIfLarge(_ events: WatchEvents) {
         guard events.list.count > 50_000 else { return }
         DispatchQueue.global().asyncAfter(deadline: .now() + .seconds(10)) {
             withExtendedLifetime(events) {}

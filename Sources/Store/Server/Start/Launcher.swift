@@ -42,7 +42,7 @@ package enum Launcher {
         let isJSON = flags.value("log-format") == "json"
         do throws(Fatal) {
             settings = try Settings(flags, workingDirectory: workingDirectory)
-            settings.initDaemon = InitDaemon(environment)
+            settings.initDaemon = SystemdNotifier(environment)
             sink = try LogSink(settings.logOutputs)
         } catch {
             let logger = Logger(label: "etcd-member") { _ in

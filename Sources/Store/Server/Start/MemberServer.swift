@@ -16,7 +16,7 @@ package final class MemberServer: Sendable {
     package let peerAddresses: [SocketAddress]
 
     private let eventLoop: any EventLoop
-    private let assembly: NIOLoopBound<Assembly>
+    private let assembly: NIOLoopBound<MemberComponents>
     private let ports: MemberPorts
     private let watchdog: LoopWatchdog
     private let directory: DataDirectory
@@ -44,7 +44,7 @@ package final class MemberServer: Sendable {
         if try DataDirectory.exists(path, on: disk) {
             claimed = try DataDirectory(claiming: path, walDirectory: wal, on: disk)
         }
-        let gate = NIOLoopBoundBox.makeBoxSendingValue(Gate(), eventLoop: eventLoop)
+        let gate = NIOLoopBoundBox.makeBoxSendingValue(ConnectionGate(), eventLoop: eventLoop)
         let security = try PortSecurity(settings, disk: disk, logger: logger)
         var threads: ClientThreads?
         if let clientLoops { threads = try await ClientThreads(clientLoops, memberLoop: eventLoop) }
@@ -65,7 +65,7 @@ package final class MemberServer: Sendable {
                 eventLoop,
                 logger
             )
-            let plan = Assembly.Plan(
+            let plan = MemberComponents.Plan(
                 settings: settings,
                 directory: directory,
                 disk: disk,
@@ -94,20 +94,20 @@ package final class MemberServer: Sendable {
         _ dialer: PeerDialer,
         _ eventLoop: any EventLoop,
         _ logger: Logger
-    ) async throws(Fatal) -> FirstStart.Decision? {
+    ) async throws(Fatal) -> BootstrapPlanner.Decision? {
         var unbegun: (member: MemberID, cluster: ClusterID)?
         if try directory.hasLog() {
             if try directory.isStamped() { return nil }
             do throws(StartError) {
-                unbegun = try Startup.unbegunLog(on: disk, directory: directory.log)
+                unbegun = try Startup.ownerOfUnstartedLog(on: disk, directory: directory.log)
             } catch {
                 throw .start(error)
             }
             guard unbegun != nil else { return nil }
         } else {
-            try directory.refuseLostLog()
+            try directory.refuseMissingWAL()
         }
-        let first = FirstStart(
+        let first = BootstrapPlanner(
             settings: settings,
             unbegun: unbegun,
             dialer: dialer,
@@ -118,14 +118,14 @@ package final class MemberServer: Sendable {
     }
 
     private static func build(
-        _ plan: Assembly.Plan,
-        _ gate: NIOLoopBoundBox<Gate>,
+        _ plan: MemberComponents.Plan,
+        _ gate: NIOLoopBoundBox<ConnectionGate>,
         _ ports: MemberPorts
     ) async throws(Fatal) -> MemberServer {
         do {
             let loop = plan.eventLoop
             let built = try await loop.submit {
-                NIOLoopBound(try Assembly(plan), eventLoop: loop)
+                NIOLoopBound(try MemberComponents(plan), eventLoop: loop)
             }.get()
             if plan.first == nil, plan.settings.initialCorruptCheck {
                 try await refuseCorruption(built, plan)
@@ -149,8 +149,8 @@ package final class MemberServer: Sendable {
 
     /// Compares the local data with the peers' before any client is served.
     private static func refuseCorruption(
-        _ assembly: NIOLoopBound<Assembly>,
-        _ plan: Assembly.Plan
+        _ assembly: NIOLoopBound<MemberComponents>,
+        _ plan: MemberComponents.Plan
     ) async throws {
         let differing = try await plan.eventLoop.flatSubmit {
             assembly.value.monitor.differingPeers()
@@ -180,7 +180,8 @@ package final class MemberServer: Sendable {
         )
     }
 
-    private init(_ assembly: Assembly, _ plan: Assembly.Plan, _ ports: MemberPorts) {
+    private init(_ assembly: MemberComponents, _ plan: MemberComponents.Plan, _ ports: MemberPorts)
+    {
         identity = assembly.identity
         eventLoop = plan.eventLoop
         self.assembly = NIOLoopBound(assembly, eventLoop: plan.eventLoop)

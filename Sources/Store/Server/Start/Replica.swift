@@ -19,7 +19,7 @@ struct Replica {
     /// - Parameters:
     ///   - isForced: Applies `--force-new-cluster` before opening the member.
     ///   - checksPages: False for files that this process has already checked or written.
-    init(opening plan: Assembly.Plan, isForced: Bool = false, checksPages: Bool = true)
+    init(opening plan: MemberComponents.Plan, isForced: Bool = false, checksPages: Bool = true)
         throws(Fatal)
     {
         let settings = plan.settings
@@ -63,7 +63,7 @@ struct Replica {
 
     private static func open(
         _ store: StoreDirectories,
-        _ plan: Assembly.Plan
+        _ plan: MemberComponents.Plan
     ) throws(Fatal) -> (backend: any Backend, keyspace: Keyspace, log: Startup.OpenLog) {
         let opened: (backend: any Backend, keyspace: Keyspace, log: Startup.OpenLog)
         do throws(StartError) {
@@ -77,7 +77,7 @@ struct Replica {
             throw .start(error)
         }
         do throws(Fatal) {
-            try IgnoredAuth.check(opened.keyspace, in: plan.directory)
+            try UnenforcedAuthCheck.check(opened.keyspace, in: plan.directory)
         } catch {
             opened.log.wal.close()
             opened.backend.close()
@@ -106,7 +106,7 @@ struct Replica {
     private static func force(
         _ log: Startup.OpenLog,
         _ keyspace: Keyspace,
-        _ plan: Assembly.Plan
+        _ plan: MemberComponents.Plan
     ) throws(StartError) -> Startup.OpenLog {
         let forced = try Startup.force(
             log,

@@ -36,7 +36,7 @@ struct Record: Hashable {
     }
 
     /// Whether a record's header matches the length in its frame.
-    enum Head {
+    enum HeaderMatch {
         /// The lengths match, so the record was written with that length.
         case agrees
         case disagrees
@@ -46,7 +46,7 @@ struct Record: Hashable {
 
     /// Compares the head of the record that begins `range` with the length its frame claims,
     /// without needing the data.
-    static func head(_ bytes: [UInt8], _ range: Range<Int>, claimed: Int) -> Head {
+    static func head(_ bytes: [UInt8], _ range: Range<Int>, claimed: Int) -> HeaderMatch {
         let shown = range.lowerBound..<min(range.upperBound, range.lowerBound + headBytesMax)
         var scanner = FieldScanner(bytes.span, shown)
         for number: UInt64 in 1...2 {

@@ -60,7 +60,7 @@ extension WAL {
     ) throws(WALError) -> Inspection.Segment {
         let bytes: [UInt8]
         do throws(DiskError) {
-            bytes = try disk.read(path, maxSize: Reading.segmentBytesMax)
+            bytes = try disk.read(path, maxSize: WALScan.segmentBytesMax)
         } catch {
             throw .disk(error)
         }

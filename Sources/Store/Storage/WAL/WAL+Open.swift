@@ -13,7 +13,7 @@ extension WAL {
         segmentSize: Int64 = defaultSegmentSize
     ) throws(WALError) -> (WAL, Contents) {
         let directory = Path.withoutTrailingSlash(directory)
-        let reading = try Reading(on: disk, directory: directory, from: marker)
+        let reading = try WALScan(on: disk, directory: directory, from: marker)
         let contents = reading.contents
         do throws(DiskError) {
             for name in try disk.list(directory) where name.hasSuffix(".tmp") {
@@ -27,7 +27,7 @@ extension WAL {
             }
             // The page cache may hold data that is not on disk: unsynced after a kill, or marked
             // clean after a failed sync.
-            try writeAgain(tail, upTo: reading.end)
+            try rewriteTail(tail, upTo: reading.end)
             try tail.truncate(to: filled)
             try tail.sync()
             try disk.syncDirectory(directory)
@@ -55,7 +55,7 @@ extension WAL {
     /// pages clean: reads return them and later syncs succeed, but a power loss drops them. Only
     /// writing them again makes a sync effective. This affects only the few megabytes written since
     /// the last sync.
-    private static func writeAgain(
+    private static func rewriteTail(
         _ tail: any DiskFile,
         upTo end: Int64
     ) throws(DiskError) {
@@ -77,7 +77,7 @@ extension WAL {
         directory: String,
         from marker: Marker? = nil
     ) throws(WALError) -> Contents {
-        try Reading(
+        try WALScan(
             on: disk,
             directory: Path.withoutTrailingSlash(directory),
             from: marker

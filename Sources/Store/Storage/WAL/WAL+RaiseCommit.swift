@@ -3,7 +3,7 @@ package import Raft
 
 extension WAL {
     /// The result of `raiseCommit`.
-    package struct Raise: Hashable, Sendable {
+    package struct CommitRaise: Hashable, Sendable {
         /// The hard state before.
         package let before: HardState
         /// The index and term of the last entry, or of the marker if there is none. This is the new
@@ -30,14 +30,14 @@ extension WAL {
         on disk: any Disk,
         directory: String,
         segmentSize: Int64 = defaultSegmentSize
-    ) throws(WALError) -> Raise {
+    ) throws(WALError) -> CommitRaise {
         let (wal, contents) = try open(
             on: disk,
             directory: directory,
             segmentSize: segmentSize
         )
         defer { wal.close() }
-        let raise = Raise(
+        let raise = CommitRaise(
             before: contents.hardState,
             lastIndex: contents.lastIndex,
             lastTerm: contents.entries.last?.term ?? contents.marker.term

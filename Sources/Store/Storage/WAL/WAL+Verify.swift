@@ -20,7 +20,7 @@ extension WAL {
                 let name = try disk.list(directory).compactMap(SegmentName.init).last
             else { return nil }
             let path = Path.join(directory, name.description)
-            let bytes = try disk.read(path, maxSize: Reading.segmentBytesMax)
+            let bytes = try disk.read(path, maxSize: WALScan.segmentBytesMax)
             reader = SegmentReader(path: path, bytes: bytes, isLast: true, crc: nil)
             highest = max(name.firstIndex.rawValue, 1) - 1
         } catch {

@@ -96,7 +96,7 @@ extension ClusterView {
             if prepared.failure == nil { return isNewer(prepared.revision) ? dataLossRestore : nil }
             if prepared.failures >= 5 { return nil }
         }
-        let waited = recovery.timeSinceSalvage(at: seen.now.wall)
+        let waited = recovery.timeSinceSnapshot(at: seen.now.wall)
         return waited >= .zero && waited < Recovery.backupWait ? dataLossRestore : nil
     }
 

@@ -64,7 +64,7 @@ extension ClusterView {
     /// Nil if the restore should stop the members first, to free their capacity for the seed.
     private func awaitSeed(
         _ reserved: ReservedSeed,
-        _ found: Absence,
+        _ found: UnavailableReason,
         for restore: String,
         _ findings: inout Findings
     ) -> [Proposal]? {
@@ -100,7 +100,7 @@ extension ClusterView {
 
     /// A rebuild waits for every old member, which may need the capacity or volume that a seed
     /// holds.
-    func giveRoomToMembers() -> [Proposal] {
+    func releaseSeedsForMembers() -> [Proposal] {
         guard record.reservedSeed?.count != nil, !isStandby, record.recovery?.phase != .building,
             seen.runningStep == nil
         else { return [] }
@@ -129,13 +129,13 @@ extension ClusterView {
             let seeds = record.successor(from: source)?.members,
             let needed = recovery.seedSnapshot(reportedRevision: seen.reportedRevision)
         else { return false }
-        return built.recipe == SeedRecipe(seeds, token: source.token, in: record)
+        return built.recipe == SeedBuildInputs(seeds, token: source.token, in: record)
             && built.revision >= needed.revision + needed.bump
     }
 
     /// Frees capacity for a seed's Pod by deleting the stopped members' Pods, or waits for that
     /// Pod.
-    func placeSeed(_ absence: Absence, in recovery: Recovery) -> Proposal {
+    func placeSeed(_ absence: UnavailableReason, in recovery: Recovery) -> Proposal {
         // The survivor's Pod stays for as long as the new cluster may be built from its snapshot.
         let needsSurvivor = recovery.restore == nil || recovery.canFallBackToSurvivor
         let spare = members.map(\.name).filter { !needsSurvivor || $0 != recovery.source?.survivor }
@@ -149,7 +149,7 @@ extension ClusterView {
     }
 
     /// Waits briefly for the seeds after the first, and then continues without them.
-    func placeOtherSeeds(_ absence: Absence) -> Proposal {
+    func placeOtherSeeds(_ absence: UnavailableReason) -> Proposal {
         keepOneSeed(after: Self.stoppedSeedWait, .recovering)
             ?? .wait(
                 for: "the other new members' Pods",

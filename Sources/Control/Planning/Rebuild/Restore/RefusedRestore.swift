@@ -52,7 +52,7 @@ extension Observation {
     private func namesFutureRevision(_ wanted: ClusterSpec.Restore, _ record: ClusterRecord) -> Bool
     {
         guard let revision = wanted.revision, wanted.cluster == nil,
-            wanted.timeline == nil || wanted.timeline == record.lineage,
+            wanted.timeline == nil || wanted.timeline == record.timelineName,
             fetched(for: wanted)?.failure != nil, VoterSet(self).hasQuorum,
             let current = serving.compactMap(\.probe.revision).max()
         else { return false }

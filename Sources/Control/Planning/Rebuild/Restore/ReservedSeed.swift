@@ -32,13 +32,13 @@ package struct SeedBuild: Hashable, Sendable {
     package var isUsable = false
 
     package struct Contents: Hashable, Sendable {
-        let recipe: SeedRecipe
+        let recipe: SeedBuildInputs
         let model: String
         /// The revision that the new cluster starts at.
         package let revision: Int64
 
         /// - Parameter model: The member whose configuration the seed takes.
-        package init(_ recipe: SeedRecipe, like model: String, revision: Int64) {
+        package init(_ recipe: SeedBuildInputs, like model: String, revision: Int64) {
             (self.recipe, self.model, self.revision) = (recipe, model, revision)
         }
     }
@@ -51,7 +51,7 @@ package struct SeedBuild: Hashable, Sendable {
 }
 
 /// What the seeds' data depends on, apart from its snapshot, first revision and users.
-package struct SeedRecipe: Hashable, Sendable {
+package struct SeedBuildInputs: Hashable, Sendable {
     let names: [String]
     let peerURLs: [String]
     let disks: [String?]
@@ -95,7 +95,7 @@ extension ClusterRecord {
 
     /// - Parameter nonce: Makes the token unique.
     package func successorToken(nonce: String) -> String {
-        "\(name)-\(uid)-\(nextIncarnation)-\(nonce)"
+        "\(name)-\(uid)-\(nextTimelineNumber)-\(nonce)"
     }
 
     /// The record of the new cluster before a survivor is chosen.
@@ -110,7 +110,10 @@ extension ClusterRecord {
 
 extension Observation {
     /// - Parameter absences: By seed name.
-    package mutating func noteSeeds(absent absences: [String: Absence], in record: ClusterRecord) {
+    package mutating func noteSeeds(
+        absent absences: [String: UnavailableReason],
+        in record: ClusterRecord
+    ) {
         let names = record.seedNames
         seedAbsence = names.first.flatMap { absences[$0] }
         guard seedAbsence == nil else { return }

@@ -45,7 +45,7 @@ extension ClusterView {
             member.absence?.isTransient == false
         else { return nil }
         let why = "\(member.name) has never joined, and restore \(wanted.id) does not wait for it"
-        let departure = Departure(.scaledDown, why, at: seen.now.wall)
+        let departure = MemberRemoval(.scaledDown, why, at: seen.now.wall)
         return .act(.markForRemoval(member: member.name, departure), because: why)
     }
 
@@ -62,7 +62,7 @@ extension ClusterView {
         return prepared.failure == nil && seen.seedBuildFailure(from: prepared) == nil
     }
 
-    func noteDelay(of restore: String, by absence: Absence, _ findings: inout Findings) {
+    func noteDelay(of restore: String, by absence: UnavailableReason, _ findings: inout Findings) {
         guard absence.isTransient else {
             let message = "cannot start restore \(restore) without \(absence.message)"
             var note = Note(.unmet, .restoreFailed, message)

@@ -63,7 +63,7 @@ package struct PreparedRestore: Hashable, Sendable, Codable {
     /// When the backup was taken; nil if unknown.
     package var asOf: Timestamp?
     /// Nil if the store has no earlier timelines, or was not checked.
-    @Shared package var past: Inheritance?
+    @Shared package var past: InheritedMetadata?
     /// Where the data is from, and that timeline's ancestors; nil for a file or URL.
     @Shared package var parent: TimelineOrigin.Parent?
     package var ancestors: [TimelineID]?
@@ -132,7 +132,7 @@ extension ClusterRecord {
 
     /// The backup that the last restore used, for one week, during which a user may want to restore
     /// it again (safety rule 30).
-    package func backupToGoBackTo(at now: Timestamp) -> String? {
+    package func lastRestoredBackup(at now: Timestamp) -> String? {
         guard let last = restores?.last, now.since(last.begun) < .seconds(7 * 86_400) else {
             return nil
         }

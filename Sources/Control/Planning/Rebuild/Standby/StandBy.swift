@@ -93,7 +93,7 @@ extension ClusterView {
     }
 
     /// The fetch for a standby that is due beside these steps.
-    func standbyOrder(beside steps: [Step]) -> StandbyOrder? {
+    func dueStandbyFetch(beside steps: [Step]) -> StandbyFetchRequest? {
         guard steps.isEmpty, seen.runningStep == nil, isMeantToRun, !spec.paused else { return nil }
         return StandbyView(seen)?.dueOrder
     }

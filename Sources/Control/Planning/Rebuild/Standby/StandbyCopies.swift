@@ -10,7 +10,7 @@ extension ClusterView {
 
     private var wantedCopies: Int { spec.standby?.allMembers == true ? spec.replicas - 1 : 0 }
 
-    private var copyAbsence: Absence? { seen.seedAbsence ?? seen.otherSeedsAbsence }
+    private var copyAbsence: UnavailableReason? { seen.seedAbsence ?? seen.otherSeedsAbsence }
 
     /// Why the reserved copies cannot be promoted; nil if they can, or there are none.
     var obstacleToCopies: String? {

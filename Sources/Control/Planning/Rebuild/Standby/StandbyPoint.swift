@@ -41,7 +41,7 @@ package struct StandbyPoint: Hashable, Sendable, Codable {
 }
 
 /// A request to fetch what a standby lacks. All times are by the operator's clock.
-package struct StandbyOrder: Hashable, Sendable, Codable {
+package struct StandbyFetchRequest: Hashable, Sendable, Codable {
     /// The job's progress while it is not known to have anything to download.
     package static let listing = "listing the source's backups"
 
@@ -82,9 +82,9 @@ package struct SourceState: Hashable, Sendable, Codable {
     package init() {}
 }
 
-/// What was fetched for a `StandbyOrder`. It is part of a `PreparedRestore`, which names the file.
+/// What was fetched for a `StandbyFetchRequest`. It is part of a `PreparedRestore`, which names the file.
 package struct StandbyUpdate: Hashable, Sendable, Codable {
-    package var order: StandbyOrder
+    package var order: StandbyFetchRequest
     /// The standby's data with the file applied; nil if nothing was fetched.
     package var point: StandbyPoint?
     /// The file is a snapshot, which replaces the data. Otherwise it is a delta log segment.
@@ -97,7 +97,7 @@ package struct StandbyUpdate: Hashable, Sendable, Codable {
     package var notice: String?
     package var source: SourceState?
 
-    package init(_ order: StandbyOrder) {
+    package init(_ order: StandbyFetchRequest) {
         self.order = order
         source = order.source
     }

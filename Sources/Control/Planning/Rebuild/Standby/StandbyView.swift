@@ -106,11 +106,11 @@ final class StandbyView {
     }
 
     /// The next fetch, if it is due.
-    var dueOrder: StandbyOrder? {
+    var dueOrder: StandbyFetchRequest? {
         guard let staged = seen.staged, staged.checked != nil, pending == nil,
             seen.fetching == nil
         else { return nil }
-        var order = StandbyOrder(staged: point, stagedAt: staged.at, asked: now)
+        var order = StandbyFetchRequest(staged: point, stagedAt: staged.at, asked: now)
         order.synced = synced
         order.source = sourceState
         (order.uptime, order.operatorSince) = (seen.now.monotonic.milliseconds, staged.since)
@@ -142,7 +142,8 @@ final class StandbyView {
         guard let asked = seen.promotionAsked, pending == nil, seen.staged?.failure == nil,
             now.since(asked) >= StandbyView.storeTimeout,
             hasPassed(StandbyView.storeTimeout, since: seen.staged?.updated ?? asked),
-            failure != nil || seen.backupsAbsence != nil || seen.fetching == StandbyOrder.listing
+            failure != nil || seen.backupsAbsence != nil
+                || seen.fetching == StandbyFetchRequest.listing
         else { return nil }
         return "later changes may be missing: \(failure ?? "the store did not respond")"
     }

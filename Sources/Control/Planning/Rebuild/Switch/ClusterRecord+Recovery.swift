@@ -39,7 +39,7 @@ extension ClusterRecord {
         skipSalvage()
     }
 
-    package mutating func countFailedSalvage(_ failure: Recovery.Failure) {
+    package mutating func countFailedSnapshot(_ failure: Recovery.Failure) {
         let count = (recovery?.failedSalvages ?? 0) + 1
         recovery?.failedSalvages = count
         recovery?.lastFailure = failure
@@ -61,8 +61,8 @@ extension ClusterRecord {
     }
 
     /// - Parameter reportedRevision: The highest revision that a member has reported.
-    package mutating func finishSalvage(
-        _ snapshot: Recovery.Salvaged,
+    package mutating func finishSurvivorSnapshot(
+        _ snapshot: Recovery.SourceSnapshot,
         reportedRevision: Int64,
         at now: Timestamp
     ) {
@@ -111,7 +111,7 @@ extension ClusterRecord {
     }
 
     /// Gives each first member of a cluster this configuration, with its own name and addresses.
-    mutating func configureMembers(like launch: LaunchRecord) {
+    mutating func configureMembers(like launch: MemberLaunchConfig) {
         let flags = MemberFlags(record: self, spec: applied.spec)
         for (index, member) in members.enumerated() {
             members[index].launch = launch
@@ -137,7 +137,7 @@ extension Recovery {
     /// The new cluster's initial data: the restore's snapshot, or else the survivor's.
     ///
     /// - Parameter reportedRevision: The highest revision that a member has reported.
-    package func seedSnapshot(reportedRevision: Int64) -> Salvaged? {
+    package func seedSnapshot(reportedRevision: Int64) -> SourceSnapshot? {
         guard let restore else { return salvaged }
         let replaced: Int64 = salvaged?.revision ?? deferred?.revision ?? 0
         return restore.seedSnapshot(beyond: max(replaced, reportedRevision))
@@ -153,8 +153,8 @@ extension Recovery {
 
 extension PreparedRestore {
     /// - Parameter revision: The highest revision that the replaced cluster may have reached.
-    package func seedSnapshot(beyond revision: Int64) -> Recovery.Salvaged {
-        Recovery.Salvaged(
+    package func seedSnapshot(beyond revision: Int64) -> Recovery.SourceSnapshot {
+        Recovery.SourceSnapshot(
             snapshot: snapshot,
             hasHash: hasHash,
             revision: self.revision,

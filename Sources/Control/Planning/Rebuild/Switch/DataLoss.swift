@@ -44,7 +44,7 @@ extension ClusterRecord {
             consider(log.saved, nil)
         }
         return DataLossStatus(
-            incarnation: nextIncarnation,
+            incarnation: nextTimelineNumber,
             time: now,
             source: source,
             highest: highest,

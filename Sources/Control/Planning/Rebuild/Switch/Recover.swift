@@ -113,7 +113,7 @@ extension ClusterView {
         guard let recovery = record.recovery, recovery.deferred != nil else { return false }
         let age = seen.now.wall.since(recovery.at)
         let programs = Set(members.map { $0.record.launch?.program })
-        return age >= .zero && age < DeferredSalvage.maxDelay && programs.count == 1
+        return age >= .zero && age < DeferredSafetyBackup.maxDelay && programs.count == 1
             && members.allSatisfy { $0.directory == .intact && $0.departure == nil }
     }
 
@@ -141,11 +141,11 @@ extension ClusterView {
 
     /// Why it is unknown whether the delta log has changes that the survivor lacks (safety rule 4).
     /// Nil once clients have waited as long as they would for the changes themselves.
-    private func absenceOfDeltaLog(during recovery: Recovery) -> Absence? {
+    private func absenceOfDeltaLog(during recovery: Recovery) -> UnavailableReason? {
         guard spec.backup.continuous.isEnabled, recovery.restore == nil,
             recovery.failedBuilds == nil
         else { return nil }
-        let waited = recovery.timeSinceSalvage(at: seen.now.wall)
+        let waited = recovery.timeSinceSnapshot(at: seen.now.wall)
         return waited >= .zero && waited < Recovery.backupWait ? seen.backupsAbsence : nil
     }
 
@@ -167,7 +167,7 @@ extension ClusterView {
         if let restore = recovery.restore, let salvaged = recovery.salvaged,
             RestoreOrigin(id: restore.id) == .dataLoss, let failure = recovery.lastFailure,
             recovery.failedBuilds ?? 0 >= Self.maxAttempts,
-            failure.isDamage || recovery.timeSinceSalvage(at: seen.now.wall) >= Recovery.backupWait
+            failure.isDamage || recovery.timeSinceSnapshot(at: seen.now.wall) >= Recovery.backupWait
         {
             let why =
                 "cannot restore \(restore.source) (\(failure.message)); the surviving member has "

@@ -21,12 +21,12 @@ package struct Recovery: Hashable, Sendable, Codable {
     package var why: String
     package var at: Timestamp
     package var source: Source?
-    package var salvaged: Salvaged?
+    package var salvaged: SourceSnapshot?
     /// The snapshot to build from instead of the survivor, whose data then only becomes a safety
     /// backup; nil when recovering from quorum loss with the survivor's data.
     @Shared package var restore: PreparedRestore?
     /// Set if that safety backup is made after the restore, which then skips `salvaging`.
-    @Shared package var deferred: DeferredSalvage?
+    @Shared package var deferred: DeferredSafetyBackup?
     /// The number of failed attempts to snapshot the survivor for such a restore.
     package var failedSalvages: Int?
     /// The number of failed attempts to build a member from a backup that is newer than the
@@ -35,7 +35,7 @@ package struct Recovery: Hashable, Sendable, Codable {
     /// The last failure counted in `failedSalvages` or `failedBuilds`.
     package var lastFailure: Failure?
     /// Set once stopped members' Pods have been deleted, so that the seed's Pod can be scheduled.
-    package var room: Room?
+    package var room: FreedCapacity?
     /// Set once the seeds could not run with the old members' image or Pod settings.
     @Shared package var correction: SeedCorrection?
     /// The old members whose directories are yet to be moved to the trash.
@@ -43,7 +43,7 @@ package struct Recovery: Hashable, Sendable, Codable {
     /// The old cluster's ID, once the new cluster has replaced it.
     package var clusterID: String?
 
-    package struct Room: Hashable, Sendable, Codable {
+    package struct FreedCapacity: Hashable, Sendable, Codable {
         package var members: [String]
         package var at: Timestamp
 
@@ -91,7 +91,7 @@ package struct Recovery: Hashable, Sendable, Codable {
         }
     }
 
-    package struct Salvaged: Hashable, Sendable, Codable {
+    package struct SourceSnapshot: Hashable, Sendable, Codable {
         /// The path, relative to the cluster's directory.
         package var snapshot: String
         /// False for a copied database file, which has no trailing checksum.
@@ -128,7 +128,7 @@ extension Recovery {
     /// How long clients are kept waiting for backed-up changes that the survivor lacks.
     static let backupWait = Duration.seconds(1800)
 
-    func timeSinceSalvage(at now: Timestamp) -> Duration { now.since(salvaged?.at ?? at) }
+    func timeSinceSnapshot(at now: Timestamp) -> Duration { now.since(salvaged?.at ?? at) }
 
     /// The revision bump for a new cluster, so that no revision of the old one recurs with
     /// different contents (safety rule 28): a fifth of the last known revision, and at least one
@@ -190,7 +190,7 @@ extension ClusterRecord {
         passOver(seeds.map(\.name))
         self.clusterID = clusterID
         self.token = token
-        incarnation = nextIncarnation
+        incarnation = nextTimelineNumber
         // A cluster that starts from a backup has data, so treat it as having served.
         enter(.bootstrapped, recovery: recovery, seed: nil)
         recovery?.phase = .retiring
@@ -200,7 +200,7 @@ extension ClusterRecord {
         else { return }
         let held = ReplacedCluster(
             restore: restore.id,
-            incarnation: previousIncarnation,
+            incarnation: previousTimelineNumber,
             members: names.compactMap { name in old.first { $0.name == name } },
             recovery: recovery
         )

@@ -16,7 +16,7 @@ package struct SeedCorrection: Hashable, Sendable, Codable {
 
 extension ClusterRecord {
     /// The configuration that the seeds start with.
-    package func seedLaunch(from source: Recovery.Source) -> LaunchRecord? {
+    package func seedLaunch(from source: Recovery.Source) -> MemberLaunchConfig? {
         let model = member(source.model ?? source.survivor)
         // Prefer the configuration that is known to start.
         var launch = model?.lastGood ?? model?.launch
@@ -30,7 +30,7 @@ extension ClusterRecord {
 
 extension ClusterView {
     /// Nil unless the spec has an edit that may let an absent seed run.
-    func correctSeeds(after absence: Absence, in recovery: Recovery) -> Proposal? {
+    func correctSeeds(after absence: UnavailableReason, in recovery: Recovery) -> Proposal? {
         guard !absence.isTransient, rolloutHalt == nil,
             recovery.correction?.generation != seen.generation,
             let launch = recovery.source.flatMap(record.seedLaunch(from:)),

@@ -28,7 +28,12 @@ struct ElectionService {
         _ reply: @escaping LayeredCalls.Reply<V3ElectionCampaignResponse>
     ) {
         let queue = KeyQueue(name: request.name)
-        let candidacy = Candidacy(queue, value: request.value, keyLost: Self.notLeader, inner) {
+        let candidacy = OwnershipAttempt(
+            queue,
+            value: request.value,
+            keyLost: Self.notLeader,
+            inner
+        ) {
             result in
             reply(
                 result.map { won in

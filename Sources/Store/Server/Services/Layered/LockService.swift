@@ -22,7 +22,7 @@ struct LockService {
     ) {
         let expired = GRPCStatus(.unknown, "mutex: session is expired")
         let queue = KeyQueue(name: request.name)
-        let candidacy = Candidacy(queue, value: nil, keyLost: expired, inner) { result in
+        let candidacy = OwnershipAttempt(queue, value: nil, keyLost: expired, inner) { result in
             reply(
                 result.map { won in
                     var response = V3LockLockResponse()

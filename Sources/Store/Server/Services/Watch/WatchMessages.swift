@@ -11,7 +11,7 @@ import ProtobufWire
 package struct WatchMessages {
     /// The size limit for messages of watches that allow fragments.
     private let mostBytes: Int
-    private let meter: EventMeter
+    private let meter: EventWorkTicker
     private var header = ResponseHeader()
     /// The events that were encoded last, other than as fragments.
     private var last: (number: UInt64, encoded: ByteBuffer)?
@@ -20,7 +20,7 @@ package struct WatchMessages {
         clusterID: ClusterID,
         memberID: MemberID,
         mostBytes: Int,
-        meter: EventMeter = EventMeter()
+        meter: EventWorkTicker = EventWorkTicker()
     ) {
         self.meter = meter
         header.clusterID = clusterID.rawValue

@@ -1,0 +1,226 @@
+import Backup
+import ClusterAPI
+import Controller
+import Planning
+
+/// The local cache of the last listing of the store, and the result of the last backup attempt.
+struct CachedBackupState: Hashable, Codable {
+    var store = ""
+    var fence: Fence?
+    var succession: SuccessionObservation?
+    /// See `BackupObservation.ledgerVersion`.
+    var ledgerVersion: Int?
+    /// The manifests without their cluster resources, oldest first.
+    var backups: [Backup] = []
+    /// The highest `Backup.counter` of each timeline, in any store so far.
+    var counters: [String: Int]?
+    /// The backups that an `EtcdBackup` requested, by its name. Entries outlive deleted backups, so
+    /// that a request is not repeated.
+    var requested: [String: BackupObservation.Summary]?
+    /// The backups that the store has lost, until a user deletes them by name.
+    var lost: [Backup]?
+    var problems: [String: String] = [:]
+    var tried: Timestamp?
+    var looked: Timestamp?
+    /// When the delta logs were last listed from their start.
+    var listedAll: Timestamp?
+    var failures = 0
+    var failure: String?
+    /// See `BackupObservation.lacksSpace`.
+    var lacksSpace: Bool?
+    /// The delta log's pending request for a full backup (`LogObservation.need`) when the last
+    /// backup started.
+    var answered: UInt32?
+    /// The delta log has a gap, so it cannot be replayed to the present from before this revision.
+    var firstLost: Int64?
+    /// The error of the last attempt to prune.
+    var pruneFailure: String?
+    /// Describes the archived backups. Archiving is deliberate, so they are not `problems`.
+    var archiveWarning: String?
+    /// A gap in the delta log that a full backup closed within a day before the last check.
+    var closedGap: String?
+    /// `Contents.unreadableDeltas`; nil if there are none.
+    var unreadableSegments: [String: String]?
+    /// See `BackupObservation.unusable`.
+    var unusable: String?
+    /// The ID of the latest backup's key, if the key file lacks it.
+    var missingKey: String?
+    /// Whether the two stores have been proven to be different ones.
+    var areStoresDistinct: Bool?
+    /// With a secondary store, both stores, the primary first. The other fields then describe the
+    /// two together.
+    var stores: [CachedStoreState]?
+
+    private static let most = 4000
+    /// The key in `problems` for a problem of the delta log.
+    private static let log = "log"
+
+    /// Updates the cache from a listing.
+    ///
+    /// - Parameter last: The last change that the store should have; nil if unknown.
+    mutating func take(
+        _ all: BackupSeries.Contents,
+        _ last: StoredChange?,
+        of record: ClusterRecord
+    ) {
+        let contents = all.upTo(record.timeline)
+        for backup in contents.backups + contents.damaged { count(backup) }
+        looked = host.clocks.wallNow()
+        if all.omitted.isEmpty { listedAll = looked }
+        backups = contents.kept.suffix(CachedBackupState.most).map(\.brief)
+        // Limit the number of entries, so that the state file stays within its maximum size.
+        let room = CachedBackupState.most - backups.count
+        if contents.outage == nil {
+            lost = contents.lost.suffix(room).map(\.brief)
+            problems = contents.problems
+        } else {
+            // One store alone can neither prove nor clear the loss of a backup.
+            let names = Set(backups.map(\.name))
+            lost = lost?.filter { !names.contains($0.name) }.suffix(room)
+            let missing = Set((lost ?? []).map(\.name))
+            problems = problems.filter { missing.contains($0.key) }
+            problems.merge(contents.problems) { $1 }
+        }
+        unreadableSegments = contents.unreadableDeltas.isEmpty ? nil : contents.unreadableDeltas
+        let archived = contents.unreadable.filter(\.isArchived).map(\.name)
+        for name in archived { problems[name] = nil }
+        archiveWarning = archived.max().map { newest in
+            let others = archived.count > 1 ? " and \(archived.count - 1) older" : ""
+            return "archived backups cannot be restored or pruned: \(newest)\(others)"
+        }
+        findGaps(in: contents, uploaded: last)
+        let known = contents.backups.compactMap { backup in
+            backup.request.map { ($0, BackupObservation.Summary(backup)) }
+        }
+        requested = Dictionary(known) { first, _ in first }.merging(requested ?? [:]) { $1 }
+    }
+}
+
+extension CachedBackupState {
+    /// Lists the cluster's backups and the log after the newest. The older segments are listed
+    /// once a day, and while something may be wrong with them.
+    func list(_ series: BackupSeries, of record: ClusterRecord, checking check: SegmentCheck)
+        throws(StoreError) -> BackupSeries.Contents
+    {
+        let age = listedAll.map { host.clocks.wallNow().since($0) }
+        if let age, age >= .zero, age < .seconds(86_400), loss == nil, unreadableSegments == nil {
+            let recent = try series.recentContents(known: known, of: record.uid, checking: check)
+            if recent.omitted.isEmpty || !mayHaveOldBacklog(recent, record) { return recent }
+        }
+        return try series.contents(known: known, of: record.uid, checking: check)
+    }
+
+    /// Whether one of two stores may lack segments that `recent` omits.
+    private func mayHaveOldBacklog(_ recent: BackupSeries.Contents, _ record: ClusterRecord) -> Bool
+    {
+        guard let stores, let looked, areStoresDistinct != false else { return false }
+        return stores.indices.contains { index in
+            guard let backlog = recent.backlog(of: index, record) else { return false }
+            let seen = stores[index].seen
+            // A younger backlog was a segment that arrived between the two listings.
+            let wasBehind = looked.since(seen.behindSince ?? looked) > .seconds(30)
+            return backlog.hasBackups || wasBehind || seen.isFilling == true || seen.failure != nil
+        }
+    }
+
+    /// Records gaps in the stored delta log.
+    private mutating func findGaps(in contents: BackupSeries.Contents, uploaded: StoredChange?) {
+        let timelineName = contents.kept.max { $0.incarnation < $1.incarnation }?.timelineName
+        // If the listing omits the start of the log, keep the earlier findings about it.
+        let isWhole = timelineName.flatMap { contents.omitted[$0] } == nil
+        if isWhole { closedGap = nil }
+        // A store that is reachable again may fill a gap in the other.
+        if isWhole, stores != nil { firstLost = nil }
+        guard let timelineName else { return }
+        let gaps = contents.gaps(
+            in: timelineName,
+            uploaded: uploaded?.lastRevision(in: timelineName)
+        )
+        if let gap = gaps.last {
+            firstLost = max(firstLost ?? 0, gap.revisions.lowerBound)
+            guard let backup = gap.closedBy else {
+                let cause = contents.unreadableDeltas.min { $0.key < $1.key }.map {
+                    "; \($0.value)"
+                }
+                problems[CachedBackupState.log] = gap.description + (cause ?? "")
+                return
+            }
+            if host.clocks.wallNow().since(backup.time) < .seconds(86_400) {
+                closedGap = gap.description
+            }
+        }
+        let parts = contents.segments(of: timelineName)
+        if let first = parts.firstAfterHole, isWhole || first != parts.first?.first {
+            firstLost = max(firstLost ?? 0, first - 1)
+        }
+    }
+
+    /// Describes a gap in the stored delta log, until a later backup closes it.
+    var loss: String? { problems[CachedBackupState.log] }
+
+    /// Records a backup that was just stored, in case the store cannot be listed afterwards.
+    mutating func add(_ backup: Backup) {
+        backups.removeAll { $0.name == backup.name }
+        backups.append(backup.brief)
+        count(backup)
+        guard let request = backup.request else { return }
+        var all = requested ?? [:]
+        all[request] = all[request] ?? BackupObservation.Summary(backup)
+        requested = all
+    }
+
+    /// Keeps a stored backup's counter from being used again.
+    mutating func count(_ backup: Backup) {
+        guard let counter = backup.counter else { return }
+        counters = (counters ?? [:]).merging([backup.timelineName: counter]) { max($0, $1) }
+    }
+
+    /// Gives a new backup a counter above all known backups of its timeline.
+    func number(_ backup: inout Backup, after contents: BackupSeries.Contents) {
+        let timelineName = backup.timelineName
+        backup.counter = min((counters?[timelineName] ?? 0) + 1, Backup.maxCounter)
+        let own = (known + contents.backups + contents.damaged).filter {
+            $0.timelineName == timelineName
+        }
+        backup.follows = own.compactMap { $0.counter == nil ? $0.name : $0.follows }.max()
+    }
+
+    var pruneWarning: String? {
+        pruneFailure.map { "cannot prune old backups, so the backup store keeps growing: \($0)" }
+    }
+
+    var warnings: [String] { [pruneWarning, archiveWarning].compactMap(\.self) }
+
+    /// Records whether the spec's keys can decrypt the latest backup.
+    mutating func checkKeys(of spec: ClusterSpec.Backup) {
+        (unusable, missingKey) = (nil, nil)
+        guard let key = backups.last?.keyID else { return }
+        do throws(OperatorError) {
+            if try !spec.keyRing().has(key) { missingKey = key }
+        } catch {
+            unusable = error.description
+        }
+    }
+
+    func hasBackedUp(_ timelineName: String) -> Bool {
+        known.contains { $0.timelineName == timelineName && $0.cause != .safety }
+    }
+
+    /// The backups that the store should have.
+    var known: [Backup] { backups + (lost ?? []) }
+
+    /// Starts over from the store's contents.
+    mutating func forgetLost() {
+        for backup in lost ?? [] { problems[backup.name] = nil }
+        lost = nil
+    }
+}
+
+extension Backup {
+    /// Without the fields that only a restore needs.
+    fileprivate var brief: Backup {
+        var brief = self
+        (brief.resource, brief.origin, brief.users) = (nil, nil, nil)
+        return brief
+    }
+}

@@ -1,0 +1,44 @@
+import ArgumentParser
+import ClusterAPI
+import Libc
+import Verbs
+
+struct KubernetesLogs: KubectlBackend, LogSource {
+    @Argument(help: logSourceHelp)
+    var name: String
+
+    @OptionGroup var kubectl: Kubectl
+
+    func showLogs(_ shown: LogOptions) throws {
+        let (served, member) = try kubectl.clusterOrMember([name])
+        var words = ["logs", "--container=member", "--tail=\(shown.tail ?? -1)"]
+        if let member {
+            words.append("pod/\(try served.resource().member(named: member).name)")
+        } else {
+            words += [
+                "--selector=\(served.selector)", "--prefix", "--ignore-errors",
+                "--max-log-requests=30",
+            ]
+        }
+        if shown.follow { words.append("--follow") }
+        if shown.previous { words.append("--previous") }
+        if let age = try shown.since.age {
+            words.append("--since=\(max(1, age.components.seconds))s")
+        }
+        let child = try kubectl.start(words, pipes: .output)
+        let pid = child.pid
+        let interruption = Interruption()
+        let isFollowing = shown.follow
+        Task {
+            await interruption.first()
+            _ = kill(pid, SIGTERM)
+            _exit(isFollowing ? 0 : CommandFailure.Code.failed.rawValue)
+        }
+        try child.printOutput()
+        let code = try child.finish().code
+        // Ctrl-C reaches kubectl too.
+        guard code == 0 || isFollowing && code > 128 else {
+            throw CommandFailure(.failed, "`kubectl logs` failed")
+        }
+    }
+}

@@ -1,0 +1,208 @@
+import ArgumentParser
+import ClusterAPI
+import Controller
+import KubernetesAPI
+import Libc
+import Planning
+import Verbs
+
+struct KubernetesRestore: KubectlBackend, RestoreTarget {
+    @Argument(help: clusterHelp)
+    var words: [String]
+
+    @Flag(help: "Print the patch instead of applying it.")
+    var dryRun = false
+
+    @OptionGroup var kubectl: Kubectl
+
+    func validate(_ options: RestoreOptions) throws {
+        guard TextRule.label(maxLength: 63).accepts(options.goal.wanted.backup ?? "") else {
+            throw ValidationError(
+                "--to: expected a backup name or latest, a timeline, a revision or a time, "
+                    + "found \"\(options.to)\""
+            )
+        }
+        if let revision = options.goal.wanted.revision, revision < 1 {
+            throw ValidationError("--revision must be at least 1")
+        }
+        try options.checkEditsSpec(if: dryRun, "--dry-run")
+        guard dryRun else { return }
+        if options.plan { throw ValidationError("--plan and --dry-run cannot be used together") }
+        if options.fromFile != nil {
+            throw ValidationError(
+                "--dry-run cannot be used with --from-file; use --plan to preview it"
+            )
+        }
+    }
+
+    func restore(_ options: RestoreOptions) async throws {
+        try await RestoreRun(words: words, options: options, dryRun: dryRun, kubectl: kubectl).run()
+    }
+}
+
+private struct RestoreRun {
+    let words: [String]
+    let options: RestoreOptions
+    let dryRun: Bool
+    let kubectl: Kubectl
+
+    func run() async throws {
+        let source = try options.fromFile.map(Self.open)
+        let served = try KubernetesCluster(words, kubectl)
+        if let obstacle = try served.record()?.obstacleToRestore {
+            throw CommandFailure(.unsafe, "cannot restore: \(obstacle)")
+        }
+        let shell = WorkPodShell(cluster: served)
+        if source == nil, options.fromUrl == nil, !options.undo { try served.checkHasStore() }
+        if options.onlyPrefix != nil {
+            return try shell.run(["restore"], options.forwarded, showsProgress: true)
+        }
+        if source == nil, !options.undo, !options.plan, options.goal.distance == nil {
+            return try schedule(try checkedRequest(shell), of: served)
+        }
+        if options.undo { try await awaitSafetyBackup(of: served) }
+        // Patch the spec before releasing the work Pod, so that the Pod keeps an uploaded file.
+        try await shell.withPod {
+            let output = try ask(shell, uploading: source)
+            if options.plan {
+                return print(String(decoding: output, as: UTF8.self), terminator: "")
+            }
+            try schedule(try Object(json: output), of: served)
+        }
+    }
+
+    /// Builds the request for a source that can be resolved without the work Pod. A check that
+    /// cannot run does not prevent the restore, because the operator repeats it before it stops a
+    /// member.
+    private func checkedRequest(_ shell: WorkPodShell) throws -> Object {
+        var wanted = options.goal.wanted
+        wanted.id = options.newID()
+        guard try shell.cluster.record()?.hasRestored(wanted.id) != true else {
+            let what = "restore \(wanted.id) has already been performed"
+            throw CommandFailure(.unsafe, what, remedy: "use a different --id")
+        }
+        if let url = options.fromUrl {
+            (wanted.backup, wanted.url) = (nil, url)
+            return Object(wanted.tree)
+        }
+        let code = try shell.start(["restore"], ["--plan"] + options.forwarded).finish().code
+        if code == 0 { return Object(wanted.tree) }
+        guard CommandFailure.Code(rawValue: code) ?? .failed == .failed else {
+            throw refusal(code, shell)
+        }
+        let problem = "cannot check the backup in pod \(shell.cluster.workPod)"
+        Terminal.standardError.write("warning: \(problem); the operator will check it\n")
+        return Object(wanted.tree)
+    }
+
+    /// Runs the local `restore`, and returns its plan or its `spec.restore`.
+    private func ask(_ shell: WorkPodShell, uploading source: Int32?) throws -> [UInt8] {
+        let arguments = options.forwarded + (options.plan ? [] : ["--print-request"])
+        let child = try shell.start(
+            ["restore"],
+            arguments,
+            pipes: source == nil ? .output : [.input, .output]
+        )
+        if let source { try Self.upload(source, to: child) }
+        let (code, output) = try child.finish()
+        guard code == 0 else { throw refusal(code, shell) }
+        return output
+    }
+
+    private func refusal(_ code: Int32, _ shell: WorkPodShell) -> CommandFailure {
+        let what = "cannot restore \(shell.cluster.name.argument); nothing changed"
+        return CommandFailure(CommandFailure.Code(rawValue: code) ?? .failed, what)
+    }
+
+    /// The operator saves a restore's old data only after the new members have joined.
+    private func awaitSafetyBackup(of served: KubernetesCluster) async throws {
+        let goal = "the last restore's safety backup"
+        try await Kubectl.wait(for: goal, atMost: .seconds(1800), reportingTo: .standardError) {
+            try served.record()?.replaced == nil ? nil : "waiting for \(goal)"
+        }
+    }
+
+    private func schedule(_ request: Object, of served: KubernetesCluster) throws {
+        // The nulls remove what an earlier restore left in the spec.
+        func complete(_ object: Object, _ keys: [String]) -> Object {
+            .map(Dictionary(uniqueKeysWithValues: keys.map { ($0, object[$0]) }))
+        }
+        var restore = complete(request, ["id", "to", "allowOldUsers"])
+        restore["from"] = complete(
+            request["from"],
+            ["backup", "cluster", "timeline", "file", "url"]
+        )
+        if !request["to"].isNull { restore["to"] = complete(request["to"], ["time", "revision"]) }
+        let outcome = "scheduled for restore \(source(of: request))"
+        try served.patch(spec: ["restore": restore], dryRun: dryRun, outcome: outcome)
+    }
+
+    private func source(of request: Object) -> String {
+        if let time = request["to", "time"].stringValue { return "to \(time)" }
+        if let revision = request["to", "revision"].intValue { return "to revision \(revision)" }
+        if options.undo { return "from the data that its last restore replaced" }
+        if let file = options.fromFile { return "from \(file == "-" ? "standard input" : file)" }
+        if options.fromUrl != nil { return "from the URL" }
+        if let timeline = options.goal.wanted.timeline { return "from timeline \(timeline)" }
+        return options.to == "latest" ? "from the latest backup" : "from backup \(options.to)"
+    }
+
+    // MARK: - Uploading
+
+    private static func open(_ path: String) throws -> Int32 {
+        let descriptor = path == "-" ? 0 : unsafe Libc.open(path, O_RDONLY | O_CLOEXEC)
+        var status = stat()
+        guard descriptor >= 0, unsafe fstat(descriptor, &status) == 0 else {
+            throw CommandFailure(.notFound, "cannot open \(path): \(systemMessage(errno))")
+        }
+        guard status.st_mode & S_IFMT != S_IFDIR, isatty(descriptor) == 0 else {
+            throw CommandFailure(
+                .usage,
+                "\(path == "-" ? "standard input" : path) is not a snapshot file",
+                remedy:
+                    "use a file from `etcdctl snapshot save`, or a stopped member's member/snap/db"
+            )
+        }
+        return descriptor
+    }
+
+    private static func upload(_ descriptor: Int32, to child: ChildProcess) throws {
+        var status = stat()
+        let total = unsafe fstat(descriptor, &status) == 0 ? Int64(status.st_size) : 0
+        let suffix = total > 0 ? " of \(Quantity(bytes: total).rounded)" : ""
+        let line = StatusLine()
+        defer { line.end() }
+        var sent: Int64 = 0
+        do {
+            while let part = try ChildProcess.read(from: descriptor, named: "the snapshot"),
+                child.write(part)
+            {
+                sent += Int64(part.count)
+                line.show("uploaded \(Quantity(bytes: sent).rounded)\(suffix)")
+            }
+        } catch {
+            child.terminate()
+            throw error
+        }
+    }
+}
+
+extension RestoreOptions {
+    /// The arguments for the same command in a work Pod, which reads a file from its standard
+    /// input.
+    fileprivate var forwarded: [String] {
+        var words: [String] = plan ? ["--plan"] : []
+        // Earlier releases accept no time or revision in --to.
+        words.append("--to=\(toName)")
+        if let time = goal.wanted.time { words.append("--time=\(time)") }
+        if let revision = goal.wanted.revision { words.append("--revision=\(revision)") }
+        if fromFile != nil { words.append("--from-file=-") }
+        if let fromUrl { words.append("--from-url=\(fromUrl)") }
+        if let onlyPrefix { words.append("--only-prefix=\(onlyPrefix)") }
+        if let id { words.append("--id=\(id)") }
+        if revokeLeases { words.append("--revoke-leases") }
+        if undo { words.append("--undo") }
+        if allowOldUsers { words.append("--allow-old-users") }
+        return words
+    }
+}

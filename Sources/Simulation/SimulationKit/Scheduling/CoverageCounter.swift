@@ -1,0 +1,251 @@
+/// Coverage counters: events that occur in a run without being injected. They do not affect the
+/// run.
+package enum CoverageCounter: String, CaseIterable, Sendable {
+    case start
+    /// A machine's clock is too fast or too slow.
+    case wrongClock
+    /// A node became leader.
+    case leader
+    /// A log was truncated.
+    case logCut
+    /// A corrupt WAL was detected, so its member is lost.
+    case lostMember
+    case memberAdded
+    case memberPromoted
+    case memberRemoved
+    /// A follower needs a snapshot.
+    case snapshotOrdered
+    /// A snapshot file was written and its transfer began.
+    case snapshotSent
+    /// The connection broke during a snapshot transfer.
+    case snapshotCutOff
+    /// A snapshot was rejected or could not be persisted.
+    case snapshotRefused
+    /// A snapshot arrived too late to be useful.
+    case snapshotUnwanted
+    /// Raft accepted a snapshot.
+    case snapshotTaken
+    /// A running member was reopened from a snapshot.
+    case snapshotOpened
+    /// A process started from a snapshot that it had accepted before exiting.
+    case snapshotRecovered
+    case watchBegun
+    /// A watch resumed on another connection or member.
+    case watchResumed
+    /// A watch's next revision was compacted.
+    case watchCompacted
+    case watchEvent
+    /// A watch received a progress notification.
+    case watchProgress
+    /// A client stopped reading, so its watch stream filled up.
+    case watchStalled
+    /// A batch of history was read for lagging watchers.
+    case watchSlice
+    case leaseGranted
+    case leaseRenewed
+    /// A deposed leader renewed a lease before it learned of its successor.
+    case leaseRenewedInVain
+    case leaseRevoked
+    case leaseExpired
+    /// The remaining TTLs of leases were written to the log.
+    case leaseCheckpoint
+    /// A follower kept proposals in its queue because its leader seemed to be down.
+    case proposalHeld
+    /// A proposal failed before its timeout because its leader was replaced.
+    case proposalStranded
+    /// A member applied an entry that only other members had synced.
+    case appliedBeforeSync
+    /// A leader transferred leadership because of its slow disk.
+    case slowLeaderMoved
+    /// A member with a stalled disk fell behind the others.
+    case clientsSentAway
+
+    // Counters of the operator world. A step's counter is named after the event that reports the
+    // step.
+
+    case stepBootstrapped
+    /// The record was rebuilt from the members' copies.
+    case stepRecordRebuilt
+    case stepStartWithdrawn
+    case stepMemberRestarted
+    /// A hung member was stopped for a restart.
+    case stepMemberStopping
+    case stepMembersStopping
+    case stepMemberGivenUp
+    case stepMemberKept
+    case stepMemberRemoved
+    case stepMemberDiscarded
+    /// Trash was purged from a full disk.
+    case stepTrashPurged
+    case stepMemberPlanned
+    case stepLearnerAdded
+    case stepMemberPromoted
+    case stepDirectoryPutBack
+    case stepLeaderMoved
+    case stepCompacted
+    case stepDefragmented
+    case stepAlarmTakenBack
+    case stepRecoveryBegun
+    case stepRecoveryCancelled
+    case stepSurvivorChosen
+    case stepSalvaged
+    case stepSeedBuilt
+    case stepRecovered
+    case stepRolloutBegun
+    case stepMemberUpdated
+    case stepLaunchCorrected
+    case stepRolledBack
+    case stepRolloutHalted
+    case stepRolledOut
+    /// The number of voters reached `spec.replicas`.
+    case stepScaled
+    /// A user's command was persisted.
+    case stepOrdered
+    /// The cluster was marked for deletion because its spec was missing for long.
+    case stepLatched
+    case stepDiscarded
+    /// Reconciles of a paused cluster.
+    case passPaused
+    case passHibernated
+    /// A `down` command was confirmed.
+    case keptDown
+    /// A write was lost together with every member that had it.
+    case writeForgiven
+    /// A user approved a recovery.
+    case consented
+    case stepRestoreBegun
+    /// A restored cluster replaced the previous one.
+    case restored
+    /// A seed was built as one of several.
+    case seedBuiltTogether
+    case seedLost
+    case oneSeedKept
+    /// The operator accepted a user's request to replace a member.
+    case replacementGranted
+    case replacementRefused
+
+    // Counters of the Kubernetes world only.
+
+    case podEvicted
+    case evictionRefused
+    /// A voter was evicted that no PDB selected, such as one that had just been promoted.
+    case uncoveredVoterEvicted
+    /// A serving voter was out of the client Service when the operator stopped or removed it.
+    case leftServiceFirst
+    /// An agent refused an order because it had received a later one.
+    case staleOrderRefused
+    /// A deposed operator sent an order or a mutating request.
+    case deposedLeaderActed
+    case operatorSuperseded
+    case rollbackDetected
+    /// An agent restarted its member while no operator was in contact.
+    case unattendedRestart
+    /// A write was acknowledged on a node that the operator could not reach.
+    case writeBehindPartition
+    case memberDeclaredLost
+    case nodeOutOfService
+    /// The Pods of stopped members were deleted to make room for a seed.
+    case roomMade
+    /// Seeds took an edited image or Pod settings during a switch.
+    case seedsCorrected
+    /// A rebuilt cluster began with a user locked out, because its Secret could not be read.
+    case userLockedOut
+    /// A rollout turned to replacing members, because their volumes could not follow.
+    case movedByReplacement
+    /// The user corrected the spec, as a stalled cluster's status advised.
+    case specCorrected
+    case capacityAdded
+    case stalledMemberReplaced
+    case adoptionCompleted
+    case adoptionCanceled
+    /// A Pod of an adopted StatefulSet added its member again.
+    case originalRejoined
+    /// The run ended with a cluster that cannot be healed, and a status that says why.
+    case endedBlocked
+
+    // Counters of the sites world.
+
+    case stepBackupTaken
+    case stepStandbyLoaded
+    case stepAuthenticationEnabled
+    case stepAuthenticationDisabled
+    case stepUserChanged
+    case stepDowngradeEnabled
+    case segmentStored
+    /// The second of two stores got a backup.
+    case secondStoreWritten
+    /// The data was checked after a requested restore.
+    case restoreChecked
+    /// The data was checked after an automatic restore.
+    case dataLossChecked
+    case promotionChecked
+    case rewindChecked
+    /// A rebuilt cluster required authentication from its first request.
+    case rebuiltWithAuthentication
+
+    /// A timeline without a backup was rebuilt from its origin and its delta log.
+    case originRepeated
+    /// A user had to say which timeline a standby follows.
+    case timelineNamed
+    /// A promotion said that it may lack changes.
+    case promotionWarned
+    /// A user that only the source had declared survived a promotion.
+    case userKept
+    /// A rebuilt cluster lacked a user of its data, because the operator had deleted it.
+    case deletedUserLeftOut
+    /// A rebuilt cluster had a declared user that its data lacked, or had with other access.
+    case declaredUserWritten
+    /// The operator changed a user that had matched its declaration at the last rebuild.
+    case accessCheckedAfterSwitch
+    /// The delta log copied users and roles that had changed.
+    case usersLogged
+    case standbyCopied
+    /// A rebuilt cluster started without the leases of its data.
+    case leasesRevoked
+    /// A promotion said that nothing was lost.
+    case lossRuledOut
+    /// A superseded cluster reported its state.
+    case supersededReported
+    case nameTakenOver
+    /// A user gave a standby the stores that its source had moved to.
+    case standbyRedirected
+    /// A machine was reverted to before one of its rebuilds.
+    case timelineForgotten
+    /// A user took a backup of a reverted cluster, and asked to restore it.
+    case revertRepaired
+    /// A cluster restored itself after its standby had been promoted.
+    case oldPrimaryRestored
+    /// The operator deleted a cluster that had the primary's name.
+    case rivalDeleted
+
+    /// The counters of the members and core worlds.
+    package static let ofMembers = Array(allCases.prefix { $0 != .stepBootstrapped })
+    package static let ofOperators = Array(
+        allCases.dropFirst(ofMembers.count).prefix { $0 != .podEvicted }
+    )
+    package static let ofKubernetes: [CoverageCounter] = {
+        let shared: [CoverageCounter] = [
+            .stepBootstrapped, .stepRecordRebuilt, .stepMemberRestarted, .stepMemberGivenUp,
+            .stepMemberRemoved, .stepMemberDiscarded, .stepTrashPurged, .stepLearnerAdded,
+            .stepMemberPromoted, .stepLeaderMoved, .stepRecoveryBegun, .stepRecoveryCancelled,
+            .stepSurvivorChosen, .stepSalvaged, .stepSeedBuilt, .stepRecovered, .stepMemberUpdated,
+            .stepRolledOut, .stepScaled, .writeForgiven, .stepRestoreBegun, .restored,
+            .seedBuiltTogether, .seedLost, .oneSeedKept, .replacementGranted, .replacementRefused,
+            .rebuiltWithAuthentication, .deletedUserLeftOut, .declaredUserWritten,
+            .accessCheckedAfterSwitch,
+        ]
+        return shared
+            + Array(
+                CoverageCounter.allCases.drop { $0 != .podEvicted }.prefix {
+                    $0 != .stepBackupTaken
+                }
+            )
+    }()
+    package static let ofSites: [CoverageCounter] = {
+        let shared: [CoverageCounter] = [
+            .stepRecoveryBegun, .stepRolledOut, .stepMemberGivenUp, .seedBuiltTogether, .seedLost,
+            .oneSeedKept,
+        ]
+        return shared + Array(CoverageCounter.allCases.drop { $0 != .stepBackupTaken })
+    }()
+}

@@ -1,0 +1,173 @@
+package import EtcdProto
+package import Keyspace
+import Synchronization
+
+/// A keyspace as of a given revision: a snapshot's rows up to that revision, followed by rows
+/// rebuilt from later delta log segments.
+///
+/// Each change keeps its original revision. Replaying through a server would assign different
+/// revisions and versions.
+package final class PointInTimeView: BackendView {
+    /// Iterates over the delta log segments, once per scan: they are too large to keep in memory.
+    package typealias Deltas =
+        @Sendable (
+            _ body: (Delta) throws(BackendError) -> Void
+        ) throws(BackendError) -> Void
+
+    private let base: any BackendView
+    private let deltas: Deltas
+    private let revision: Int64
+    /// Cached by a scan of the keys, because decoding every delta is slow.
+    private let deltaLeases = Mutex<[LeaseID: Lease]?>(nil)
+    private let users: [Bucket: AuthStore.Rows]?
+
+    /// - Parameter revision: The last revision to include. The base must not have compacted it.
+    /// - Parameter deltas: In order, with no gap after the base's last revision.
+    package init(of base: any BackendView, _ deltas: @escaping Deltas, at revision: Int64) {
+        (self.base, self.deltas, self.revision, users) = (base, deltas, revision, nil)
+    }
+
+    /// - Parameter last: The last delta. Its users and roles, if it has any, replace the base's.
+    package init(
+        of base: any BackendView,
+        _ deltas: @escaping Deltas,
+        at revision: Int64,
+        usersOf last: Delta
+    ) throws(BackendError) {
+        users = try last.users()?.rows
+        self.base = base
+        self.deltas = deltas
+        self.revision = revision
+    }
+
+    package func scan(
+        _ bucket: Bucket,
+        from: [UInt8],
+        _ body: (_ key: Span<UInt8>, _ value: Span<UInt8>) -> Bool
+    ) throws(BackendError) {
+        switch bucket {
+        case .key: try scanKeys(from: RecordKey(from.span), body)
+        case .lease: try scanLeases(body)
+        case _ where users != nil && AuthStore.buckets.contains(bucket):
+            for (key, value) in users?[bucket] ?? [] where !key.lexicographicallyPrecedes(from) {
+                guard body(key.span, value.span) else { return }
+            }
+        default: try base.scan(bucket, from: from, body)
+        }
+    }
+
+    private func scanKeys(
+        from start: RecordKey?,
+        _ body: (_ key: Span<UInt8>, _ value: Span<UInt8>) -> Bool
+    ) throws(BackendError) {
+        let compacted = try baseCompactRevision()
+        guard compacted <= revision else {
+            throw DeltaRows.flaw(
+                "revision \(revision) is compacted; the oldest available revision is \(compacted)"
+            )
+        }
+        var last: Int64 = 0
+        var goesOn = true
+        var isDamaged = false
+        try base.scan(.key, from: []) { key, value in
+            guard let row = RecordKey(key) else {
+                isDamaged = true
+                return false
+            }
+            last = min(row.revision.main, revision)
+            guard row.revision.main <= revision else { return false }
+            if let start, row < start { return true }
+            goesOn = body(key, value)
+            return goesOn
+        }
+        if isDamaged { throw DeltaRows.flaw("snapshot has a record whose key is not a revision") }
+        // The base covers every revision up to its compaction, even if the rows are gone.
+        var rows = DeltaRows(after: max(last, compacted))
+        var leases: [LeaseID: Lease] = [:]
+        try deltas { delta throws(BackendError) in
+            Self.addLeases(of: delta, to: &leases)
+            guard goesOn else { return }
+            try rows.add(delta, upTo: revision) { row, value in
+                if let start, row < start { return true }
+                let key = row.bytes
+                goesOn = body(key.span, value.span)
+                return goesOn
+            }
+        }
+        deltaLeases.withLock { [leases] in $0 = leases }
+        let reached = rows.reached
+        guard !goesOn || reached >= revision || revision == .max else {
+            throw DeltaRows.flaw(
+                "the data ends at revision \(reached), before the requested revision \(revision)"
+            )
+        }
+    }
+
+    /// The base's highest scheduled or finished compaction revision, at least 1.
+    private func baseCompactRevision() throws(BackendError) -> Int64 {
+        var last: Int64 = 1
+        for mark in [MetaKey.scheduledCompaction, MetaKey.finishedCompaction] {
+            try base.scan(.meta, from: mark) { key, value in
+                if [UInt8](copying: key) == mark, let row = RecordKey(value) {
+                    last = max(last, row.revision.main)
+                }
+                return false
+            }
+        }
+        return last
+    }
+
+    /// Scans the leases of the base and of the deltas, in ID order. All restart with their full
+    /// TTL; those revoked in the meantime have no keys left.
+    private func scanLeases(
+        _ body: (_ key: Span<UInt8>, _ value: Span<UInt8>) -> Bool
+    ) throws(BackendError) {
+        var rows: [(key: [UInt8], value: [UInt8])] = []
+        try base.scan(.lease, from: []) { key, value in
+            rows.append((key: [UInt8](copying: key), value: [UInt8](copying: value)))
+            return true
+        }
+        var known = Set(rows.map(\.key))
+        for id in try leasesMissingFromBase() {
+            let lease = Lease(id: LeaseID(id), grantedTTL: DeltaRows.shortestTTL)
+            guard known.insert(lease.id.rowKey).inserted else { continue }
+            rows.append((key: lease.id.rowKey, value: lease.row))
+        }
+        for lease in try leasesOfDeltas() where known.insert(lease.id.rowKey).inserted {
+            rows.append((key: lease.id.rowKey, value: lease.row))
+        }
+        rows.sort { $0.key.lexicographicallyPrecedes($1.key) }
+        for row in rows where !body(row.key.span, row.value.span) { return }
+    }
+
+    private func leasesOfDeltas() throws(BackendError) -> [Lease] {
+        if let known = deltaLeases.withLock({ $0 }) { return Array(known.values) }
+        var leases: [LeaseID: Lease] = [:]
+        try deltas { Self.addLeases(of: $0, to: &leases) }
+        return Array(leases.values)
+    }
+
+    /// Keeps the first definition of each lease.
+    private static func addLeases(of delta: Delta, to leases: inout [LeaseID: Lease]) {
+        for lease in DeltaRows.leases(of: delta) where leases[lease.id] == nil {
+            leases[lease.id] = lease
+        }
+    }
+
+    /// The leases attached to keys up to `revision`, if the base is newer than that. The base lacks
+    /// those revoked since, and a key with an unknown lease would never expire.
+    private func leasesMissingFromBase() throws(BackendError) -> Set<Int64> {
+        var leases: Set<Int64> = []
+        var isLater = false
+        try base.scan(.key, from: []) { key, value in
+            isLater = (RecordKey(key)?.revision.main ?? 0) > revision
+            if !isLater, let record = Record([UInt8](copying: value)), record.lease != 0 {
+                leases.insert(record.lease)
+            }
+            return !isLater
+        }
+        return isLater ? leases : []
+    }
+
+    package func close() { base.close() }
+}

@@ -1,0 +1,152 @@
+import DiskIO
+import EtcdProto
+import Keyspace
+import Member
+import Server
+import SwiftProtobuf
+
+/// `snapshot at`: builds a snapshot for a given revision.
+enum SnapshotAtCommand {
+    static let snapshot = Command(
+        name: "snapshot at",
+        operands: "FILE [DELTA...]",
+        operandCount: 1...Int.max,
+        meaning:
+            """
+            Write a snapshot as of a given revision, by truncating a later snapshot or by \
+            replaying delta log segments from `etcd-operator` onto an earlier one. All keys keep \
+            their revisions and versions. The last DELTA may be from `snapshot users`.
+            """,
+        flags: [
+            Flag("revision", .unsigned, "0", "Last revision to include; 0 means the latest."),
+            Flag(
+                "revoke-leases-at",
+                .unsigned,
+                "0",
+                "First delete FILE's leases and their keys, and raise its revision to this one."
+            ),
+            Flag("output", .text, "", "Snapshot file to create; it must not exist."),
+            Command.writeOut,
+        ],
+        examples: [
+            "etcd-member snapshot at backup.db --revision 1234 --output past.db",
+            "etcd-member snapshot at backup.db 1.delta 2.delta --output latest.db -w json",
+        ]
+    ) { call throws(Fatal) in
+        guard !call.flags.value("output").isEmpty else {
+            throw Fatal(
+                .configuration,
+                "--output is required",
+                remedy: "see etcd-member snapshot at --help"
+            )
+        }
+        let asked = try revision("revision", of: call)
+        let raised = try revision("revoke-leases-at", of: call)
+        let file = try call.open(call.operand)
+        defer { file.close() }
+        try refuseDamaged(file)
+        let saved = try SnapshotCommands.damaged { () throws(SnapshotError) in
+            try SnapshotView(of: file)
+        }
+        let base = try inBackend { () throws(BackendError) -> any BackendView in
+            if raised == 0 { return saved }
+            return try LeasesRevokedView(of: saved, raisedTo: raised)
+        }
+        let deltas = DeltaFiles(paths: try paths(of: call))
+        let past = try inBackend { () throws(BackendError) -> PointInTimeView in
+            var last = Delta()
+            if let path = deltas.paths.last { last = try DeltaFiles.read(path, on: call.disk) }
+            let limit = asked == 0 ? Int64.max : asked
+            return try PointInTimeView(
+                of: base,
+                deltas.each(on: call.disk),
+                at: limit,
+                usersOf: last
+            )
+        }
+        let status = try AtomicFile.make(call.path(call.flags.value("output")), on: call.disk) {
+            target throws(Fatal) in
+            try SnapshotCommands.damaged { () throws(SnapshotError) in
+                try SnapshotFile.save(past, to: target).status
+            }
+        }
+        StandardStream.output.write(status.row.text(call.format))
+        return .stopped
+    }
+
+    private static func revision(_ flag: String, of call: Command.Call) throws(Fatal) -> Int64 {
+        guard let revision = Int64(call.flags.value(flag)) else {
+            throw Fatal(
+                .configuration,
+                "--\(flag)=\(call.flags.value(flag)) is too large",
+                remedy: "use a value below 2^63"
+            )
+        }
+        return revision
+    }
+
+    /// Rejects a file with a wrong checksum, since output derived from it would look intact.
+    static func refuseDamaged(_ file: any DiskFile) throws(Fatal) {
+        do throws(DiskError) {
+            guard case .wrong = try SnapshotChecksum(of: file) else { return }
+        } catch {
+            throw .disk(error)
+        }
+        throw Fatal(
+            .corruption,
+            "\(file.path) does not match its checksum",
+            remedy: "use another snapshot file"
+        )
+    }
+
+    /// The paths of the delta files. A directory stands for all its files, in name order.
+    static func paths(of call: Command.Call) throws(Fatal) -> [String] {
+        var paths: [String] = []
+        do throws(DiskError) {
+            for path in call.flags.operands.dropFirst().map(call.path) {
+                let isFolder = try call.disk.status(path)?.isDirectory == true
+                paths += isFolder ? try call.disk.list(path).map { "\(path)/\($0)" } : [path]
+            }
+        } catch {
+            throw .disk(error)
+        }
+        return paths
+    }
+}
+
+/// Files that hold one `Delta` each, in order.
+struct DeltaFiles: Sendable {
+    let paths: [String]
+
+    /// A generous size limit: segments are cut at 8 MiB, and one transaction is smaller than this.
+    private static let mostBytes = 1 << 28
+
+    func each(on disk: any Disk) -> PointInTimeView.Deltas {
+        { [paths] body throws(BackendError) in
+            for path in paths { try body(try DeltaFiles.read(path, on: disk)) }
+        }
+    }
+
+    static func read(_ path: String, on disk: any Disk) throws(BackendError) -> Delta {
+        let bytes: [UInt8]
+        do throws(DiskError) {
+            bytes = try disk.read(path, maxSize: mostBytes)
+        } catch {
+            throw flaw(path, error.description)
+        }
+        do {
+            return try Delta(serializedBytes: bytes)
+        } catch {
+            throw flaw(path, "not a delta log segment")
+        }
+    }
+
+    private static func flaw(_ path: String, _ what: String) -> BackendError {
+        BackendError(
+            kind: .corrupted,
+            operation: "read delta log segment",
+            path: path,
+            detail: what
+        )
+    }
+}

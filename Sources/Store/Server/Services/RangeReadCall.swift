@@ -1,0 +1,147 @@
+import EtcdProto
+import GRPC
+import Keyspace
+import Member
+import NIOCore
+
+/// Answers a range, or the ranges of a read-only transaction, as of the revision at the start. The
+/// member's loop walks the index in slices and reads the first records; `RangeThreads` reads the
+/// others.
+final class RangeReadCall {
+    enum Request {
+        case range(RangeRequest)
+        case transaction(TxnRequest)
+    }
+
+    private let request: Request
+    private let calls: ServiceCalls
+    private let threads: RangeThreads
+    private let call: ServerCall
+    private var reader = AuthIdentity.anonymous
+    private let fail: (EtcdError) -> Void
+    private var walk: RangeWalk?
+    private var keyspace: Keyspace
+    /// Nil for a plain range.
+    private var transaction: TxnEncoder?
+
+    init(
+        _ request: Request,
+        _ calls: ServiceCalls,
+        _ threads: RangeThreads,
+        _ call: ServerCall,
+        fail: @escaping (EtcdError) -> Void
+    ) {
+        self.request = request
+        self.calls = calls
+        self.threads = threads
+        self.call = call
+        self.fail = fail
+        keyspace = calls.member.keyspace
+    }
+
+    func begin() {
+        do throws(EtcdError) {
+            keyspace = calls.member.keyspace
+            reader = try calls.auth.reader(of: call)
+            walk = nil
+            switch request {
+            case .range(let range):
+                try keyspace.authorize(range, by: reader)
+                walk = try RangeWalk(range, keyspace)
+            case .transaction(let txn):
+                try keyspace.authorize(txn, by: reader)
+                let (succeeded, ranges) = try keyspace.ranges(of: txn)
+                let header = calls.header(revision: keyspace.revision)
+                transaction = TxnEncoder(header: header, succeeded: succeeded, ranges: ranges)
+            }
+            continueWalk()
+        } catch {
+            fail(error)
+        }
+    }
+
+    private func continueWalk() {
+        // Stop for a canceled call: the client will retry, and the two reads would slow each other
+        // down.
+        guard !call.isOver else { return }
+        // A snapshot has replaced the keyspace with one that is at least as new.
+        guard keyspace === calls.member.keyspace else { return begin() }
+        do throws(EtcdError) {
+            if walk == nil, let transaction {
+                guard let range = transaction.nextRange else { return send(transaction.message) }
+                walk = try RangeWalk(range, keyspace)
+            }
+            guard let records = try walk?.step(keyspace, keys: MemberLoop.keysPerSlice) else {
+                return calls.loop.perform { self.continueWalk() }
+            }
+            walk = nil
+            let encoder = RangeEncoder(
+                records,
+                header: transaction?.rangeHeader ?? calls.bareHeader
+            )
+            // A read that will wait holds its first records meanwhile, so it takes few.
+            let isUnhindered = threads.isIdle && calls.largeResponses.hasRoom
+            let bytes = isUnhindered ? RangeThreads.bytesOnLoop : LargeResponses.threshold
+            if let outcome = encoder.start(keyspace, bytes: bytes) {
+                guard calls.largeResponses.hasRoom(for: encoder.size + (transaction?.size ?? 0))
+                else { return restartWhenBudgetAllows() }
+                return respond(outcome)
+            }
+            guard calls.largeResponses.hasRoom else { return restartWhenBudgetAllows() }
+            threads.acquire(for: calls.auth.party(of: call), records: records.expectedRecords) {
+                self.calls.loop.perform { self.handOver(encoder) }
+            }
+        } catch {
+            // A compaction has passed the transaction's revision. If it has also passed one that
+            // the client asked for, the next start fails.
+            guard case .compacted = error, transaction != nil else { return fail(error) }
+            calls.loop.perform { self.begin() }
+        }
+    }
+
+    /// Drops what was read, and restarts once the large-response budget allows it.
+    private func restartWhenBudgetAllows() {
+        transaction = nil
+        calls.largeResponses.awaitRoom(for: call) { self.calls.loop.perform { self.begin() } }
+    }
+
+    private func handOver(_ encoder: RangeEncoder) {
+        guard !call.isOver else { return threads.release() }
+        guard calls.largeResponses.hasRoom else {
+            threads.release()
+            return restartWhenBudgetAllows()
+        }
+        guard keyspace === calls.member.keyspace, encoder.detach(from: keyspace) else {
+            threads.release()
+            return begin()
+        }
+        let finish = { @Sendable (view: any BackendView) throws(BackendError) in
+            try encoder.finish(from: view)
+        }
+        calls.loop.readView(on: RangeThreads.pool, finish) { result in
+            self.threads.release()
+            switch result {
+            case .success(let outcome): self.respond(outcome)
+            case .failure(let error): self.fail(error)
+            }
+        }
+    }
+
+    private func respond(_ outcome: RangeEncoder.Outcome) {
+        guard case .message(let message) = outcome else { return calls.failAsTooLarge(call) }
+        guard let transaction else { return send(OutgoingMessage(message)) }
+        guard transaction.add(message) else { return calls.failAsTooLarge(call) }
+        // The last range is sent at once, so that it is counted before another read starts.
+        guard transaction.nextRange != nil else { return send(transaction.message) }
+        calls.loop.perform { self.continueWalk() }
+    }
+
+    private func send(_ message: OutgoingMessage) {
+        do throws(EtcdError) {
+            try calls.member.keyspace.auth.checkUnchanged(since: reader)
+            calls.respond(to: call, encoded: message)
+        } catch {
+            fail(error)
+        }
+    }
+}

@@ -1,0 +1,61 @@
+import Agent
+import AgentProtocol
+import Controller
+import KubernetesRuntime
+import Planning
+import Testing
+
+@Suite struct ServiceDrainTests {
+    /// The seconds, of those given, at which the step may go ahead.
+    private func admitted(at seconds: [Int], isPodReady: (Int) -> Bool) -> [Int] {
+        var wait = ServiceDrain()
+        return seconds.filter { second in
+            wait.noteLeaveCommand(at: .seconds(second), isPodReady: isPodReady(second))
+            return wait.isOver
+        }
+    }
+
+    @Test func `a step waits until the nodes know that the Pod is not ready`() {
+        let seconds = admitted(at: Array(0...6)) { $0 < 3 }
+        #expect(seconds == [5, 6])
+    }
+
+    @Test func `a Pod that stays ready delays a step by ten seconds`() {
+        let seconds = admitted(at: Array(0...10)) { _ in true }
+        #expect(seconds == [10])
+    }
+
+    @Test func `a dropped step waits again, but slow reconciles do not block it`() {
+        let resumed = admitted(at: [0, 1, 100, 103, 105]) { $0 < 103 }
+        #expect(resumed == [105])
+        let slow = admitted(at: [0, 30, 60]) { _ in true }
+        #expect(slow == [60])
+    }
+
+    @Test func `a member returns to the Service when the order expires or it restarts`()
+        async throws
+    {
+        let pod = try AgentFixture()
+        try await pod.bootstrap()
+        let leave = MemberCommand.leaveService(duration: .seconds(15))
+        #expect(await pod.failure(leave, 3) == nil)
+        #expect(!pod.agent.wantsClients)
+        pod.container.advance(seconds: 15)
+        #expect(pod.agent.wantsClients)
+        #expect(await pod.failure(leave, 4) == nil)
+        #expect(await pod.failure(.stop(gracePeriod: .seconds(10)), 5) == nil)
+        #expect(await pod.failure(.start(arguments: [], state: .existing), 6) == nil)
+        #expect(pod.agent.wantsClients)
+    }
+
+    @Test func `a terminating Pod serves for two more seconds, unless it is idle`() async throws {
+        let pod = try AgentFixture()
+        try await pod.bootstrap()
+        #expect(try pod.agent.shutDown() == false)
+        #expect(pod.agent.wantsClients)
+        pod.container.advance(seconds: 2)
+        #expect(try pod.agent.shutDown() == true)
+        #expect(try await pod.observe().processID == nil)
+        #expect(try AgentFixture().agent.shutDown() == true)
+    }
+}
