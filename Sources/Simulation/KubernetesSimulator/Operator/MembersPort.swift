@@ -206,7 +206,12 @@ extension MembersPort: UserRequests {
         try world.changeUsers(on: leader) { state throws(MemberError) in
             try state.apply(change, to: world.aliased(user))
         }
-        world.checker.access.operatorChanged(user.name, by: change, to: leader.story.auth)
+        if process.isDeposed {
+            // etcd cannot fence a paused operator's request. Its successor must undo it.
+            world.checker.access.usersChanged(to: leader.story.auth)
+        } else {
+            world.checker.access.operatorChanged(user.name, by: change, to: leader.story.auth)
+        }
         try respond()
     }
 

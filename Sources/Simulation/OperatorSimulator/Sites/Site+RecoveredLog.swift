@@ -21,8 +21,9 @@ extension Site {
         guard let timeline, timeline.origin == .survivor, timeline.states.count > 1,
             spec.isContinuous, stage.now < delaysBackupsUntil, leader != nil
         else { return false }
+        // After a lost segment, the log waits for a full backup, and the status says so.
         return buckets.allSatisfy { bucket in
-            bucket.downUntil < timeline.beganAt
+            bucket.downUntil < timeline.beganAt && bucket.lostSegmentAt == nil
                 && bucket.lastSaved(of: timeline, asOf: stage.now) == nil
         }
     }
