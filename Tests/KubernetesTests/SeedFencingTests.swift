@@ -81,9 +81,9 @@ import Testing
         var record = AgentFixture.record(launched: true)
         record.activity = .serving
         record.members[0].launch = MemberLaunchConfig(program: "a", sha256: "", arguments: [])
-        record.recovery = Recovery(why: "test", at: Timestamp(seconds: 1000))
+        record.advance(.beginSwitch(Recovery(why: "test", at: Timestamp(seconds: 1000))))
         record.buildWithoutSurvivor(nonce: "n")
-        let source = try #require(record.recovery?.source)
+        let source = try #require(record.activity.recovery?.source)
         let next = try #require(record.successor(from: source))
         try await records.save(record)
         schedulePod(next.members[0].name)

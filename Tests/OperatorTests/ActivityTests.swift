@@ -1,18 +1,21 @@
 import ClusterAPI
+import Controller
+import Machine
 import Planning
 import StateFiles
+import StorageDoubles
 import TestKit
 import Testing
 
 /// The record stores one activity in the four fields of earlier releases.
 @Suite struct ActivityTests {
     private static let recovery = Recovery(why: "a test", at: Timestamp(seconds: 1))
-    private static let seed = edited(Sample.record(phase: .bootstrapped)) {
+    private static let seed = edited(Sample.record(.serving)) {
         $0.reserveSeed(at: Timestamp(seconds: 1))
-    }.reservedSeed
+    }.activity.reservedSeed
 
     private func record(_ activity: Activity) -> ClusterRecord {
-        edited(Sample.record(phase: .bootstrapped)) { $0.activity = activity }
+        edited(Sample.record(.serving)) { $0.activity = activity }
     }
 
     private func stored(_ activity: Activity) -> String {
@@ -44,8 +47,39 @@ import Testing
         #expect(try read(promoted).activity == .serving)
     }
 
-    @Test func `fields that contradict each other are refused`() {
+    @Test func `a promotion that has begun is read as one`() throws {
+        var promoting = record(.rebuilding(.promoting(nil)))
+        let time = Timestamp(seconds: 1)
+        promoting.restores = [
+            RestoreRecord(id: ClusterRecord.promotionID, begun: time, source: "a", revision: 1)
+        ]
+        let bytes = JSON.encode(promoting, pretty: false)
+        #expect(try JSON.decode(ClusterRecord.self, from: bytes) == promoting)
+    }
 
+    @Test func `an illegal transition changes no state, and names itself`() {
+        var planned = record(.planned)
+        #expect(planned.brokenInvariant == nil)
+        planned.advance(.beginSwitch(Self.recovery))
+        #expect(planned.activity == .planned)
+        #expect(planned.brokenInvariant == "beginSwitch is not possible in its state (planned)")
+    }
+
+    @Test func `a step with an illegal transition fails, and saves nothing`() async throws {
+        let disk = MemoryDisk()
+        let directory = try StateDirectory(creating: "/state", on: disk).cluster(Sample.name)
+        let executor = Executor(on: directory, runtime: FakeMembers(disk: disk, withLog: []))
+        let planned = record(.planned)
+        var known: ClusterRecord? = planned
+        let error = await #expect(throws: OperatorError.self) {
+            try await executor.run(.markBootstrapped, &known, planned.accepted, source: "a")
+        }
+        #expect(error?.description.contains("serve is not possible") == true)
+        #expect(known == planned)
+        #expect(try directory.record() == nil)
+    }
+
+    @Test func `fields that contradict each other are refused`() {
         let planned = stored(.rebuilding(.cloning(Self.recovery, nil)))
             .replacing("\"started\"", with: "\"planned\"")
         #expect(throws: (any Error).self) { try read(planned) }
@@ -53,7 +87,7 @@ import Testing
 
     @Test func `the record has no property that its coding does not know`() {
         let count = Mirror(reflecting: record(.serving)).children.count
-        #expect(count == 41, "add the property to init(from:) and encode(to:), then count it here")
+        #expect(count == 42, "add the property to init(from:) and encode(to:), then count it here")
     }
 
     @Test func `an operation that has to wait names what keeps it out`() {

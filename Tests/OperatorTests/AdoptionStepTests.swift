@@ -68,7 +68,10 @@ import Testing
 
     @Test func `the cluster is written down as it is, with room for ours`() async throws {
         let record = try await adopt().get()
-        #expect(record.phase == .bootstrapped && record.clusterID == "c1" && record.isAdopting)
+        #expect(
+            record.activity.hasBootstrapped && record.clusterID == "c1"
+                && record.activity.isAdopting
+        )
         #expect(record.members.map(\.id) == ["e0", "e1"])
         #expect(record.members.map(\.clientURL) == [Self.endpoint, "http://127.0.0.1:2479"])
         #expect(record.flaw == nil)
@@ -104,7 +107,7 @@ import Testing
     @Test func `embedded members can adopt a cluster that has authentication enabled`() async throws
     {
         let record = try await adopt(hasUsers: true).get()
-        #expect(record.isAdopting)
+        #expect(record.activity.isAdopting)
     }
 
     @Test func `whoever listens on this machine is found, with who would start it again`()

@@ -18,7 +18,7 @@ import Testing
         private let executor: Executor
 
         init() throws {
-            var record = Sample.record(phase: .planned)
+            var record = Sample.record(.planned)
             record.accepted.spec.tls.mode = .auto
             record.accepted.spec.auth.enabled = true
             record.applied = record.accepted
@@ -201,7 +201,7 @@ import Testing
     }
 
     @Test func `members that ignore their data's authentication are not upgraded`() async {
-        var record = Sample.record(phase: .bootstrapped)
+        var record = Sample.record(.serving)
         var status = ClusterStatus()
         let now = Timestamp(seconds: 0)
         status.set(.authenticationEnforced, .false, reason: "Any", message: "", at: now)

@@ -33,7 +33,7 @@ import Testing
             keyFile = folder.path + "/keys"
             program = folder.path + "/etcd-member"
             cluster = try StateDirectory(creating: folder.path + "/state").cluster(Sample.name)
-            var record = Sample.record(phase: .planned)
+            var record = Sample.record(.planned)
             record.accepted.spec.backup.store.folder = store
             if isSealed {
                 record.accepted.spec.backup.keyFile = keyFile

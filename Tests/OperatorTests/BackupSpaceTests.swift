@@ -30,7 +30,7 @@ import Testing
             folder = try TemporaryDirectory("backup-space")
             state = try StateDirectory(creating: "/state", on: disk)
             cluster = state.cluster(Sample.name)
-            var record = Sample.record(phase: .bootstrapped)
+            var record = Sample.record(.serving)
             record.accepted.spec.backup.store.folder = folder.path
             change(&record)
             try cluster.save(record)

@@ -365,7 +365,7 @@ final class Workshop: Sendable {
         let shop = try Workshop()
         shop.declare("replicas: 3")
         _ = await shop.worker.reconcile()
-        #expect(try shop.cluster.record()?.phase == .planned)
+        #expect(try shop.cluster.record()?.activity.hasStarted == false)
         shop.declare("replicas: 1, network: { basePort: 4000 }")
         for _ in 0..<3 { _ = await shop.worker.reconcile() }
         let record = try #require(try shop.cluster.record())

@@ -19,7 +19,7 @@ import Testing
         let state = try StateDirectory(creating: fleet.statePath)
         let path = state.cluster(Fleet.name).path + "/cluster.json"
         try FileDisk().createDirectory(state.cluster(Fleet.name).path)
-        var bytes = StateFile.encode(Sample.record(phase: .bootstrapped))
+        var bytes = StateFile.encode(Sample.record(.serving))
         if how == "damaged" {
             bytes[bytes.count / 2] ^= 1
         } else {

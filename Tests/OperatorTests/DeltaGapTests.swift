@@ -29,7 +29,7 @@ import Testing
             folder = try TemporaryDirectory("delta-gaps")
             state = try StateDirectory(creating: "/state", on: disk)
             cluster = state.cluster(Sample.name)
-            var record = Sample.record(phase: .bootstrapped)
+            var record = Sample.record(.serving)
             record.uid = "u0"
             record.accepted.spec.backup.store.folder = folder.path
             spec = record.accepted.spec.backup

@@ -54,7 +54,7 @@ import Testing
                 token: "orders-next"
             )
             recovery.retiring = [survivor]
-            record?.recovery = recovery
+            record?.advance(.beginSwitch(recovery))
         }
     }
 
@@ -180,7 +180,7 @@ import Testing
         )
         var record: ClusterRecord?
         let cluster = EtcdCluster(metadata: Metadata(name: "orders"))
-        let rebuilt = Sample.record(phase: .started)
+        let rebuilt = Sample.record(.bootstrapping)
         _ = try await executor.run(.rebuildRecord(rebuilt), &record, cluster, source: "a.yaml")
         let others = try ports.allocate(3, in: .init(), uid: "b")
         #expect(others[0].clientPort == 23_810)

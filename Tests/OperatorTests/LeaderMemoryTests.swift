@@ -9,7 +9,7 @@ import Testing
 
 /// Leaders and slow disks as a row of passes shows them.
 @Suite struct LeaderMemoryTests {
-    private let record = Sample.record(phase: .bootstrapped)
+    private let record = Sample.record(.serving)
 
     /// All serve and name a leader; nil: they know none.
     private func seen(_ leader: Int?, term: UInt64, at seconds: Int) -> Observation {

@@ -186,7 +186,7 @@ struct LocalOperatorTests {
         try FileDisk().remove(try fleet.cluster.path + "/cluster.json")
         try await fleet.operate { _ in
             try await fleet.waitFor("the record is rebuilt") { status in
-                try fleet.cluster.record()?.phase == .bootstrapped && status.isReady
+                try fleet.cluster.record()?.activity.hasBootstrapped == true && status.isReady
                     && status.members.map(\.name) == ["alpha-0", "alpha-1", "alpha-3"]
             }
             #expect(try await fleet.etcdctl("get", "b", "--print-value-only") == "2\n")

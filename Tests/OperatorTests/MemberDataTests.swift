@@ -11,7 +11,7 @@ import Testing
     /// Two members' data directories were swapped, and then their member directories.
     @Test func `a member keeps its own WAL when the marker file names another member`() throws {
         let disk = MemoryDisk()
-        let record = Sample.record(phase: .bootstrapped)
+        let record = Sample.record(.serving)
         let cluster = try StateDirectory(creating: "/state", on: disk).cluster(Sample.name)
         try cluster.writeSentinel(record.uid)
         let member = cluster.member("orders-0")

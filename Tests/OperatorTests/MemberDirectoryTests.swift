@@ -9,7 +9,7 @@ import Testing
 
 /// What a directory is said to be, for everything that can be found there (safety rule 5).
 @Suite struct MemberDirectoryTests {
-    private let record = Sample.record(phase: .bootstrapped)
+    private let record = Sample.record(.serving)
 
     private struct Place {
         let folder: TemporaryDirectory

@@ -17,7 +17,7 @@ extension MemberStepTests {
         private let executor: Executor
 
         init(joining id: EtcdMemberID?? = .none) throws {
-            var record = Sample.record(phase: .bootstrapped)
+            var record = Sample.record(.serving)
             for index in record.members.indices {
                 record.members[index].launched = true
                 record.members[index].hasLog = true

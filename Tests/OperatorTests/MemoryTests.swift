@@ -210,7 +210,7 @@ import Testing
 
     // MARK: Clusters
 
-    private let record = Sample.record(phase: .bootstrapped)
+    private let record = Sample.record(.serving)
 
     private func cluster(at seconds: Int, wall: Int64? = nil) -> Observation {
         let now = Instant(
@@ -327,7 +327,7 @@ import Testing
 
         func due(_ seen: Observation) -> Set<String> {
             var seen = seen
-            memory.update(seen, Sample.record(phase: .bootstrapped))
+            memory.update(seen, Sample.record(.serving))
             memory.fill(&seen)
             return seen.defragmentDue
         }

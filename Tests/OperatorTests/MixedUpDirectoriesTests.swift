@@ -39,7 +39,7 @@ import Testing
     {
         let disk = MemoryDisk()
         let cluster = try Self.members(disk)
-        let record = Sample.record(phase: .bootstrapped)
+        let record = Sample.record(.serving)
         try cluster.writeSentinel(record.uid)
         for name in Self.names { try cluster.member(name).stamp(record) }
         for (place, owner) in [1: 0, 2: 2] {
@@ -66,7 +66,7 @@ import Testing
     /// between and its files are lost, two directories say that they are the same member's.
     @Test func `a record is rebuilt from half of a way back`() async throws {
         let stage = try WorkerStage()
-        let record = Sample.record(phase: .bootstrapped)
+        let record = Sample.record(.serving)
         for (place, owner) in zip(Self.names, [1, 0, 2]) {
             let member = stage.cluster.member(place)
             try member.stamp(record)
@@ -82,7 +82,7 @@ import Testing
     /// All members have directories with a log and a file that says whose it is.
     private func mixUp(_ disk: MemoryDisk, _ order: [Int]) throws {
         let cluster = try Self.members(disk)
-        let record = Sample.record(phase: .bootstrapped)
+        let record = Sample.record(.serving)
         try cluster.writeSentinel(record.uid)
         for name in Self.names {
             let member = cluster.member(name)
@@ -106,7 +106,7 @@ import Testing
             on: cluster,
             runtime: FakeMembers(disk: disk, withLog: [])
         )
-        var record: ClusterRecord? = Sample.record(phase: .bootstrapped)
+        var record: ClusterRecord? = Sample.record(.serving)
         let declared = EtcdCluster(metadata: Metadata(name: "orders"))
         for _ in 0..<10 {
             var seen = Observation(
@@ -114,9 +114,9 @@ import Testing
                 spec: declared.spec,
                 now: Instant(monotonic: .seconds(100), wall: Timestamp(seconds: 1_800_000_000))
             )
-            seen.record = .read(Sample.record(phase: .bootstrapped))
+            seen.record = .read(Sample.record(.serving))
             seen.members = Self.names.map { name in
-                let state = cluster.member(name).state(in: Sample.record(phase: .bootstrapped))
+                let state = cluster.member(name).state(in: Sample.record(.serving))
                 return MemberObservation(name: name, directory: state)
             }
             let plan = plan(seen)

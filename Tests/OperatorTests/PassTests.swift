@@ -355,7 +355,7 @@ import Testing
         let next = try WorkerStage(after: stage)
         next.declare("replicas: 3")
         await next.pass()
-        #expect(try next.cluster.record()?.phase == .bootstrapped)
+        #expect(try next.cluster.record()?.activity.hasBootstrapped == true)
         #expect(try next.cluster.status()?.endpoints == endpoints)
         await next.pass()
         #expect(try next.cluster.status()?.phase == "Running")

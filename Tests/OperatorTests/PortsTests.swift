@@ -10,7 +10,7 @@ import Testing
 
 @Suite struct PortsTests {
     @Test func `rule 37: clusters get blocks of their own, outside the kernel's range`() throws {
-        let ports = Ports(records: [Sample.record(phase: .started)]) { _, _ in .free }
+        let ports = Ports(records: [Sample.record(.bootstrapping)]) { _, _ in .free }
         let first = try ports.allocate(3, in: .init(), uid: "a")
         let second = try ports.allocate(5, in: .init(), uid: "b")
         #expect(first.map(\.clientPort) == [23_810, 23_812, 23_814])
@@ -36,26 +36,26 @@ import Testing
     }
 
     @Test func `ports of another cluster are refused even while it is down`() throws {
-        let ports = Ports(records: [Sample.record(phase: .bootstrapped)]) { _, _ in .free }
+        let ports = Ports(records: [Sample.record(.serving)]) { _, _ in .free }
         #expect(throws: OperatorError.self) {
             try ports.allocate(3, in: .init(basePort: 23_791), uid: "b")
         }
-        ports.release(uid: Sample.record(phase: .planned).uid)
+        ports.release(uid: Sample.record(.planned).uid)
         #expect(try ports.allocate(3, in: .init(basePort: 23_791), uid: "b").count == 3)
     }
 
     @Test func `ports that are chosen anew leave the old ones taken until that is written down`()
         throws
     {
-        let ports = Ports(records: [Sample.record(phase: .planned)]) { _, _ in .free }
-        let uid = Sample.record(phase: .planned).uid
+        let ports = Ports(records: [Sample.record(.planned)]) { _, _ in .free }
+        let uid = Sample.record(.planned).uid
         let moved = try ports.allocate(3, in: .init(basePort: 4000), uid: uid)
         for base in [4000, 23_790] {
             #expect(throws: OperatorError.self) {
                 try ports.allocate(3, in: .init(basePort: base), uid: "b")
             }
         }
-        var record = Sample.record(phase: .planned)
+        var record = Sample.record(.planned)
         record.place(in: moved)
         ports.reserve(record)
         #expect(try ports.allocate(3, in: .init(basePort: 23_790), uid: "b").count == 3)
@@ -103,7 +103,7 @@ import Testing
             try await executor.run(.begin, &record, cluster, source: "a.yaml")
         }
         #expect(error?.code == .portInUse)
-        #expect(record?.phase == .planned && record?.slots[0].clientPort == 4000)
+        #expect(record?.activity.hasStarted == false && record?.slots[0].clientPort == 4000)
     }
 
     private static func planner(

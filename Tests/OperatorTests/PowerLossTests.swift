@@ -18,9 +18,9 @@ import Testing
             var acknowledged = 0
             do throws(OperatorError) {
                 let cluster = try StateDirectory(creating: "/state", on: disk).cluster(Sample.name)
-                for phase in ClusterRecord.Phase.allCases {
+                for phase in [Activity.planned, .bootstrapping, .serving] {
                     for restarts in 0..<2 {
-                        var record = Sample.record(phase: phase)
+                        var record = Sample.record(phase)
                         record.nextOrdinal += restarts
                         written.append(record)
                         try cluster.save(record)

@@ -39,7 +39,7 @@ import Testing
         /// - Parameter survivors: How many members still have a WAL.
         init(survivors: Int) throws {
             directory = try StateDirectory(creating: "/state", on: disk).cluster(Sample.name)
-            var record = Sample.record(phase: .bootstrapped)
+            var record = Sample.record(.serving)
             for index in record.members.indices {
                 record.members[index].launched = true
                 record.members[index].hasLog = true
@@ -49,7 +49,7 @@ import Testing
                     arguments: []
                 )
             }
-            record.recovery = Recovery(why: "quorum is lost", at: Timestamp(seconds: 0))
+            record.advance(.beginSwitch(Recovery(why: "quorum is lost", at: Timestamp(seconds: 0))))
             try directory.writeSentinel(record.uid)
             try directory.save(record)
             self.record = record
@@ -116,7 +116,7 @@ import Testing
             .rebuild(.abandonSurvivor(damage: "cannot snapshot its data: killed"))
         )
         let record = try #require(fixture.record)
-        let recovery = try #require(record.recovery)
+        let recovery = try #require(record.activity.recovery)
         #expect(recovery.phase == .stopping && recovery.source == nil)
         #expect(recovery.failedSalvages == nil && recovery.lastFailure == nil)
         let state = fixture.directory.member("orders-1").state(in: record)
@@ -147,7 +147,7 @@ import Testing
         wanted.file = "/old.db"
         var prepared = PreparedRestore(wanted, tried: Timestamp(seconds: 1))
         prepared.revision = 7
-        fixture.record?.recovery?.restore = prepared
+        fixture.record?.updateRecovery { $0.restore = prepared }
         try await fixture.run(.rebuild(.chooseSurvivor(member: nil)))
         try await fixture.run(.rebuild(.buildSeed))
         let first = fixture.tools.firstRevision.withLock { $0 }

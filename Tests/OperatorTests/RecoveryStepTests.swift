@@ -66,7 +66,7 @@ import Testing
                 runtime: FakeMembers(disk: disk, withLog: []),
                 tools: tools
             )
-            var record = Sample.record(phase: .bootstrapped)
+            var record = Sample.record(.serving)
             for index in record.members.indices {
                 record.members[index].launched = true
                 record.members[index].hasLog = true
@@ -76,7 +76,7 @@ import Testing
                     arguments: []
                 )
             }
-            record.recovery = Recovery(why: "it is lost", at: Timestamp(seconds: 0))
+            record.advance(.beginSwitch(Recovery(why: "it is lost", at: Timestamp(seconds: 0))))
             try directory.writeSentinel(record.uid)
             try directory.save(record)
             self.record = record
@@ -115,7 +115,7 @@ import Testing
             return record
         }
 
-        var recovery: Recovery? { record?.recovery }
+        var recovery: Recovery? { record?.activity.recovery }
 
         @discardableResult
         func run(_ step: Step) async throws -> Executor.Outcome {
@@ -226,7 +226,9 @@ import Testing
         try await desk.run(chooseNewest)
         var wanted = ClusterSpec.Restore()
         wanted.id = "a"
-        desk.record?.recovery?.restore = PreparedRestore(wanted, tried: Timestamp(seconds: 1))
+        desk.record?.updateRecovery {
+            $0.restore = PreparedRestore(wanted, tried: Timestamp(seconds: 1))
+        }
         desk.tools.failure.withLock { $0 = OperatorError(.process, "it was killed") }
         _ = await desk.fails(.rebuild(.salvage))
         #expect(desk.recovery?.phase == .salvaging)
@@ -248,8 +250,10 @@ import Testing
     /// A restore that may defer its salvage, up to the selection of the survivor.
     private func deferredRestore() async throws -> Desk {
         let desk = try Desk()
-        desk.record?.recovery?.restore = restoreA
-        desk.record?.recovery?.deferred = DeferredSafetyBackup(revision: 5, appliedIndex: 4)
+        desk.record?.updateRecovery {
+            $0.restore = restoreA
+            $0.deferred = DeferredSafetyBackup(revision: 5, appliedIndex: 4)
+        }
         try await desk.run(chooseNewest)
         return desk
     }
@@ -285,8 +289,10 @@ import Testing
 
     @Test func `rule 3: a salvage that was deferred unread chooses the newest WAL`() async throws {
         let desk = try Desk()
-        desk.record?.recovery?.restore = restoreA
-        desk.record?.recovery?.deferred = DeferredSafetyBackup(revision: 5, appliedIndex: 4)
+        desk.record?.updateRecovery {
+            $0.restore = restoreA
+            $0.deferred = DeferredSafetyBackup(revision: 5, appliedIndex: 4)
+        }
         for step in [Step.rebuild(.deferSalvage), .rebuild(.buildSeed), .rebuild(.retireOld)] {
             try await desk.run(step)
         }
@@ -305,7 +311,7 @@ import Testing
     func `a prepared seed is built again only if it no longer fits`(change: String) async throws {
         let desk = try Desk()
         var recovery = try #require(desk.recovery)
-        desk.record?.recovery = nil
+        desk.record?.advance(.endSwitch)
         for step in [
             Step.rebuild(.reserveSeed), .rebuild(.prepareSeed(restoreA, like: "orders-0")),
         ] {
@@ -314,7 +320,7 @@ import Testing
         let revision: Int64 = change == "revision" ? 200_000_000 : 5
         recovery.restore = restoreA
         recovery.deferred = DeferredSafetyBackup(revision: revision, appliedIndex: 4)
-        desk.record?.recovery = recovery
+        desk.record?.advance(.beginSwitch(recovery))
         if change == "authentication" { desk.record?.accepted.spec.auth.enabled = false }
         if change == "data" { try desk.disk.removeAll(desk.directory.member("orders-4").data) }
         try await desk.run(chooseNewest)
@@ -354,14 +360,14 @@ import Testing
 
     @Test func `a withdrawn restore leaves no seed behind`() async throws {
         let desk = try Desk()
-        desk.record?.recovery = nil
+        desk.record?.advance(.endSwitch)
         for step in [
             Step.rebuild(.reserveSeed), .rebuild(.prepareSeed(restoreA, like: "orders-0")),
             .rebuild(.releaseSeed),
         ] {
             try await desk.run(step)
         }
-        #expect(desk.known.reservedSeed == nil)
+        #expect(desk.known.activity.reservedSeed == nil)
         #expect(desk.names("members")?.contains { $0 >= "orders-3" } == false)
     }
 
@@ -460,8 +466,10 @@ import Testing
             let desk = try Desk()
             var wanted = ClusterSpec.Restore()
             wanted.id = "data-loss-1"
-            desk.record?.recovery?.restore = PreparedRestore(wanted, tried: Timestamp(seconds: 1))
-            desk.record?.recovery?.restore?.revision = revision
+            desk.record?.updateRecovery {
+                $0.restore = PreparedRestore(wanted, tried: Timestamp(seconds: 1))
+                $0.restore?.revision = revision
+            }
             try await desk.run(chooseNewest)
             try await desk.run(.rebuild(.salvage))
             // That is at revision 5.

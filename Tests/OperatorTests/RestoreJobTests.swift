@@ -35,7 +35,7 @@ import Testing
             try disk.replace("/etc/machine-id", with: Array("m1\n".utf8))
             state = try StateDirectory(creating: "/state", on: disk)
             directory = state.cluster(Sample.name)
-            var record = Sample.record(phase: .planned)
+            var record = Sample.record(.planned)
             record.accepted.spec.backup.store.folder = folder.path
             change(&record)
             try directory.save(record)
@@ -183,12 +183,12 @@ import Testing
         /// Has another cluster keep its backups in this store, and this one in none.
         func giveStore(to other: String) throws {
             let name = ClusterName(name: other)
-            var record = Sample.record(phase: .bootstrapped)
+            var record = Sample.record(.serving)
             record.name = other
             record.accepted.metadata.name = other
             record.accepted.spec.backup.store.folder = folder.path
             try state.cluster(name).save(record)
-            var own = Sample.record(phase: .bootstrapped)
+            var own = Sample.record(.serving)
             own.accepted.spec.backup = ClusterSpec.Backup()
             try directory.save(own)
         }
@@ -363,7 +363,7 @@ import Testing
         async throws
     {
         let source = try await restore(DatabaseTraits(isAuthEnabled: true), id: "data-loss-1") {
-            $0.recovery = Recovery(why: "a majority is lost", at: Timestamp(seconds: 0))
+            $0.advance(.beginSwitch(Recovery(why: "a majority is lost", at: Timestamp(seconds: 0))))
         }
         #expect(source == "backup full-1")
     }

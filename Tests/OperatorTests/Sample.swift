@@ -10,7 +10,7 @@ import Testing
 enum Sample {
     static let name = ClusterName(name: "orders")
 
-    static func record(phase: ClusterRecord.Phase, basePort: Int = 23_790) -> ClusterRecord {
+    static func record(_ activity: Activity, basePort: Int = 23_790) -> ClusterRecord {
         var record = ClusterRecord(
             cluster: EtcdCluster(metadata: Metadata(name: "orders")),
             uid: "00000000000000aa",
@@ -20,8 +20,7 @@ enum Sample {
             },
             source: "/specs/orders.yaml"
         )
-        record.activity =
-            phase == .planned ? .planned : phase == .started ? .bootstrapping : .serving
+        record.activity = activity
         return record
     }
 

@@ -92,7 +92,7 @@ import Testing
         let folder = try TemporaryDirectory("state")
         defer { folder.remove() }
         let cluster = try StateDirectory(creating: folder.path).cluster(Sample.name)
-        var record = Sample.record(phase: .bootstrapped)
+        var record = Sample.record(.serving)
         record.members.append(record.members[0])
         try cluster.save(record)
         let error = #expect(throws: OperatorError.self) { try cluster.record() }
@@ -114,7 +114,7 @@ import Testing
         let cluster = state.cluster(Sample.name)
         #expect(try cluster.record() == nil)
         #expect(try cluster.resource() == nil)
-        try cluster.save(Sample.record(phase: .planned))
+        try cluster.save(Sample.record(.planned))
         #expect(try state.clusters() == [Sample.name])
         #expect(try cluster.resource()?.metadata.uid == "00000000000000aa")
     }
@@ -123,7 +123,7 @@ import Testing
         let folder = try TemporaryDirectory("state")
         defer { folder.remove() }
         let state = try StateDirectory(creating: folder.path)
-        try state.cluster(ClusterName(name: "other")).save(Sample.record(phase: .planned))
+        try state.cluster(ClusterName(name: "other")).save(Sample.record(.planned))
         #expect(throws: OperatorError.self) {
             try state.cluster(ClusterName(name: "other")).record()
         }

@@ -8,7 +8,7 @@ import TestKit
 import Testing
 
 @Suite struct StateFileTests {
-    private let record = Sample.record(phase: .started)
+    private let record = Sample.record(.bootstrapping)
 
     @Test func `a record comes back as it was written`() throws {
         let bytes = StateFile.encode(record)

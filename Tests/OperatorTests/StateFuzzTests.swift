@@ -21,8 +21,8 @@ import Testing
 
     @Test(arguments: Fuzz.seeds)
     func `a damaged record is refused`(seed: Seed) throws {
-        let bytes = StateFile.encode(Sample.record(phase: .started))
-        let original = Sample.record(phase: .started)
+        let bytes = StateFile.encode(Sample.record(.bootstrapping))
+        let original = Sample.record(.bootstrapping)
         Fuzz.run(seed, rounds: 3000) { generator in
             let changed = mutation.apply(to: bytes, mixing: bytes, &generator)
             if let read = try? StateFile.decode(ClusterRecord.self, from: changed) {
@@ -35,7 +35,7 @@ import Testing
     func `a record with any content and a fitting checksum is refused or can be written again`(
         seed: Seed
     ) throws {
-        let file = StateFile.encode(Sample.record(phase: .bootstrapped))
+        let file = StateFile.encode(Sample.record(.serving))
         let head = "{\"format\":\(StateFile.format),\"crc32c\":\"12345678\",\"body\":".utf8.count
         let body = Array(file[head...].dropLast(2))
         var readCount = 0

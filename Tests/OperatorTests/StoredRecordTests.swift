@@ -6,7 +6,7 @@ import Testing
 
 @Suite struct StoredRecordTests {
     @Test func `unmanaged voters keep their stored key, and member IDs are plain strings`() throws {
-        var record = Sample.record(phase: .bootstrapped)
+        var record = Sample.record(.serving)
         record.unmanagedVoters = [UnmanagedVoter(id: "f8", name: "infra", clientURLs: [])]
         let bytes = JSON.encode(record, pretty: false)
         let text = String(decoding: bytes, as: UTF8.self)

@@ -16,7 +16,7 @@ final class TwoStores {
     let disk = MemoryDisk()
     let state: StateDirectory
     let cluster: ClusterDirectory
-    var record = Sample.record(phase: .bootstrapped)
+    var record = Sample.record(.serving)
     /// The directories of the stores.
     let paths: [String]
     let copies: [BackupSeries]

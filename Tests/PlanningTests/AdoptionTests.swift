@@ -35,7 +35,7 @@ import Testing
         var cluster = adopted(count, wanted: wanted)
         let done = cluster.settle()
         #expect(cluster.record.members.count == wanted, "\(done)")
-        #expect(!cluster.record.isAdopting && cluster.record.members.allSatisfy(\.isVoter))
+        #expect(!cluster.record.activity.isAdopting && cluster.record.members.allSatisfy(\.isVoter))
         #expect(cluster.mostAway == 0, "\(done)")
         #expect(done.allSatisfy { !$0.hasPrefix("stop") && !$0.hasPrefix("restart") }, "\(done)")
         let removed = done.filter { $0.hasPrefix("remove member") }
@@ -65,14 +65,14 @@ import Testing
         for _ in 0..<200 where cluster.record.members.allSatisfy({ $0.adopted != nil }) {
             cluster.turn()
         }
-        #expect(cluster.record.isAdopting)
+        #expect(cluster.record.activity.isAdopting)
         #expect(plan(cluster.seen).notes.contains { $0.reason == .adopting })
         cluster.edit { $0.replicas = 0 }
         // Who joins may be brought to its end.
         let done = cluster.settle()
         #expect(done.allSatisfy { !$0.hasPrefix("stop") && !$0.hasPrefix("remove") }, "\(done)")
         #expect(!done.contains { $0.hasSuffix("with the new configuration") }, "\(done)")
-        #expect(cluster.record.isAdopting)
+        #expect(cluster.record.activity.isAdopting)
         cluster.edit {
             $0.replicas = 3
             $0.deletionPolicy = .delete
@@ -102,7 +102,7 @@ import Testing
     @Test func `where theirs would be needed for a quorum their owner is told`() throws {
         var cluster = adopted(1, wanted: 3)
         for _ in 0..<400 where cluster.record.voters.count < 3 { cluster.turn() }
-        #expect(cluster.record.isAdopting && cluster.record.voters.count == 3)
+        #expect(cluster.record.activity.isAdopting && cluster.record.voters.count == 3)
         let now = cluster.seen.now.monotonic
         for index in cluster.seen.members.indices {
             cluster.seen.members[index].probe = Probe(.unreachable)

@@ -293,7 +293,7 @@ import Testing
     @Test func `rule 30: what a restore went on from is needed for a week`() {
         var restore = RestoreRecord(id: "back", begun: Orders.now.wall, source: "x", revision: 4)
         restore.backup = "full-1"
-        var record = Orders.record(.bootstrapped)
+        var record = Orders.record(.serving)
         record.restores = [restore]
         let week = Duration.seconds(7 * 86_400)
         #expect(record.lastRestoredBackup(at: Orders.now.wall) == "full-1")

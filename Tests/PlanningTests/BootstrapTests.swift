@@ -18,13 +18,13 @@ import Testing
             ]
         )
 
-        let serving = Orders.cluster(Orders.record(.started))
+        let serving = Orders.cluster(Orders.record(.bootstrapping))
         #expect(plan(serving).steps == [.markBootstrapped])
         #expect(plan(serving.with { $0.activity = .serving }).steps.isEmpty)
     }
 
     @Test func `rule 11: endpoints are public only after bootstrapped`() {
-        for (phase, count) in [(ClusterRecord.Phase.started, 0), (.bootstrapped, 3)] {
+        for (phase, count) in [(Activity.bootstrapping, 0), (.serving, 3)] {
             let seen = Orders.cluster(Orders.record(phase))
             let status = status(of: seen, plan: plan(seen), failure: nil, previous: nil)
             #expect(status.endpoints.count == count)
@@ -43,12 +43,12 @@ import Testing
     @Test func `a lost record is rebuilt from directories that agree`() {
         var seen = Orders.fresh()
         seen.leftovers = ["members/orders-0 exists"]
-        seen.rebuilt = Orders.record(.bootstrapped)
-        #expect(plan(seen).steps == [.rebuildRecord(Orders.record(.bootstrapped))])
+        seen.rebuilt = Orders.record(.serving)
+        #expect(plan(seen).steps == [.rebuildRecord(Orders.record(.serving))])
     }
 
     @Test func `a rebuilt record gives nobody the name of a member in the trash`() {
-        var record = Orders.record(.bootstrapped)
+        var record = Orders.record(.serving)
         record.passOver(["orders-1", "orders-7", "orders-x", "others-9", "orders-", "orders"])
         #expect(record.nextOrdinal == 8)
         record.passOver(["orders-\(Int.max)", "orders-99999999999999999999"])
@@ -69,30 +69,42 @@ import Testing
     }
 
     @Test func `rule 11: started without a log is refused and not seeded again`() {
-        let seen = Orders.cluster(Orders.record(.started), directory: .empty, running: false)
+        let seen = Orders.cluster(Orders.record(.bootstrapping), directory: .empty, running: false)
             .with { $0.members[0].hasLog = true }
         #expect(plan(seen).steps.isEmpty)
         #expect(plan(seen).notes.allSatisfy { $0.reason == .bootstrapRefused })
-        let gone = Orders.cluster(Orders.record(.started), directory: .gone, running: false)
+        let gone = Orders.cluster(Orders.record(.bootstrapping), directory: .gone, running: false)
         #expect(plan(gone.ended(0, .failed(code: 1, lastWords: ""))).steps.isEmpty)
     }
 
     @Test func `rule 11: a start that was seen to fail before it wrote anything is withdrawn`() {
-        let seen = Orders.cluster(Orders.record(.started), directory: .empty, running: false)
+        let seen = Orders.cluster(Orders.record(.bootstrapping), directory: .empty, running: false)
             .ended(1, .portInUse("listen tcp: address already in use"), served: false)
         #expect(plan(seen).steps == [.resetFailedStart(member: "orders-1")])
         let again = seen.with { $0.members[1].launched = false }
         #expect(plan(again).steps == [.start(member: "orders-1", as: .new)])
         // What served, or had a log, or was stopped on purpose, has not failed to start.
-        let served = Orders.cluster(Orders.record(.started), directory: .empty, running: false)
-            .ended(1, .signal(9), served: true)
+        let served = Orders.cluster(
+            Orders.record(.bootstrapping),
+            directory: .empty,
+            running: false
+        )
+        .ended(1, .signal(9), served: true)
         #expect(plan(served).steps.isEmpty)
         #expect(plan(seen.with { $0.members[1].hasLog = true }).steps.isEmpty)
-        let stopped = Orders.cluster(Orders.record(.started), directory: .empty, running: false)
-            .ended(1, .stopped, served: false)
+        let stopped = Orders.cluster(
+            Orders.record(.bootstrapping),
+            directory: .empty,
+            running: false
+        )
+        .ended(1, .stopped, served: false)
         #expect(plan(stopped).steps.isEmpty)
-        let unseen = Orders.cluster(Orders.record(.started), directory: .empty, running: false)
-            .ended(1, .unseen(lastWords: ""), witnessed: false).with { $0.members[0].hasLog = true }
+        let unseen = Orders.cluster(
+            Orders.record(.bootstrapping),
+            directory: .empty,
+            running: false
+        )
+        .ended(1, .unseen(lastWords: ""), witnessed: false).with { $0.members[0].hasLog = true }
         #expect(plan(unseen).steps.isEmpty)
     }
 
@@ -100,7 +112,7 @@ import Testing
     func `rule 11: whose first log is lost is replaced once the others serve, and never seeded`(
         state: DirectoryState
     ) {
-        let seen = Orders.cluster(Orders.record(.started)).ended(1, .unseen(lastWords: ""))
+        let seen = Orders.cluster(Orders.record(.bootstrapping)).ended(1, .unseen(lastWords: ""))
             .with(1) { $0.directory = state }
         #expect(plan(seen).steps == [.markBootstrapped])
         // From then on it is like any other that has lost its data.
@@ -118,7 +130,7 @@ import Testing
     func `rule 5: a majority that lost its first logs is a majority that lost its data`(
         state: DirectoryState
     ) {
-        var seen = Orders.cluster(Orders.record(.started)).hanging(0, for: .seconds(9))
+        var seen = Orders.cluster(Orders.record(.bootstrapping)).hanging(0, for: .seconds(9))
             .lost(1, state).lost(2, state)
         seen.memberList = nil
         #expect(plan(seen).steps == [.markBootstrapped])
@@ -132,7 +144,7 @@ import Testing
     }
 
     @Test func `a member that was not reached by the first start is started as new`() {
-        let seen = Orders.cluster(Orders.record(.started))
+        let seen = Orders.cluster(Orders.record(.bootstrapping))
             .with { $0.members[2].launched = false }
             .with(2) {
                 $0.directory = .gone
@@ -143,7 +155,7 @@ import Testing
     }
 
     @Test func `not bootstrapped before every log is in place and a quorum serves`() {
-        let seen = Orders.cluster(Orders.record(.started))
+        let seen = Orders.cluster(Orders.record(.bootstrapping))
         #expect(plan(seen.with(0) { $0.directory = .empty }).steps.isEmpty)
         let one = seen.with(0) { $0.probe = Probe(.noLeader) }
         #expect(plan(one).steps == [.markBootstrapped])

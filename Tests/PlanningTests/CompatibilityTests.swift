@@ -7,7 +7,7 @@ import Testing
     private let declared = EtcdCluster(metadata: Metadata(name: "orders"))
 
     private func record(_ engine: ClusterSpec.Engine) -> ClusterRecord {
-        var record = Orders.record(.bootstrapped)
+        var record = Orders.record(.serving)
         record.accepted.spec.engine = engine
         record.applied.spec.engine = engine
         return record

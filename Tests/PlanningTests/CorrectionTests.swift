@@ -128,7 +128,7 @@ import Testing
     }
 
     @Test func `a cluster that lost power before it wrote anything starts again`() {
-        let seen = Orders.cluster(Orders.record(.started), directory: .empty, running: false)
+        let seen = Orders.cluster(Orders.record(.bootstrapping), directory: .empty, running: false)
         #expect(plan(seen).steps.map(\.kind) == Array(repeating: "ResetFailedStart", count: 3))
         let written = seen.with { $0.members[0].hasLog = true }
         #expect(plan(written).blockedBy == .bootstrapRefused)

@@ -39,8 +39,8 @@ import Testing
             prepared.asOf = Timestamp(seconds: Orders.now.wall.seconds - 40)
             recovery.restore = prepared
         }
-        var record = Orders.record(.bootstrapped)
-        record.recovery = recovery
+        var record = Orders.record(.serving)
+        record.advance(.beginSwitch(recovery))
         return record
     }
 
@@ -80,10 +80,10 @@ import Testing
         let loss = try #require(measure(record))
         record.lastDataLoss = loss
         record.incarnation += 1
-        record.recovery?.phase = .retiring
+        record.updateRecovery { $0.phase = .retiring }
         let warning = Note(.degraded, .writesLost, loss.summary)
         #expect(plan(Orders.cluster(record, running: false)).notes.contains(warning))
-        record.recovery = nil
+        record.advance(.endSwitch)
         let seen = Orders.cluster(record)
         #expect(!plan(seen).notes.contains(warning))
         let reported = status(of: seen, plan: plan(seen), failure: nil, previous: nil)

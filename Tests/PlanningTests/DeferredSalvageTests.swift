@@ -19,13 +19,15 @@ import Testing
 
     /// A stopped cluster whose survivor, `orders-1`, has just been selected.
     private func selected(lastIndex: UInt64) -> Observation {
-        var seen = Orders.cluster(Orders.record(.bootstrapped), running: false)
+        var seen = Orders.cluster(Orders.record(.serving), running: false)
             .withWALs([0: (2, 7), 1: (2, lastIndex), 2: (2, 8)])
         seen.spec.restore = wanted()
         var record = seen.known
-        record.recovery = Recovery(why: "restoring", at: Orders.now.wall)
-        record.recovery?.restore = prepared()
-        record.recovery?.deferred = DeferredSafetyBackup(revision: 3_000_000_000, appliedIndex: 6)
+        record.advance(.beginSwitch(Recovery(why: "restoring", at: Orders.now.wall)))
+        record.updateRecovery {
+            $0.restore = prepared()
+            $0.deferred = DeferredSafetyBackup(revision: 3_000_000_000, appliedIndex: 6)
+        }
         let end = WALEnd(term: 2, index: lastIndex, commit: 1)
         record.chooseSurvivor("orders-1", walEnd: end, nonce: "n")
         record.deferSafetyBackupIfPossible(seen)
@@ -51,17 +53,19 @@ import Testing
     @Test func `rule 28: the new revision skips the one reported when the restore began`() throws {
         let seen = selected(lastIndex: 9)
         #expect(plan(seen).steps == [.rebuild(.buildSeed)])
-        let recovery = try #require(seen.known.recovery)
+        let recovery = try #require(seen.known.activity.recovery)
         #expect(recovery.deferred?.members == ["orders-1", "orders-2", "orders-0"])
         let bump: Int64? = recovery.seedSnapshot(reportedRevision: 0)?.bump
         #expect(bump == 4_000_000_000)
     }
 
     @Test func `no WAL is read while clients wait, unless a member is in doubt`() {
-        var seen = Orders.cluster(Orders.record(.bootstrapped), running: false).with { record in
-            record.recovery = Recovery(why: "restoring", at: Orders.now.wall)
-            record.recovery?.restore = prepared()
-            record.recovery?.deferred = DeferredSafetyBackup(revision: 5, appliedIndex: 6)
+        var seen = Orders.cluster(Orders.record(.serving), running: false).with { record in
+            record.advance(.beginSwitch(Recovery(why: "restoring", at: Orders.now.wall)))
+            record.updateRecovery {
+                $0.restore = prepared()
+                $0.deferred = DeferredSafetyBackup(revision: 5, appliedIndex: 6)
+            }
         }
         seen.spec.restore = wanted()
         #expect(!needsWALEnds(seen) && plan(seen).steps == [.rebuild(.deferSalvage)])
@@ -136,7 +140,7 @@ import Testing
     }
 
     @Test func `a deletion waits for a running save`() {
-        let stopped = Orders.cluster(Orders.record(.bootstrapped), running: false)
+        let stopped = Orders.cluster(Orders.record(.serving), running: false)
         var seen = stopped.with { $0.want(.deleted) }.undeclared
         #expect(plan(seen).steps == [.discard])
         seen.runningStep = save

@@ -69,7 +69,7 @@ import Testing
         restartedAt: String? = nil,
         _ edit: (inout ClusterRecord) -> Void = { _ in }
     ) -> UpgradeState {
-        var record = Orders.record(.bootstrapped)
+        var record = Orders.record(.serving)
         for index in record.members.indices {
             record.members[index].launch = MemberLaunchConfig(
                 program: "new",

@@ -9,10 +9,9 @@ enum Orders {
         wall: Timestamp(seconds: 1_800_000_000)
     )
 
-    static func record(_ phase: ClusterRecord.Phase, launched: Bool = true) -> ClusterRecord {
+    static func record(_ activity: Activity, launched: Bool = true) -> ClusterRecord {
         var record = planned
-        record.activity =
-            phase == .planned ? .planned : phase == .started ? .bootstrapping : .serving
+        record.activity = activity
         for index in record.members.indices { record.members[index].launched = launched }
         return record
     }
@@ -69,7 +68,7 @@ enum Orders {
 
     /// Three members that serve.
     static func healthy() -> Observation {
-        cluster(record(.bootstrapped))
+        cluster(record(.serving))
     }
 
     /// Three members that serve, with more data than their quota of 1000 bytes allows.
@@ -108,7 +107,7 @@ enum Orders {
 
     /// A bootstrapped cluster that serves and in which so many vote, and perhaps one more learns.
     static func voters(_ count: Int, learner: Bool = false) -> Observation {
-        var record = record(.bootstrapped)
+        var record = record(.serving)
         for number in 3..<max(3, count + (learner ? 1 : 0)) {
             record.allocateMember(in: slot(number))
         }

@@ -7,7 +7,7 @@ import Testing
 
     /// Scaled to 0 at revision 5, with a backup of revision 3 and a log flushed to revision 4.
     private func stopping(_ stage: PlannedStop.Stage?, running: Bool) -> Observation {
-        var record = Orders.record(.bootstrapped)
+        var record = Orders.record(.serving)
         if let stage {
             record.plannedStop = PlannedStop(began: Orders.now.wall, incarnation: 1)
             record.plannedStop?.stage = stage
@@ -57,7 +57,7 @@ import Testing
         #expect(warning(after: .saving) != nil && warning(after: .withdrawing) != nil)
         #expect(warning(after: .ended, problem: "a member crashed") != nil)
         #expect(warning(after: .ended) == nil)
-        #expect(Orders.record(.bootstrapped).deletionWarning == nil)
+        #expect(Orders.record(.serving).deletionWarning == nil)
     }
 
     @Test func `a stop without a quorum waits for no flush`() {

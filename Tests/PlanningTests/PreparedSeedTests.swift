@@ -51,13 +51,13 @@ import Testing
 
     /// The members are stopped, the survivor `orders-1` is salvaged, and the seed has no room.
     private func building(isRestore: Bool = true) -> Observation {
-        let stopped = Orders.cluster(Orders.record(.bootstrapped), running: false)
+        let stopped = Orders.cluster(Orders.record(.serving), running: false)
         var seen = isRestore ? fetched(stopped) : stopped.lost(0).lost(2)
         seen.seedAbsence = noRoom
         return seen.with { record in
             if isRestore { record.reserveSeed(at: Orders.now.wall) }
-            record.recovery = Recovery(why: "restoring", at: Orders.now.wall)
-            if isRestore { record.recovery?.restore = Self.prepared }
+            record.advance(.beginSwitch(Recovery(why: "restoring", at: Orders.now.wall)))
+            if isRestore { record.updateRecovery { $0.restore = Self.prepared } }
             let end = WALEnd(term: 2, index: 9, commit: 9)
             record.chooseSurvivor("orders-1", walEnd: end, nonce: "n")
             let snapshot = Recovery.SourceSnapshot(
@@ -151,7 +151,7 @@ import Testing
     }
 
     @Test func `a stopped cluster is restored at once`() {
-        let seen = fetched(Orders.cluster(Orders.record(.bootstrapped), running: false))
+        let seen = fetched(Orders.cluster(Orders.record(.serving), running: false))
         #expect(plan(seen).steps == [begin])
     }
 
@@ -193,7 +193,7 @@ import Testing
         #expect(record.members.last?.name == "orders-6")
         let next = record.successor(like: "orders-0", token: "t")
         #expect(next?.members.map(\.name) == ["orders-3", "orders-4", "orders-5"])
-        #expect(next?.nextOrdinal == 7 && next?.reservedSeed == nil)
+        #expect(next?.nextOrdinal == 7 && next?.activity.reservedSeed == nil)
         seen.spec.restore = nil
         #expect(plan(seen).steps == [.rebuild(.releaseSeed)])
         seen.runningStep = build
@@ -218,17 +218,17 @@ import Testing
         seen = later(15, seen)
         #expect(plan(seen).steps == [begin])
         #expect(DeferredSafetyBackup(for: Self.prepared, seen) == nil)
-        seen = seen.with { $0.reservedSeed?.stoppedFor = "back" }
+        seen = seen.with { $0.updateSeeds { $0.stoppedFor = "back" } }
         #expect(plan(seen).steps.isEmpty)
         #expect(report(seen).condition(.stalled)?.reason == "RestoreFailed")
     }
 
     @Test(arguments: [true, false])
     func `the old members start again after a restore gave up`(lacksRoom: Bool) {
-        let stopped = fetched(Orders.cluster(Orders.record(.bootstrapped), running: false))
+        let stopped = fetched(Orders.cluster(Orders.record(.serving), running: false))
         var seen = stopped.with { record in
             record.reserveSeed(at: Orders.now.wall)
-            record.reservedSeed?.stoppedFor = "back"
+            record.updateSeeds { $0.stoppedFor = "back" }
         }
         seen = later(120, seen)
         seen.seedAbsence =
@@ -241,7 +241,9 @@ import Testing
     @Test func `a restore takes the old members' room, or gives the cluster back`() {
         let all = ["orders-0", "orders-1", "orders-2"]
         #expect(plan(building()).steps == [.rebuild(.makeRoom(members: all))])
-        var seen = building().with { $0.recovery?.room = .init(members: all, at: Orders.now.wall) }
+        var seen = building().with {
+            $0.updateRecovery { $0.room = .init(members: all, at: Orders.now.wall) }
+        }
         #expect(plan(later(89, seen)).steps.isEmpty)
         #expect(plan(later(90, seen)).steps == [.rebuild(.cancelRecovery)])
         seen.seedAbsence = nil
@@ -253,7 +255,7 @@ import Testing
         var seen = building(isRestore: false)
         #expect(plan(seen).steps == [.rebuild(.makeRoom(members: others))])
         seen = seen.unreachable(0, for: .zero).unreachable(2, for: .zero)
-            .with { $0.recovery?.room = .init(members: others, at: Orders.now.wall) }
+            .with { $0.updateRecovery { $0.room = .init(members: others, at: Orders.now.wall) } }
         #expect(plan(later(600, seen)).steps.isEmpty)
     }
 }

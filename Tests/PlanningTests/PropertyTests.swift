@@ -80,14 +80,14 @@ import Testing
             case .new:
                 hold(observed.directory == .empty || observed.directory == .gone)
                 hold(record.phase == .started || plan.steps.first == .begin)
-                hold(record.phase == .planned || !member.launched)
+                hold(!record.activity.hasStarted || !member.launched)
             case .existing where !member.isVoter && !member.launched:
                 hold(member.id != nil && observed.directory != .damaged(""))
             case .existing:
                 hold(observed.directory == .intact)
             }
         case .begin:
-            hold(record.phase == .planned)
+            hold(!record.activity.hasStarted)
         case .markBootstrapped:
             hold(record.phase == .started)
             let missing = seen.members.filter { $0.directory != .intact }
@@ -102,8 +102,11 @@ import Testing
             let isUnwritten = record.phase == .started && seen.members.allSatisfy(\.hasLostData)
             hold(observed?.directory == .empty)
             hold(observed?.exits.last?.witnessed == true || isUnwritten)
-        case .stop where record.recovery != nil && record.desired != .deleted:
-            hold(record.recovery?.phase == .stopping && ClusterView(record, seen).hasLostQuorum)
+        case .stop where record.activity.recovery != nil && record.desired != .deleted:
+            hold(
+                record.activity.recovery?.phase == .stopping
+                    && ClusterView(record, seen).hasLostQuorum
+            )
         case .stop(let names) where record.desired == .up && seen.spec.replicas > 0:
             // Only who has left already, or stands in another's place.
             for name in names {
@@ -121,7 +124,7 @@ import Testing
             hold(isVanished || record.desired == .deleted && seen.missing == nil)
         case .allocate(let count):
             let isAsPlanned = record.applied.spec.settings == seen.spec.settings
-            hold(record.phase == .planned && (record.members.count != count || !isAsPlanned))
+            hold(!record.activity.hasStarted && (record.members.count != count || !isAsPlanned))
             hold(record.members.allSatisfy { !$0.launched })
         case .setAdoptionStage, .retirePod:
             Issue.record("\(step) without an adoption")
@@ -137,7 +140,7 @@ import Testing
             hold(seen.members.allSatisfy { $0.isRunning || !$0.directory.isUnreadable })
         case .rebuild(.chooseSurvivor), .rebuild(.salvage), .rebuild(.abandonSurvivor),
             .rebuild(.buildSeed), .rebuild(.cancelRecovery):
-            hold(record.recovery?.phase != .retiring)
+            hold(record.activity.recovery?.phase != .retiring)
             let isHopeless = ClusterView(record, seen).presumedVoters.allSatisfy { voter in
                 seen.member(voter.name)?.hasLostData == true
             }
@@ -153,7 +156,7 @@ import Testing
                 hold(seen.members.allSatisfy { $0.process == .none })
             }
         case .rebuild(.retireOld):
-            hold(record.recovery?.phase == .retiring)
+            hold(record.activity.recovery?.phase == .retiring)
         case .restart(let name) where seen.memberList == nil && !hasBegun(name, seen):
             // It serves nobody: the way to it is open. And nobody else is away for that.
             hold(seen.serving.isEmpty && seen.fleet.suspicion == nil)
@@ -169,23 +172,23 @@ import Testing
             break
         case .beginRollout, .haltRollout, .finishRollout, .moveByReplacement:
             // They write to the record alone.
-            hold(record.phase != .planned && record.desired == .up)
+            hold(record.activity.hasStarted && record.desired == .up)
             let isUnderWay = record.members.contains { $0.next != nil || $0.lastGood != nil }
             if step == .finishRollout { hold(!isUnderWay) }
         case .reconfigure(let name, _):
-            hold(record.phase != .planned && !isRunning(name, seen))
+            hold(record.activity.hasStarted && !isRunning(name, seen))
         case .putAside(_, let place), .putBack(_, let place):
-            hold(record.phase != .planned && record.desired == .up)
+            hold(record.activity.hasStarted && record.desired == .up)
             hold(seen.member(place).map { $0.process == .none } ?? place.hasPrefix("."))
         case .rollBack(let name, _) where seen.members.count < 3 && seen.memberList == nil:
             hold(seen.member(name)?.probe.isServing == false)
         case .compareHashes:
             // Looking does no harm.
-            hold(record.phase == .bootstrapped)
+            hold(record.activity.hasBootstrapped)
         default:
             // One that hangs may keep a cluster from ever serving.
             let mayBeNew = if case .restart = step { true } else { false }
-            hold(record.phase == .bootstrapped || mayBeNew && record.phase == .started)
+            hold(record.activity.hasBootstrapped || mayBeNew && record.phase == .started)
             hold(record.desired == .up)
             checkMembership(step, record, seen)
         }

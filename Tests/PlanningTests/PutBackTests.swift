@@ -5,7 +5,7 @@ import Testing
 /// Directories that were mixed up are put back, one rename after the other.
 @Suite struct PutBackTests {
     private func stopped(_ directories: [DirectoryState]) -> Observation {
-        var seen = Orders.cluster(Orders.record(.bootstrapped), running: false)
+        var seen = Orders.cluster(Orders.record(.serving), running: false)
         for (index, directory) in directories.enumerated() {
             seen.members[index].directory = directory
         }
@@ -35,7 +35,7 @@ import Testing
     }
 
     @Test func `a cluster that has not served yet has its directories put back as well`() {
-        var seen = Orders.cluster(Orders.record(.started), running: false)
+        var seen = Orders.cluster(Orders.record(.bootstrapping), running: false)
         for (index, directory) in [others(1), others(0), .intact].enumerated() {
             seen.members[index].directory = directory
         }

@@ -106,8 +106,8 @@ import Testing
     @Test func `rule 12: a recovery begins anew when somebody starts an old member meanwhile`() {
         for phase in [Recovery.Phase.salvaging, .building] {
             let lost = Orders.healthy().lost(0).lost(1).lost(2, .intact).with { record in
-                record.recovery = Recovery(why: "it is lost", at: Orders.now.wall)
-                record.recovery?.phase = phase
+                record.advance(.beginSwitch(Recovery(why: "it is lost", at: Orders.now.wall)))
+                record.updateRecovery { $0.phase = phase }
             }
             #expect(plan(lost).steps.first != .rebuild(.cancelRecovery))
             let used = lost.with(2) { $0.process = .foreign("process 9 of somebody else") }
@@ -118,8 +118,8 @@ import Testing
     @Test func `rule 14: down and hibernation end a recovery that nobody has asked for`() {
         for phase in [Recovery.Phase.stopping, .salvaging, .building, .retiring] {
             let lost = Orders.healthy().lost(0).lost(1).lost(2, .intact).with { record in
-                record.recovery = Recovery(why: "it is lost", at: Orders.now.wall)
-                record.recovery?.phase = phase
+                record.advance(.beginSwitch(Recovery(why: "it is lost", at: Orders.now.wall)))
+                record.updateRecovery { $0.phase = phase }
             }
             // From then on the new cluster is there, and stopped once it is complete.
             let step = phase == .retiring ? Step.rebuild(.retireOld) : .rebuild(.cancelRecovery)
@@ -137,7 +137,7 @@ import Testing
     func `rule 4: a recovery stops everything, salvages, builds, retires, and goes on from there`()
     {
         var seen = Orders.healthy().lost(1).lost(2).with { record in
-            record.recovery = Recovery(why: "it is lost", at: Orders.now.wall)
+            record.advance(.beginSwitch(Recovery(why: "it is lost", at: Orders.now.wall)))
         }
         #expect(plan(seen).steps == [.stop(members: ["orders-0"])])
         seen = seen.ended(0, .stopped)
@@ -147,7 +147,7 @@ import Testing
             plan(
                 Orders.voters(5).lost(0).lost(1).lost(2).ended(3).ended(4)
                     .with(3) { $0.directory = state }
-                    .with { $0.recovery = seen.known.recovery }
+                    .with { $0.activity = seen.known.activity }
             )
         }
         for state in [DirectoryState.unknown("EIO"), .foreign("orders-9's")] {
@@ -172,18 +172,18 @@ import Testing
                     walEnd: .init(term: 1, index: 1, commit: 1),
                     nonce: ""
                 )
-                record.recovery?.phase = phase
+                record.updateRecovery { $0.phase = phase }
             }
             #expect(plan(advanced).steps == [step])
             // Until the new cluster takes the place of the old it is not too late to go back.
-            let steps = plan(back.with { $0.recovery?.phase = phase }).steps
+            let steps = plan(back.with { $0.updateRecovery { $0.phase = phase } }).steps
             #expect(steps == [phase == .retiring ? step : .rebuild(.cancelRecovery)])
         }
     }
 
     @Test func `rule 12: nothing is salvaged from data that somebody uses`() {
         let seen = Orders.healthy().lost(1).lost(2).ended(0).with { record in
-            record.recovery = Recovery(why: "it is lost", at: Orders.now.wall)
+            record.advance(.beginSwitch(Recovery(why: "it is lost", at: Orders.now.wall)))
         }.with(0) { $0.process = .foreign("process 99") }
         #expect(plan(seen).steps.isEmpty && plan(seen).blockedBy == .foreignProcess)
     }
@@ -242,15 +242,15 @@ import Testing
 
     @Test func `a recovery ends when its only survivor has nothing either`() {
         let seen = Orders.healthy().lost(1).lost(2).lost(0, .damaged("torn")).with { record in
-            record.recovery = Recovery(why: "lost", at: Orders.now.wall)
+            record.advance(.beginSwitch(Recovery(why: "lost", at: Orders.now.wall)))
         }
         #expect(plan(seen).steps == [.rebuild(.cancelRecovery)])
-        #expect(plan(seen.with { $0.recovery = nil }).blockedBy == .everythingLost)
+        #expect(plan(seen.with { $0.advance(.endSwitch) }).blockedBy == .everythingLost)
     }
 
     @Test func `a damaged survivor is not followed by a learner that nobody has asked about`() {
         var seen = Orders.voters(3, learner: true).lost(0).lost(1).lost(2, .damaged("torn"))
-            .ended(3).with { $0.recovery = Recovery(why: "lost", at: Orders.now.wall) }
+            .ended(3).with { $0.advance(.beginSwitch(Recovery(why: "lost", at: Orders.now.wall))) }
         #expect(plan(seen).steps == [.rebuild(.cancelRecovery)])
         let id = seen.known.clusterID
         seen = seen.with {
@@ -350,7 +350,7 @@ import Testing
                 var recovery = Recovery(why: "lost", at: Orders.now.wall)
                 recovery.phase = .building
                 recovery.salvaged = .init(snapshot: "s", hasHash: true, revision: 7, bump: 9)
-                record.recovery = recovery
+                record.advance(.beginSwitch(recovery))
             }
             seen.spec.backup.store.folder = "/backups"
             seen.backups = BackupObservation(store: "/backups")
@@ -383,7 +383,7 @@ import Testing
         let late = seen(logUntil: 9) { $0.now.wall = $0.now.wall.advanced(by: .seconds(1800)) }
         #expect(plan(late).steps == [.rebuild(.buildSeed)])
         // Its members took long to stop.
-        let salvaged = late.with { $0.recovery?.salvaged?.at = late.now.wall }
+        let salvaged = late.with { $0.updateRecovery { $0.salvaged?.at = late.now.wall } }
         #expect(plan(salvaged).steps.isEmpty)
 
         // A leader that was cut off may have written on, and nobody has confirmed that.
@@ -394,13 +394,15 @@ import Testing
                 seen.prepared = PreparedRestore(wanted ?? .init(), tried: Orders.now.wall)
                 seen.prepared?.revision = revision
             }.with { record in
-                record.recovery?.source = .init(
-                    survivor: "orders-0",
-                    lastTerm: 3,
-                    lastIndex: 90,
-                    undecided: 60,
-                    token: ""
-                )
+                record.updateRecovery {
+                    $0.source = .init(
+                        survivor: "orders-0",
+                        lastTerm: 3,
+                        lastIndex: 90,
+                        undecided: 60,
+                        token: ""
+                    )
+                }
             }
         }
         #expect(plan(deposed(3)).steps == [.rebuild(.buildSeed)])
@@ -430,7 +432,7 @@ import Testing
             var recovery = Recovery(why: "lost", at: Orders.now.wall)
             recovery.phase = .building
             recovery.restore = PreparedRestore(wanted, tried: Orders.now.wall)
-            record.recovery = recovery
+            record.advance(.beginSwitch(recovery))
         }
         #expect(plan(seen).steps == [.rebuild(.buildSeed)])
         #expect(plan(seen.with(2) { $0.directory = .intact }).steps == [.rebuild(.cancelRecovery)])

@@ -5,20 +5,20 @@ import TestKit
 /// Observations in any state, sensible or not.
 enum RandomObservation {
     static func make(_ generator: inout Generator) -> Observation {
-        var record = Orders.record(generator.pick(ClusterRecord.Phase.allCases))
+        var record = Orders.record(generator.pick([Activity.planned, .bootstrapping, .serving]))
         record.want(generator.pick([.up, .up, .up, .down, .deleted]))
         for index in record.members.indices {
             record.members[index].launched =
-                record.phase == .planned ? false : generator.chance(0.8)
+                !record.activity.hasStarted ? false : generator.chance(0.8)
         }
-        if record.phase == .bootstrapped, generator.chance(0.4) {
+        if record.activity.hasBootstrapped, generator.chance(0.4) {
             record.allocateMember(in: Orders.slot(3, block: 3_994))
             record.update("orders-3") { member in
                 member.id = generator.pick([nil, "f3", "f3"])
                 member.launched = member.id != nil && generator.chance(0.8)
             }
         }
-        for index in record.members.indices where record.phase == .bootstrapped {
+        for index in record.members.indices where record.activity.hasBootstrapped {
             guard generator.chance(0.1) else { continue }
             record.members[index].departure = MemberRemoval(
                 generator.pick([.scaledDown, .dataLost, .unhealthy]),
@@ -27,16 +27,16 @@ enum RandomObservation {
                 unlistedAt: generator.pick([nil, nil, Orders.now.wall])
             )
         }
-        if record.phase == .bootstrapped, generator.chance(0.3) {
+        if record.activity.hasBootstrapped, generator.chance(0.3) {
             recover(&record, &generator)
         }
-        if record.phase != .planned, generator.chance(0.4) { rollOut(&record, &generator) }
+        if record.activity.hasStarted, generator.chance(0.4) { rollOut(&record, &generator) }
         var seen = Orders.cluster(record, running: generator.chance(0.7))
         if generator.chance(0.2) {
             seen.alarms = [Alarm(generator.pick([.noSpace, .corrupt]), memberID: "f3")]
         }
         for (index, member) in record.members.enumerated() where generator.chance(0.7) {
-            if record.phase != .planned, member.launched || member.isVoter { continue }
+            if record.activity.hasStarted, member.launched || member.isVoter { continue }
             seen.members[index].directory = .gone
             seen.members[index].process = .none
         }
@@ -101,7 +101,7 @@ enum RandomObservation {
                 token: "x"
             )
         }
-        record.recovery = recovery
+        record.advance(.beginSwitch(recovery))
     }
 
     /// Members are launched with command lines, and others are on their way to them.
@@ -143,7 +143,7 @@ enum RandomObservation {
 
     /// What only passes before this one can have told.
     private static func remember(_ seen: inout Observation, _ generator: inout Generator) {
-        if case .read(let record) = seen.record, record.phase == .bootstrapped,
+        if case .read(let record) = seen.record, record.activity.hasBootstrapped,
             generator.chance(0.05)
         {
             seen.runningStep = .defragment(member: "orders-1")

@@ -10,7 +10,7 @@ import Testing
         change(&recovery)
         var seen = Orders.voters(5).ended(0).ended(1).lost(2).lost(3).lost(4)
         seen.memberList = nil
-        return seen.with { $0.recovery = recovery }
+        return seen.with { $0.advance(.beginSwitch(recovery)) }
     }
 
     private func salvaging(failures: Int) -> Observation {
@@ -72,8 +72,10 @@ import Testing
     @Test func `a snapshot is lost with the survivor's volume only on Kubernetes`() {
         let salvaged = Recovery.SourceSnapshot(snapshot: "s", hasHash: true, revision: 5, bump: 0)
         let local = salvaging(failures: 0).lost(0).with { record in
-            record.recovery?.phase = .building
-            record.recovery?.salvaged = salvaged
+            record.updateRecovery {
+                $0.phase = .building
+                $0.salvaged = salvaged
+            }
         }
         #expect(plan(local).steps == [.rebuild(.buildSeed)])
         let inPods = local.with { record in
@@ -103,7 +105,7 @@ import Testing
     func `a restore goes without a safety backup after five failures`(failures: Int, step: Step) {
         let wanted = restore(id: "r1")
         var seen = salvaging(failures: failures).with { record in
-            record.recovery?.restore = PreparedRestore(wanted, tried: Orders.now.wall)
+            record.updateRecovery { $0.restore = PreparedRestore(wanted, tried: Orders.now.wall) }
         }
         seen.spec.restore = wanted
         #expect(plan(seen).steps == [step])
@@ -129,11 +131,13 @@ import Testing
                 bump: 0
             )
             salvaged.at = Orders.now.wall.advanced(by: .seconds(-waited))
-            record.recovery?.phase = .building
-            record.recovery?.salvaged = salvaged
-            record.recovery?.restore = PreparedRestore(wanted, tried: Orders.now.wall)
-            record.recovery?.failedBuilds = failures
-            record.recovery?.lastFailure = .init(message: "bad", isDamage: isDamage)
+            record.updateRecovery {
+                $0.phase = .building
+                $0.salvaged = salvaged
+                $0.restore = PreparedRestore(wanted, tried: Orders.now.wall)
+                $0.failedBuilds = failures
+                $0.lastFailure = .init(message: "bad", isDamage: isDamage)
+            }
         }
         #expect(plan(seen).steps == [step])
     }

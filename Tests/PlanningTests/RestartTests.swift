@@ -37,7 +37,7 @@ import Testing
     }
 
     @Test func `after everything was killed everything is started in one pass`() {
-        let seen = Orders.cluster(Orders.record(.bootstrapped), running: false)
+        let seen = Orders.cluster(Orders.record(.serving), running: false)
         #expect(plan(seen).steps == (0..<3).map { .start(member: "orders-\($0)", as: .existing) })
     }
 

@@ -204,9 +204,11 @@ import Testing
     private static func restoring(_ phase: Recovery.Phase) -> Observation {
         let wanted = spec { _ in }
         var seen = Orders.healthy().with { record in
-            record.recovery = Recovery(why: "spec.restore back", at: Orders.now.wall)
-            record.recovery?.phase = phase
-            record.recovery?.restore = prepared(wanted)
+            record.advance(.beginSwitch(Recovery(why: "spec.restore back", at: Orders.now.wall)))
+            record.updateRecovery {
+                $0.phase = phase
+                $0.restore = prepared(wanted)
+            }
         }
         seen.spec.restore = wanted
         return seen
@@ -335,7 +337,7 @@ import Testing
 
     @Test func `a restore cannot be undone before it has finished`() {
         let wanted = Self.spec { _ in }
-        var record = Orders.record(.bootstrapped)
+        var record = Orders.record(.serving)
         #expect(record.obstacleToUndo(declared: wanted)?.contains("remove spec.restore") == true)
         let running = Self.restoring(.salvaging).known
         #expect(running.obstacleToUndo(declared: wanted)?.contains("in progress") == true)

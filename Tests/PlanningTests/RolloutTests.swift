@@ -273,12 +273,12 @@ import Testing
         for _ in 0..<100 { done += cluster.turn().steps }
         #expect(done.contains(.reconfigure(member: "orders-0")), "\(done)")
         #expect(cluster.seen.serving.count == 3, "\(done)")
-        #expect(cluster.record.phase == .bootstrapped, "\(done)")
+        #expect(cluster.record.activity.hasBootstrapped, "\(done)")
         #expect(cluster.record.rollout == nil, "\(done)")
     }
 
     @Test func `who has stored what only its own engine reads is corrected with that`() {
-        var record = Orders.record(.bootstrapped)
+        var record = Orders.record(.serving)
         let flags = MemberFlags(record: record, spec: record.applied.spec)
         let right = MemberLaunchConfig(
             program: "/bin/own",
@@ -305,8 +305,8 @@ import Testing
         #expect(record.members[0].launch == right)
     }
 
-    @Test(arguments: [ClusterRecord.Phase.started, .bootstrapped])
-    func `nobody joins with what a cluster never came up with`(phase: ClusterRecord.Phase) {
+    @Test(arguments: [Activity.bootstrapping, .serving])
+    func `nobody joins with what a cluster never came up with`(phase: Activity) {
         var record = Orders.record(phase)
         record.members[0].launch = MemberLaunchConfig(
             program: "/bin/old",
@@ -318,7 +318,7 @@ import Testing
         record.rollout = Rollout(target: target, goal: target, program: "/bin/x", sha256: "1")
         record.reconfigure(record.members[0])
         #expect(record.members[0].launch?.program == "/bin/x")
-        #expect((record.applied == target) == (phase == .started))
+        #expect((record.applied == target) == (phase == .bootstrapping))
     }
 
     /// After a restore the one member runs with what it had come up with, and the record may still

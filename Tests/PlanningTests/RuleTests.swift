@@ -39,7 +39,7 @@ import Testing
     }
 
     @Test func `rule 13: a member with foreign data is blocked and the others are started`() {
-        let seen = Orders.cluster(Orders.record(.bootstrapped), running: false)
+        let seen = Orders.cluster(Orders.record(.serving), running: false)
             .with(1) { $0.directory = .foreign("identity.json names cluster u9") }
         let plan = plan(seen)
         #expect(
@@ -68,7 +68,7 @@ import Testing
     }
 
     @Test func `rule 12: a member whose data another process holds is not started`() {
-        let seen = Orders.cluster(Orders.record(.bootstrapped), running: false)
+        let seen = Orders.cluster(Orders.record(.serving), running: false)
             .with(0) { $0.process = .foreign("process 99 (etcd) uses its data directory") }
         #expect(!plan(seen).steps.contains(.start(member: "orders-0", as: .existing)))
         #expect(plan(seen).notes.map(\.reason) == [.foreignProcess])
@@ -86,7 +86,7 @@ import Testing
     }
 
     @Test func `deletion needs the policy Delete as declared and accepted, and no doubt`() {
-        let record = Orders.record(.bootstrapped)
+        let record = Orders.record(.serving)
         var spec = ClusterSpec()
         var missing = SpecMissing(lasting: .seconds(600), sourceReadable: true, vanishedTogether: 1)
         #expect(missing.verdict(spec, record) == .retain)
@@ -125,7 +125,7 @@ import Testing
     @Test func `rule 12: a deleted cluster is stopped first and discarded only then`() {
         let seen = Orders.healthy().with { $0.want(.deleted) }.undeclared
         #expect(plan(seen).steps == [.stop(members: ["orders-1", "orders-2"])])
-        let stopped = Orders.cluster(Orders.record(.bootstrapped), running: false)
+        let stopped = Orders.cluster(Orders.record(.serving), running: false)
             .with { $0.want(.deleted) }.undeclared
         #expect(plan(stopped).steps == [.discard])
         let held = stopped.with(1) { $0.process = .foreign("process 99") }
@@ -135,7 +135,7 @@ import Testing
     @Test func `rule 10: a cluster whose file comes back before it is put away goes on`() {
         // Else an empty one would take its place.
         #expect(plan(Orders.healthy().with { $0.want(.deleted) }).steps == [.setDesiredState(.up)])
-        let stopped = Orders.cluster(Orders.record(.bootstrapped), running: false).with { record in
+        let stopped = Orders.cluster(Orders.record(.serving), running: false).with { record in
             record.want(.down)
             record.want(.deleted)
         }
@@ -143,7 +143,7 @@ import Testing
     }
 
     @Test func `rule 12: a cluster is not down while somebody else uses its data`() {
-        let seen = Orders.cluster(Orders.record(.bootstrapped), running: false)
+        let seen = Orders.cluster(Orders.record(.serving), running: false)
             .with { $0.want(.down) }.with(1) { $0.process = .foreign("process 99") }
         #expect(plan(seen).phase == .stopping)
         #expect(plan(seen).blockedBy == .foreignProcess)
@@ -176,7 +176,7 @@ import Testing
     @Test func `rule 14: down stops everything and outranks restart`() {
         let seen = Orders.healthy().ended(0).with { $0.want(.down) }
         #expect(plan(seen).steps == [.stop(members: ["orders-1", "orders-2"])])
-        let stopped = Orders.cluster(Orders.record(.bootstrapped), running: false)
+        let stopped = Orders.cluster(Orders.record(.serving), running: false)
             .with { $0.want(.down) }
         #expect(plan(stopped).steps.isEmpty)
         #expect(plan(stopped).phase == .stopped)
@@ -187,7 +187,7 @@ import Testing
         var seen = Orders.healthy()
         seen.spec.replicas = 0
         #expect(plan(seen).steps == [.stop(members: ["orders-1", "orders-2"])])
-        var asleep = Orders.cluster(Orders.record(.bootstrapped), running: false)
+        var asleep = Orders.cluster(Orders.record(.serving), running: false)
         asleep.spec.replicas = 0
         #expect(plan(asleep).steps.isEmpty)
         #expect(plan(asleep).phase == .hibernated)

@@ -22,7 +22,7 @@ import Testing
             token: ""
         )
         var record = Orders.healthy().known
-        record.recovery = recovery
+        record.advance(.beginSwitch(recovery))
         var backups = BackupObservation(store: "/backups")
         backups.log = LogObservation(incarnation: 1, first: 1, revision: end)
         backups.log?.isAstray = isAstray

@@ -200,7 +200,7 @@ import Testing
         record.accepted.spec.restore?.id = "copied"
         record.beginPromotion(from: Self.point, asked: Self.now, caveat: nil, at: Self.now)
         record.finishPromotion()
-        #expect(record.hasRestored("copied") && record.phase == .bootstrapped)
+        #expect(record.hasRestored("copied") && record.activity.hasBootstrapped)
     }
 
     @Test func `a restore of a standby is refused in its status, unless the source ran it`() {

@@ -36,7 +36,11 @@ import Testing
     @Test func `a recovery outlasts an API outage, but not a withdrawn loss`() {
         func next(_ cause: UnavailableReason.Cause?) -> Plan {
             var seen = Orders.healthy().ended(0).lost(1).unreachable(2, for: .zero, cause: cause)
-                .with { $0.recovery = Recovery(why: "a majority is lost", at: Orders.now.wall) }
+                .with {
+                    $0.advance(
+                        .beginSwitch(Recovery(why: "a majority is lost", at: Orders.now.wall))
+                    )
+                }
             seen.memberList = nil
             return plan(seen)
         }
@@ -165,7 +169,9 @@ import Testing
     @Test func `no survivor is selected while a member may still be running`() {
         var seen = Orders.voters(5).ended(0).unreachable(1, for: .seconds(900))
             .lost(2).lost(3).lost(4).withWALs()
-            .with { $0.recovery = Recovery(why: "a majority is lost", at: Orders.now.wall) }
+            .with {
+                $0.advance(.beginSwitch(Recovery(why: "a majority is lost", at: Orders.now.wall)))
+            }
         seen.memberList = nil
         #expect(plan(seen).steps.isEmpty)
         #expect(plan(seen).waitingFor == "orders-1 to be reachable")

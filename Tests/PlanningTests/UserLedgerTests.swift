@@ -3,7 +3,7 @@ import Planning
 import Testing
 
 @Suite struct UserLedgerTests {
-    private var record = Orders.record(.bootstrapped)
+    private var record = Orders.record(.serving)
     private var declared = DeclaredUsers([], isComplete: true)
     private var seconds: Int64 = 0
 

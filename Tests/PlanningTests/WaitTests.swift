@@ -4,7 +4,7 @@ import Testing
 
 extension Orders {
     /// Three members in Pods.
-    static func pods(_ phase: ClusterRecord.Phase = .bootstrapped) -> Observation {
+    static func pods(_ phase: Activity = .serving) -> Observation {
         var record = ClusterRecord(
             cluster: EtcdCluster(metadata: Metadata(name: "orders")),
             uid: "u1",
@@ -14,7 +14,7 @@ extension Orders {
             },
             source: "orders"
         )
-        guard phase == .bootstrapped else {
+        guard activity.hasBootstrapped else {
             return cluster(record, directory: .empty, running: false)
         }
         record.activity = .serving

@@ -128,7 +128,7 @@ extension BackupSeries.Contents {
 
     /// Adds the origins in a cluster's record, which the store may not have received yet.
     package mutating func add(timelinesOf record: ClusterRecord?) {
-        guard let record, record.phase == .bootstrapped || record.origins != nil else { return }
+        guard let record, record.activity.hasBootstrapped || record.origins != nil else { return }
         add(origins: record.origins ?? [])
         current = record.timeline
     }

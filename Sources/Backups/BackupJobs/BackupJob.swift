@@ -45,7 +45,7 @@ package struct BackupJob: Sendable {
 
     /// Returns the backup once it is completely stored. A failure is also recorded for the status.
     package func run(_ order: BackupOptions) async throws(OperatorError) -> Backup {
-        guard let record = try cluster.record(), record.phase == .bootstrapped else {
+        guard let record = try cluster.record(), record.activity.hasBootstrapped else {
             throw OperatorError(.notFound, "\(cluster.name) is not bootstrapped yet")
         }
         let lock = try directory.lock()

@@ -27,7 +27,7 @@ package struct DrillJob: Sendable {
     ) throws(OperatorError) {
         self.state = state
         self.cluster = state.cluster(cluster)
-        guard let record = try self.cluster.record(), record.phase == .bootstrapped else {
+        guard let record = try self.cluster.record(), record.activity.hasBootstrapped else {
             throw OperatorError(.notFound, "\(cluster) is not bootstrapped yet")
         }
         self.record = record

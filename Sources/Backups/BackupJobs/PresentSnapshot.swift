@@ -10,7 +10,7 @@ package struct PresentSnapshot {
     private let record: ClusterRecord
 
     package init(of cluster: ClusterDirectory) throws(OperatorError) {
-        guard let record = try cluster.record(), record.phase == .bootstrapped else {
+        guard let record = try cluster.record(), record.activity.hasBootstrapped else {
             throw OperatorError(.notFound, "\(cluster.name) is not bootstrapped yet")
         }
         self.cluster = cluster

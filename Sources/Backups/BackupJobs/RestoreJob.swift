@@ -247,7 +247,7 @@ package struct RestoreJob: Sendable {
         let spec = record.accepted.spec
         // A recovery in progress continues with the survivor's copy of the same data, so refusing
         // the newer writes in the store would only lose them.
-        if record.recovery == nil || RestoreOrigin(id: prepared.id) != .dataLoss {
+        if record.activity.recovery == nil || prepared.origin != .dataLoss {
             try traits.checkAuthentication(of: prepared.source, spec, record)
             if traits.embeddedAuth(spec, record) ?? .disabled != .disabled,
                 spec.auth.allowsUnauthenticated != true
@@ -272,7 +272,7 @@ package struct RestoreJob: Sendable {
     /// etcd 3.6 opens data of 3.7 only if `etcd-member` lowers its storage version. In a work Pod,
     /// whose record has no launches, that falls to the members' image, which may be too old for it.
     private func checkSeedTool(for source: String) async throws(OperatorError) {
-        guard let record = try cluster.record(), record.phase == .bootstrapped,
+        guard let record = try cluster.record(), record.activity.hasBootstrapped,
             !record.accepted.spec.isEmbedded, record.members.allSatisfy({ $0.launch == nil })
         else { return }
         let engine = try await programs.version(of: programs.path(of: record.accepted.spec.engine))
@@ -306,7 +306,7 @@ package struct RestoreJob: Sendable {
     /// may start using at any time.
     private func clean(of record: ClusterRecord?) throws(OperatorError) {
         try DataClaim(data: place.path + "/work/data", on: cluster.disk).release()
-        let used = [cluster.preparedRestore(), record?.recovery?.restore]
+        let used = [cluster.preparedRestore(), record?.activity.recovery?.restore]
             .compactMap { $0?.snapshot.split(separator: "/").last }
         try onDisk { () throws(DiskError) in
             for old in try cluster.disk.list(place.path)
@@ -468,7 +468,7 @@ package struct RestoreJob: Sendable {
     private func checkRoom(toCome size: Int64) throws(DiskError) {
         var largest: Int64 = 0
         // A recovery that is waiting for this job may have saved the current data already.
-        if (try? cluster.record())?.recovery?.salvaged == nil {
+        if (try? cluster.record())?.activity.recovery?.salvaged == nil {
             for data in try memberData() where try cluster.disk.status(data) != nil {
                 largest = max(largest, try cluster.disk.size(of: data))
             }

@@ -65,7 +65,7 @@ struct RestoreSearch {
         _ record: ClusterRecord?
     ) throws(OperatorError) -> (RestoreSource, InheritedMetadata?) {
         var past: InheritedMetadata?
-        if let record, record.phase == .planned, try spec().store.isThere {
+        if let record, !record.activity.hasStarted, try spec().store.isThere {
             do throws(OperatorError) {
                 let series = try BackupSeries(of: cluster.name, spec())
                 let contents = try storing { () throws(StoreError) in
@@ -92,7 +92,7 @@ struct RestoreSearch {
                         + "restored from \(file)"
                 )
             }
-            if RestoreOrigin(id: wanted.id) == .earlierCluster { return (.nothing, nil) }
+            if wanted.origin == .earlierCluster { return (.nothing, nil) }
         }
         let saved = wanted.file.flatMap { file in
             record?.restores?.first { cluster.backups.safetyPath(of: $0.id) == file }
@@ -118,7 +118,7 @@ struct RestoreSearch {
         _ series: BackupSeries
     ) throws(OperatorError) -> (RestoreSource, InheritedMetadata?)? {
         let past = contents.present
-        let isAsked = RestoreOrigin(id: wanted.id) != .earlierCluster
+        let isAsked = wanted.origin != .earlierCluster
         let choice = contents.choice(isAsked ? .restored(wanted.id) : .name)
         // A cluster that left no backup has nothing to lose.
         let hasBackups = { (last: Timeline) in past.contains { $0.uid == last.id.uid } }
@@ -185,7 +185,7 @@ struct RestoreSearch {
     ) -> OperatorError {
         let past = "found existing backups of a cluster named \(series.cluster)"
         let (what, other) =
-            if RestoreOrigin(id: wanted.id) == .earlierCluster {
+            if wanted.origin == .earlierCluster {
                 (past, "set spec.healing.dataLoss.policy to Never to start empty")
             } else {
                 (
@@ -221,7 +221,7 @@ struct RestoreSearch {
         let (owner, spec) = try storeOf(other)
         if !spec.store.isThere, let record,
             let origin = record.origins?.last(where: \.isRepeatable),
-            RestoreOrigin(id: wanted.id) == .dataLoss
+            wanted.origin == .dataLoss
         {
             var known = BackupSeries.Contents()
             known.add(origins: record.origins ?? [])
@@ -261,7 +261,7 @@ struct RestoreSearch {
                     "list the backups with `etcd-operator backup list \(series.cluster.argument)`"
             )
         }
-        let isAutomatic = RestoreOrigin(id: wanted.id) == .dataLoss
+        let isAutomatic = wanted.origin == .dataLoss
         // An automatic restore must not use the backups of another cluster with the same name.
         if isAutomatic, id.uid != uid {
             let what = "\(series.place) has no backup of this cluster, only of others with "
@@ -275,7 +275,7 @@ struct RestoreSearch {
         if isAutomatic, let timeline {
             try checkNothingNewer(than: timeline, in: contents, spec, uploaded: uploaded)
         }
-        let isNew = record?.phase == .planned
+        let isNew = record?.activity.hasStarted == false
         let past = other == nil ? InheritedMetadata(from: id, in: contents, isNew: isNew) : nil
         let isEnd = wanted.time == nil && wanted.revision == nil
         if isEnd, let record, id.uid == uid, let timeline, timeline.backups.isEmpty,

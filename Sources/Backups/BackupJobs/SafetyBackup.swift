@@ -25,7 +25,7 @@ extension ClusterDirectory {
     /// Moves the snapshot that a restore salvaged to `backup/safety`, or notes there that it has
     /// yet to be made. Does nothing if there is no such snapshot, or it has been moved already.
     package func keepSafetyBackup(of record: ClusterRecord) throws(OperatorError) {
-        guard let recovery = record.recovery, let restore = recovery.restore,
+        guard let recovery = record.activity.recovery, let restore = recovery.restore,
             let source = recovery.source
         else { return }
         let facts = SafetyBackup(

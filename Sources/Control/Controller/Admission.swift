@@ -22,7 +22,7 @@ package struct Admission: Sendable {
         var transition = Transition(from: old, to: wanted)
         let reported = status?.members ?? []
         transition.running = status?.memberVersions ?? []
-        if record.phase == .bootstrapped, !record.isAdopting {
+        if record.activity.hasBootstrapped, !record.activity.isAdopting {
             // The status lags, and until a rollout ends, members may return to their last version.
             let launches = record.members.flatMap { [$0.launch, $0.next] }
             transition.running += launches.compactMap { $0?.embeddedVersion }

@@ -93,7 +93,7 @@ extension ClusterWorker {
         _ known: ClusterRecord
     ) async throws(SpecProblem) -> EtcdCluster {
         var wanted = try spec.resolve(known)
-        guard wanted.spec != known.accepted.spec, known.phase != .planned else { return wanted }
+        guard wanted.spec != known.accepted.spec, known.activity.hasStarted else { return wanted }
         // Without a status, only the checks that need one are skipped.
         let status = try? await records.status()
         wanted = wanted.takingVersion(of: known, status)
@@ -151,7 +151,7 @@ extension ClusterWorker {
             } catch {
                 logger.warning("cannot mark a member as damaged", metadata: ["error": "\(error)"])
                 // A recovery cannot select its survivor until the mark is written.
-                if known.recovery != nil { reporter.noteError(error) }
+                if known.activity.recovery != nil { reporter.noteError(error) }
                 continue
             }
             observer[member].unmarkedDamage = nil
@@ -177,7 +177,7 @@ extension ClusterWorker {
     // MARK: - Saving
 
     private func save(_ changed: ClusterRecord) async throws(OperatorError) {
-        try await records.save(changed)
+        try await records.commit(changed)
         record = .read(changed)
     }
 

@@ -51,6 +51,6 @@ struct CertificateNeeds: Hashable, Sendable {
         rotationRequest = spec.rotateCA
         // A recovery replaces all members, while clients keep their certificates.
         let isConfigured = managed.contains { $0.launch?.tls != nil || $0.next?.tls != nil }
-        isInUse = isConfigured || record.recovery != nil
+        isInUse = isConfigured || record.activity.recovery != nil
     }
 }

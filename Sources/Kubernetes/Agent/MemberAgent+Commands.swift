@@ -210,12 +210,12 @@ extension MemberAgent {
         case .clearRecoveryWork:
             result.flag = try await volumes.clearRecoveryWork()
         case .retire(var record):
-            guard record.recovery?.retiring.contains(member) == true else {
+            guard record.activity.recovery?.retiring.contains(member) == true else {
                 throw OperatorError(.refused, "cannot retire \(member): no recovery replaced it")
             }
             try await checkUnused()
             guard try volume.owner() != nil else { break }
-            record.recovery?.retiring = [member]
+            record.updateRecovery { $0.retiring = [member] }
             try await volumes.retireOldMembers(of: record)
         case .replaceCertificates(let files):
             try certificateWrites.withLock { _ throws(OperatorError) in

@@ -94,7 +94,7 @@ struct WorkVolume: Sendable {
     }
 
     func keepSafetyBackup(of record: ClusterRecord, sha256: String) throws(OperatorError) {
-        guard let recovery = record.recovery, let restore = recovery.restore,
+        guard let recovery = record.activity.recovery, let restore = recovery.restore,
             recovery.source != nil, recovery.salvaged != nil
         else {
             throw OperatorError(.refused, "cannot keep a safety backup: no restore has made one")
@@ -117,7 +117,7 @@ struct WorkVolume: Sendable {
             try file.sync()
         }
         var received = record
-        received.recovery?.salvaged?.snapshot = AgentVolume.receivedSnapshot
+        received.updateRecovery { $0.salvaged?.snapshot = AgentVolume.receivedSnapshot }
         try directory.keepSafetyBackup(of: received)
     }
 

@@ -141,7 +141,7 @@ package final class PodRuntime: Runtime, Placement, Volumes {
     private func maintainObjects(of record: ClusterRecord) async -> ObjectApplier.Outcome {
         var state = objectState(of: record)
         // A running cluster heals without its Services or PDB, but a new one does not start.
-        let blocker = shared.secret != nil && record.phase != .planned ? nil : shared.failure
+        let blocker = shared.secret != nil && record.activity.hasStarted ? nil : shared.failure
         state.mayCreate = blocker == nil
         let wanted = record.podNames.sorted()
         var failures: [String: OperatorError] = [:]

@@ -12,7 +12,7 @@ import Synchronization
 extension DirectoryVolumes {
     package func maintain(_ record: ClusterRecord) async {
         // If this fails, the state of the members' directories reports the missing sentinel.
-        if record.phase != .planned { try? directory.renewSentinel(record) }
+        if record.activity.hasStarted { try? directory.renewSentinel(record) }
         if let ballast, let free = try? directory.disk.freeSpace(directory.path) {
             // The next reconcile tries again.
             _ = try? ballast.adjust(to: free)

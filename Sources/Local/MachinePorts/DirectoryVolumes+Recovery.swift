@@ -218,7 +218,7 @@ extension DirectoryVolumes {
     }
 
     package func retireOldMembers(of record: ClusterRecord) async throws(OperatorError) {
-        guard let recovery = record.recovery else { return }
+        guard let recovery = record.activity.recovery else { return }
         let now = clocks.wallNow()
         let survivor = recovery.source?.survivor
         let rebuilt =

@@ -61,6 +61,6 @@ struct Preview {
     /// The cluster's record; nil if it is only planned, since it then accepts any spec.
     private func record(_ name: ClusterName) throws(OperatorError) -> ClusterRecord? {
         let record = try directory.cluster(name).record()
-        return record?.phase == .planned ? nil : record
+        return record?.activity.hasStarted == false ? nil : record
     }
 }

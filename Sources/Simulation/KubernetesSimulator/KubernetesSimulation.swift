@@ -119,11 +119,11 @@ package final class KubernetesSimulation {
         guard status.phase == "Running", status.condition(.ready)?.status == .true,
             status.clusterID == record.clusterID
         else { return "the status is not Ready: \(status.plan?.reason ?? status.phase)" }
-        guard record.recovery == nil, record.rollout == nil else {
+        guard record.activity.recovery == nil, record.rollout == nil else {
             return "a recovery or rollout is in progress"
         }
         if let id = user.restore, !record.hasRestored(id) { return "\(id) has not run" }
-        guard record.reservedSeed == nil, record.replaced == nil else {
+        guard record.activity.reservedSeed == nil, record.replaced == nil else {
             return "a restore has left a seed or old members behind"
         }
         let pods = world.store.all(.pods).map { $0.name }

@@ -16,10 +16,12 @@ extension OperatorBug {
             else { break }
             return act([.start(member: lost.name, as: .new)])
         case .hastens:
-            guard case .read(let record) = seen.record, record.phase == .bootstrapped,
+            guard case .read(let record) = seen.record, record.activity.hasBootstrapped,
                 record.desired == .up, seen.members.contains(where: \.hasLostData)
             else { break }
-            guard let recovery = record.recovery else { return act([.rebuild(.beginRecovery)]) }
+            guard let recovery = record.activity.recovery else {
+                return act([.rebuild(.beginRecovery)])
+            }
             let running = seen.members.filter(\.isRunning).map(\.name)
             switch recovery.phase {
             case .stopping:
@@ -39,7 +41,7 @@ extension OperatorBug {
             else { return plan }
             return act([.restart(member: member), .restart(member: other.name)])
         case .restartsAnother:
-            guard case .read(let record) = seen.record, record.phase == .bootstrapped,
+            guard case .read(let record) = seen.record, record.activity.hasBootstrapped,
                 record.desired == .up, !seen.spec.paused, seen.spec.replicas > 0,
                 VoterSet(seen).hasQuorum, !VoterSet(seen).isFullyHealthy,
                 let other = seen.members.first(where: { $0.isRunning && $0.probe.isServing })
@@ -121,7 +123,7 @@ extension OperatorBug {
             .reusesRevisions, .abandonsPorts:
             break
         case .repeatsRestore:
-            guard case .read(let record) = seen.record, record.recovery == nil,
+            guard case .read(let record) = seen.record, record.activity.recovery == nil,
                 record.desired == .up, !seen.serving.isEmpty, let last = record.restores?.last,
                 last.isDone, seen.unsavedData == nil,
                 let wanted = seen.spec.restore, wanted.id == last.id

@@ -144,7 +144,8 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
             report(Self.pause, "the operator planned to \(step)")
         }
         // During adoption, the adopted members still need the managed ones for quorum.
-        let adopts = if case .read(let record) = seen.record { record.isAdopting } else { false }
+        let adopts =
+            if case .read(let record) = seen.record { record.activity.isAdopting } else { false }
         isHibernating = seen.spec.replicas == 0 && !adopts
         if let occasion = plan.replacementOccasion { world.stage.count(occasion) }
         if plan.phase == .paused { world.stage.count(.passPaused) }
@@ -236,7 +237,7 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         let isTaken = stopped.remove(data) != nil
         guard isTaken || world.launches[next.name] == nil,
             next.flags[DeclaredSettings.nonsense] != nil, let record = world.record,
-            record.phase == .bootstrapped,
+            record.activity.hasBootstrapped,
             let generation = record.rollout?.target.metadata.generation,
             // Some members are started with the previous rollout's configuration.
             record.member(next.name).map({ !record.hasOutdatedConfig($0) }) ?? true
@@ -296,8 +297,11 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         if kept == .up, record.desired == .down {
             report(Self.obedience, "\(process.name) was stopped after `up` completed")
         }
-        if let recovery = record.recovery, recovery.restore == nil { checkRecoveryIsNeeded(record) }
-        guard record.desired == .up, record.accepted.spec.replicas > 0, record.recovery == nil,
+        if let recovery = record.activity.recovery, recovery.restore == nil {
+            checkRecoveryIsNeeded(record)
+        }
+        guard record.desired == .up, record.accepted.spec.replicas > 0,
+            record.activity.recovery == nil,
             let roster = world.newestRoster, roster.voters.contains(where: { $0.id == replica.id })
         else { return }
         disruptsVoter(replica.id, Self.restarted, run)
@@ -423,7 +427,9 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
     /// Records that a seed was built. The operator may crash before persisting that, and then build
     /// it again or abandon it.
     func makes(_ clusterID: UInt64, with puts: [Command]) {
-        if world.record?.recovery?.phase != .building, world.record?.reservedSeed != nil {
+        if world.record?.activity.recovery?.phase != .building,
+            world.record?.activity.reservedSeed != nil
+        {
             preparedSeeds[clusterID] = puts
             return
         }
@@ -437,7 +443,7 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         guard let record = world.record else { return }
         let logs = record.members.compactMap(world.log)
         let revision = logs.map(\.story.revision).max() ?? 0
-        let restore = record.recovery?.restore
+        let restore = record.activity.recovery?.restore
         let known = acknowledged.keys.filter { key in
             logs.contains { $0.story.store[key] != nil }
         }
@@ -460,7 +466,7 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
 
     /// A prepared seed is judged by what the old members hold once they have stopped.
     private func switchesToPreparedSeed() {
-        guard let record = world.record, let source = record.recovery?.source,
+        guard let record = world.record, let source = record.activity.recovery?.source,
             let id = record.seeds(of: source).flatMap({ UInt64($0.clusterID, radix: 16) }),
             let puts = preparedSeeds[id]
         else { return }
@@ -469,13 +475,13 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
 
     /// The key-value pairs in a restore's safety backup.
     private func savedStore(_ record: ClusterRecord) -> [String: String] {
-        if let names = record.recovery?.deferred?.members {
+        if let names = record.activity.recovery?.deferred?.members {
             // Their directories go to the trash; `checkSafetyBackups` verifies that one is saved.
             let logs = names.compactMap(record.member).compactMap(world.log)
             let newest = logs.max { ($0.lastTerm, $0.lastIndex) < ($1.lastTerm, $1.lastIndex) }
             return newest?.story.store ?? [:]
         }
-        guard let salvaged = record.recovery?.salvaged,
+        guard let salvaged = record.activity.recovery?.salvaged,
             let bytes = try? world.disk.read("\(world.root)/\(salvaged.snapshot)")
         else { return [:] }
         return SimulatedSnapshot(reading: bytes).story.store

@@ -239,7 +239,7 @@ final class OperatorFaultInjector {
     /// Destroys one member's data, but never more than the operator can repair.
     private func destroy(_ fault: Fault, _ generator: inout Generator) -> Bool {
         guard let victim = member(&generator), victim.replica != nil,
-            world.record?.phase == .bootstrapped, world.isAsRecorded
+            world.record?.activity.hasBootstrapped == true, world.isAsRecorded
         else { return false }
         // The operator cannot notice the loss of a WAL it never saw: a learner may just retry.
         guard world.record?.member(victim.name)?.hasLog == true else { return false }
@@ -291,7 +291,7 @@ final class OperatorFaultInjector {
     /// Deletes one of the marker files that identify the owner of a disk or data directory.
     private func loseMarkerFile(_ generator: inout Generator) -> Bool {
         let folders = world.memberFolders
-        guard !folders.isEmpty, world.record?.phase == .bootstrapped else { return false }
+        guard !folders.isEmpty, world.record?.activity.hasBootstrapped == true else { return false }
         let folder = generator.pick(folders)
         do throws(DiskError) {
             switch generator.below(3) {
@@ -351,7 +351,7 @@ final class OperatorFaultInjector {
     /// Swaps two members' directories, like a user who mixes up copied disks.
     private func swap(_ generator: inout Generator) -> Bool {
         let all = world.processes.filter { $0.parent > 0 }.sorted { $0.data < $1.data }
-        guard all.count > 1, world.record?.phase == .bootstrapped else { return false }
+        guard all.count > 1, world.record?.activity.hasBootstrapped == true else { return false }
         let first = generator.below(all.count)
         let second = (first + 1 + generator.below(all.count - 1)) % all.count
         // Swap the whole member directories, or only their data directories.
@@ -411,7 +411,8 @@ final class OperatorFaultInjector {
     private func addByHand(_ generator: inout Generator) -> Bool {
         let leader = world.processes.compactMap(\.active).first(where: \.isLeader)
         guard let leader, world.guests.isEmpty, world.visitors.count < 2,
-            world.record?.phase == .bootstrapped, world.record?.isAdopting == false,
+            world.record?.activity.hasBootstrapped == true,
+            world.record?.activity.isAdopting == false,
             world.confirms(leader),
             leader.roster.voters.allSatisfy({ !$0.name.isEmpty && world.answers($0, to: leader) }),
             (try? world.mayReconfigure(leader)) != nil

@@ -126,7 +126,8 @@ package final class OperatorSimulation {
         guard let leader = replicas.first(where: \.isLeader), world.confirms(leader) else {
             return "no leader"
         }
-        guard let record = world.record, record.phase == .bootstrapped, record.recovery == nil,
+        guard let record = world.record, record.activity.hasBootstrapped,
+            record.activity.recovery == nil,
             world.status?.phase == "Running"
         else { return "the cluster is not Running, or a bootstrap or recovery is in progress" }
         if let rotation = world.status?.tls?.rotation { return rotation }
@@ -167,7 +168,7 @@ package final class OperatorSimulation {
         case "EverythingLost": world.intactVoters == 0 && world.checker.count == 0
         // Unmanaged members may have the newest data, so their owner must intervene.
         case "QuorumLost":
-            world.record?.isAdopting == true
+            world.record?.activity.isAdopting == true
                 || world.record?.unmanagedVoters != nil && world.startedVisitors == 0
         // Stopping the survivor would destroy its deleted but still open database.
         case "DataVanished": !world.withoutDatabase.isEmpty
@@ -175,7 +176,7 @@ package final class OperatorSimulation {
         case "DataDiverged": world.rottenCount * 2 >= world.intactVoters
         // Bootstrap was interrupted before any write was acknowledged.
         case "BootstrapRefused":
-            world.checker.count == 0 && world.record?.phase ?? .planned < .bootstrapped
+            world.checker.count == 0 && world.record?.activity.hasBootstrapped != true
                 // Or the record was lost, along with every copy that named its members.
                 || options.faults[.lostStamp] > 0 && world.record == nil && world.hasUnknownMember
         default: false

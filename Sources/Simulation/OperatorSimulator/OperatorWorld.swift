@@ -462,7 +462,8 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
         disk = copy
         clientPorts = ClientPortChecker()
         checker = OperatorChecker(self)
-        guard let record, !record.isStandby, let cluster = UInt64(record.clusterID, radix: 16)
+        guard let record, !record.activity.isStandby,
+            let cluster = UInt64(record.clusterID, radix: 16)
         else { return }
         for log in record.members.compactMap(self.log) {
             checker.begins(log.memberID, of: cluster, asOneOf: record.members.count)

@@ -149,7 +149,7 @@ final class SimulatedDisk: Disk, @unchecked Sendable {  // because one thread dr
 
     /// The injected bug `forgetsSync`: the record is written but not synced.
     fileprivate func isForgotten(_ path: String) -> Bool {
-        world.options.mistake == .forgetsSync && world.record?.phase == .bootstrapped
+        world.options.mistake == .forgetsSync && world.record?.activity.hasBootstrapped == true
             && (path == world.root || path.hasPrefix(world.root + "/cluster.json"))
     }
 

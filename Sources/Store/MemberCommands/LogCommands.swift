@@ -24,7 +24,7 @@ enum LogCommands {
         let lock = try lock(path, on: call.disk)
         defer { lock.release() }
         let found: Survivor
-        let raise: WAL.Raise
+        let raise: WAL.CommitRaise
         do throws(WALError) {
             found = try Survivor.read(dataDirectory: path, on: call.disk)
             raise = try WAL.raiseCommit(on: call.disk, directory: path + "/member/wal")

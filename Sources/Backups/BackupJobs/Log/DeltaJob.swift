@@ -38,7 +38,7 @@ package struct DeltaJob: Sendable {
     }
 
     package func run() async throws(OperatorError) {
-        guard let record = try cluster.record(), record.phase == .bootstrapped else {
+        guard let record = try cluster.record(), record.activity.hasBootstrapped else {
             throw OperatorError(.notFound, "\(cluster.name) is not bootstrapped yet")
         }
         if record.isPastLastFlush { return }
@@ -51,7 +51,7 @@ package struct DeltaJob: Sendable {
         } catch {
             // A restore, a recovery or a planned stop terminates the members, which ends the log.
             if let now = try? cluster.record(),
-                now.recovery != nil || now.incarnation != record.incarnation
+                now.activity.recovery != nil || now.incarnation != record.incarnation
                     || now.isMeantToStop && error.code == .member
             {
                 return

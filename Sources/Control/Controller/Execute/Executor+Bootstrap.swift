@@ -53,13 +53,13 @@ extension Executor {
         record.predecessors = predecessors
         record.ownUsers = []
         if cluster.spec.standby != nil {
-            record.activity = .rebuilding(.standby(planned?.reservedSeed))
-            if let planned, planned.isStandby { record.nextOrdinal = planned.nextOrdinal }
+            record.advance(.standBy(planned?.activity.reservedSeed))
+            if let planned, planned.activity.isStandby { record.nextOrdinal = planned.nextOrdinal }
         }
         complete(&record)
         do throws(OperatorError) {
             try await storage.initialize(uid: uid)
-            try await records.save(record)
+            try await records.commit(record)
         } catch {
             if planned == nil { await placement.release(uid: uid) }
             throw error
@@ -78,7 +78,7 @@ extension StepRun {
     {
         var started = try await configured()
         prepare(&started)
-        started.activity = restore.map { .rebuilding(.cloning($0, nil)) } ?? .bootstrapping
+        started.advance(restore.map { .clone($0) } ?? .start)
         if restore == nil {
             started.beginEmptyTimeline(at: clocks.wallNow())
         } else {
@@ -86,7 +86,7 @@ extension StepRun {
             started.buildWithoutSurvivor(nonce: executor.newUID())
         }
         for member in started.members { try await memberData.stamp(member.name, in: started) }
-        try await records.save(started)
+        try await records.commit(started)
         await placement.reserve(started)
         record = started
     }

@@ -98,19 +98,19 @@ package struct Executor: Sendable {
     ) async throws(OperatorError) -> Outcome {
         switch step {
         case .allocate(let count):
-            guard record == nil || record?.phase == .planned else { return .unchanged }
+            guard record == nil || record?.activity.hasStarted == false else { return .unchanged }
             // Report an unusable binary before anything is created.
             try await checkBinary(of: cluster.spec)
             record = try await create(cluster, members: count, source: source, replacing: record)
             return .done
         case .adopt(let endpoint):
-            guard record == nil || record?.phase == .planned else { return .unchanged }
+            guard record == nil || record?.activity.hasStarted == false else { return .unchanged }
             record = try await adopt(from: endpoint, cluster, source: source, replacing: record)
             return .done
         case .rebuildRecord(var rebuilt):
             guard record == nil else { return .unchanged }
             rebuilt.pinDefaults()
-            try await records.save(rebuilt)
+            try await records.commit(rebuilt)
             await placement.reserve(rebuilt)
             record = rebuilt
             return .done

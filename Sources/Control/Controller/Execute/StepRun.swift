@@ -34,9 +34,9 @@ final class StepRun {
         switch step {
         case .allocate, .adopt, .rebuildRecord: return .unchanged
         case .begin:
-            guard record.phase == .planned else { return .unchanged }
+            guard !record.activity.hasStarted else { return .unchanged }
             try await begin()
-        case .markBootstrapped: try await changeMembers { $0.activity = .serving }
+        case .markBootstrapped: try await changeMembers { $0.advance(.serve) }
         case .setDesiredState(let desired): try await change { $0.want(desired) }
         case .setPlannedStop(let stop): try await changeMembers { $0.plannedStop = stop }
         case .readLastWrites(let saved): return try await readLastWrites(after: saved)
@@ -105,7 +105,7 @@ final class StepRun {
     func change(_ body: (inout ClusterRecord) -> Void) async throws(OperatorError) {
         var changed = record
         body(&changed)
-        try await records.save(changed)
+        try await records.commit(changed)
         record = changed
     }
 

@@ -55,7 +55,7 @@ package struct AuthObserver: Sendable {
     ) async -> AuthObservation? {
         let isTakeover = wasReady && !hasObserved
         hasObserved = true
-        guard case .read(let record) = seen.record, record.phase == .bootstrapped else {
+        guard case .read(let record) = seen.record, record.activity.hasBootstrapped else {
             return nil
         }
         if last?.inputs.clusterID != record.clusterID { last = nil }

@@ -123,7 +123,7 @@ final class ClusterObserver {
         }
         history.fill(&seen)
         seen.fleet = fleet.observe(seen, record)
-        if restoreWithSnapshot(seen) != nil || record.isStandby {
+        if restoreWithSnapshot(seen) != nil || record.activity.isStandby {
             seen.fetching = await backups?.fetchProgress()
         }
         return Report(seen: seen, exits: exits, reusedProbes: reuses)
@@ -202,7 +202,8 @@ final class ClusterObserver {
     /// Whether a restore or a planned stop has told all members but one to stop. Probes would then
     /// wait for a quorum until they time out, which prolongs the outage.
     private func isStoppingLastMember(_ seen: Observation, _ record: ClusterRecord) -> Bool {
-        let isRestore = record.recovery?.restore != nil && record.recovery?.phase == .stopping
+        let isRestore =
+            record.activity.recovery?.restore != nil && record.activity.recovery?.phase == .stopping
         guard isRestore || record.isMeantToStop && record.plannedStop?.stage == .stopping,
             seen.members.count > 1, seen.members.contains(where: \.isRunning),
             !seen.members.contains(where: { $0.process == .unreachable })

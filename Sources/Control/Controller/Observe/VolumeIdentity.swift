@@ -71,7 +71,7 @@ extension ClusterRecord {
 
     /// Whether the volume belongs to a member, or a recovery creates, retires or has released it.
     private func accountsFor(_ name: String) -> Bool {
-        if member(name) != nil || recovery?.retiring.contains(name) == true { return true }
+        if member(name) != nil || activity.recovery?.retiring.contains(name) == true { return true }
         return seedNames.contains(name) || unusedSeeds?.contains(name) == true
     }
 }

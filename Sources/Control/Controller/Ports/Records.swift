@@ -49,3 +49,18 @@ package protocol Records: Sendable {
     /// Best effort: a failure costs at most a journal line after a crash.
     func saveUnfinishedSteps(_ entries: [JournalEntry]) async
 }
+
+extension Records {
+    /// Saves a record unless it breaks an invariant. Every save of the controller goes through here.
+    func commit(_ record: ClusterRecord) async throws(OperatorError) {
+        if let why = record.brokenInvariant {
+            throw OperatorError(
+                .state,
+                "refusing to save the record of \(record.cluster): \(why)",
+                at: location,
+                remedy: "this is a bug in the operator; report it with the cluster's journal"
+            )
+        }
+        try await save(record)
+    }
+}

@@ -64,7 +64,7 @@ extension Executor {
         observeOtherSeeds(of: record, &seen)
         guard let (build, accounts, users) = memory.seed.withLock({ $0 }) else { return }
         seen.seedBuild = build
-        guard record.recovery?.phase == .building else { return }
+        guard record.activity.recovery?.phase == .building else { return }
         seen.reportedRevision = await highestReportedRevision(of: record)
         if !accounts.isEmpty {
             // If they cannot be read, the new build reports why.

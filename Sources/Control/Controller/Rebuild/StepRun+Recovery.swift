@@ -17,18 +17,22 @@ extension StepRun {
     func beginRestore(_ prepared: PreparedRestore) async throws(OperatorError) {
         let now = clocks.wallNow()
         // `saved(before:)` finds the survivor's safety backup by this time.
-        let entry = RestoreRecord(prepared, under: seen.spec, begun: record.recovery?.at ?? now)
-        if record.recovery != nil {
+        let entry = RestoreRecord(
+            prepared,
+            under: seen.spec,
+            begun: record.activity.recovery?.at ?? now
+        )
+        if record.activity.recovery != nil {
             // The backup replaces the survivor's data in the running recovery (safety rule 4).
             try await changeMembers { record in
                 record.restores = (record.restores ?? []) + [entry]
-                record.recovery?.restore = prepared
+                record.updateRecovery { $0.restore = prepared }
             }
             return
         }
         var recovery = Recovery(why: "restoring \(prepared.source) (id \(prepared.id))", at: now)
         recovery.restore = prepared
-        if record.phase == .planned {
+        if !record.activity.hasStarted {
             // In one save, because a restore that cannot begin must not be recorded.
             return try await begin(with: recovery) { next in
                 if let past = prepared.past { next.inherit(past, at: now) }
@@ -48,14 +52,14 @@ extension StepRun {
 
         // If this step is interrupted, the recovery may continue, and must not rely on its
         // survivor.
-        if record.recovery?.salvaged != nil || record.recovery?.deferred != nil {
+        if record.activity.recovery?.salvaged != nil || record.activity.recovery?.deferred != nil {
             try await changeMembers { $0.abandonSurvivor() }
         }
         guard try await salvager.clearRecoveryWork() else { return busy }
-        let restore = record.recovery?.restore?.id
+        let restore = record.activity.recovery?.restore?.id
         try await changeMembers { record in
             record.cancelRecovery()
-            if seen.seedAbsence != nil { record.reservedSeed?.stoppedFor = restore }
+            if seen.seedAbsence != nil { record.updateSeeds { $0.stoppedFor = restore } }
         }
         return .done
     }
@@ -67,7 +71,7 @@ extension StepRun {
     func chooseSurvivor(_ name: String?) async throws(OperatorError) -> Outcome {
         if let change = try await confirmAtRest() { return change }
         guard let name else {
-            guard record.recovery?.restore != nil else {
+            guard record.activity.recovery?.restore != nil else {
                 return .notYet("no surviving member is left")
             }
             try await changeMembers { record in
@@ -115,7 +119,8 @@ extension StepRun {
     }
 
     func salvage() async throws(OperatorError) -> Outcome {
-        guard let source = record.recovery?.source, let member = record.member(source.survivor)
+        guard let source = record.activity.recovery?.source,
+            let member = record.member(source.survivor)
         else {
             throw OperatorError(.state, "no surviving member was selected", at: storage.location)
         }
@@ -164,7 +169,7 @@ extension StepRun {
 
     /// - Parameter damage: Marks the survivor's data as damaged, so that it is not chosen again.
     func abandonSurvivor(damage: String?) async throws(OperatorError) -> Outcome {
-        guard let name = record.recovery?.source?.survivor else { return .unchanged }
+        guard let name = record.activity.recovery?.source?.survivor else { return .unchanged }
 
         if let damage { try await memberData.markDamaged(name, because: damage) }
         try await changeMembers { $0.abandonSurvivor() }
@@ -174,7 +179,7 @@ extension StepRun {
     }
 
     func skipSalvage() async throws(OperatorError) -> Outcome {
-        guard let recovery = record.recovery, recovery.phase == .salvaging else {
+        guard let recovery = record.activity.recovery, recovery.phase == .salvaging else {
             return .unchanged
         }
         try await changeMembers { $0.skipSalvage() }
@@ -186,7 +191,7 @@ extension StepRun {
     }
 
     func dropRestore() async throws(OperatorError) -> Outcome {
-        guard let recovery = record.recovery, let restore = recovery.restore,
+        guard let recovery = record.activity.recovery, let restore = recovery.restore,
             let salvaged = recovery.salvaged
         else { return .unchanged }
         try await changeMembers { $0.dropRestore() }
@@ -198,7 +203,7 @@ extension StepRun {
     }
 
     func retireOld() async throws(OperatorError) -> Outcome {
-        guard record.recovery != nil else { return .unchanged }
+        guard record.activity.recovery != nil else { return .unchanged }
         try await volumeTrash.retireOldMembers(of: record)
         // The survivor's snapshot is among the recovery's work files, which are deleted next.
         try await salvager.keepSafetyBackup(of: record)

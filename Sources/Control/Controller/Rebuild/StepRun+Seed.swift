@@ -54,14 +54,14 @@ extension StepRun {
     }
 
     func releaseSeed() async throws(OperatorError) -> Outcome {
-        guard record.reservedSeed != nil else { return .unchanged }
+        guard record.activity.reservedSeed != nil else { return .unchanged }
         if let busy = try await release(record.seedNames) { return busy }
-        try await changeMembers { $0.reservedSeed = nil }
+        try await changeMembers { $0.advance(.releaseSeeds) }
         return .done
     }
 
     func keepOneSeed() async throws(OperatorError) -> Outcome {
-        let names = (record.isStandby ? [record.members[0].name] : []) + record.seedNames
+        let names = (record.activity.isStandby ? [record.members[0].name] : []) + record.seedNames
         guard names.count > 1 else { return .unchanged }
         var undeleted: [String] = []
         var outcome = names[0]
@@ -93,11 +93,13 @@ extension StepRun {
     func makeRoom(of names: [String]) async throws(OperatorError) {
         try await salvager.evacuate(names, in: record)
         let room = Recovery.FreedCapacity(members: names, at: clocks.wallNow())
-        try await changeMembers { $0.recovery?.room = room }
+        try await changeMembers { $0.updateRecovery { $0.room = room } }
     }
 
     func correctSeeds() async throws(OperatorError) {
-        guard let launch = record.recovery?.source.flatMap(record.seedLaunch(from:)) else { return }
+        guard let launch = record.activity.recovery?.source.flatMap(record.seedLaunch(from:)) else {
+            return
+        }
         // The snapshot was made for this etcd. A rollout changes that afterwards.
         var spec = seen.spec
         let engine = record.spec(behind: launch).engine
@@ -109,13 +111,13 @@ extension StepRun {
             pod: spec.pod,
             generation: seen.generation
         )
-        try await changeMembers { $0.recovery?.correction = correction }
+        try await changeMembers { $0.updateRecovery { $0.correction = correction } }
     }
 
     func buildSeed() async throws(OperatorError) -> Outcome {
         let reported = await executor.highestReportedRevision(of: record)
-        guard let source = record.recovery?.source,
-            var snapshot = record.recovery?.seedSnapshot(reportedRevision: reported),
+        guard let source = record.activity.recovery?.source,
+            var snapshot = record.activity.recovery?.seedSnapshot(reportedRevision: reported),
             let seeds = record.successor(from: source)?.members
         else {
             let what = "the recovery has no snapshot to start from"
@@ -126,7 +128,7 @@ extension StepRun {
         guard try await clear(seeds) else {
             return .notYet("a process from the previous attempt has not exited yet")
         }
-        let users = await seedUsers(for: record.recovery?.restore)
+        let users = await seedUsers(for: record.activity.recovery?.restore)
         do throws(OperatorError) {
             try await build(seeds, from: snapshot, users, token: source.token)
         } catch {
@@ -143,7 +145,7 @@ extension StepRun {
 
     /// Records the new cluster, whose members are the seeds.
     private func switchToSeed(at revision: Int64) async throws(OperatorError) -> Outcome {
-        guard let recovery = record.recovery, let source = recovery.source,
+        guard let recovery = record.activity.recovery, let source = recovery.source,
             var next = record.successor(from: source)
         else { return .unchanged }
 
@@ -179,7 +181,8 @@ extension StepRun {
     /// Counts the failures after which an automatic restore falls back to the survivor.
     private func countFailedBuild(_ error: OperatorError) async throws(OperatorError) {
         let isDamage = error.code == .damaged
-        guard record.recovery?.canFallBackToSurvivor == true, isDamage || error.code == .process,
+        guard record.activity.recovery?.canFallBackToSurvivor == true,
+            isDamage || error.code == .process,
             !Task.isCancelled
         else { return }
         let failure = Recovery.Failure(message: error.what, isDamage: isDamage)
@@ -194,7 +197,7 @@ extension StepRun {
     ) async throws(OperatorError) {
         try await notingFailure(of: seeds) { () async throws(OperatorError) in
             // Members that cannot listen could leave the new cluster without a quorum.
-            let inUse = record.recovery == nil ? record.slots : []
+            let inUse = record.activity.recovery == nil ? record.slots : []
             let slots = seeds.dropFirst().map(\.slot).filter { !inUse.contains($0) }
             try await placement.checkFree(slots, uid: record.uid)
             try await seedBuilder.seed(seeds, from: snapshot, users, token: token, in: record)

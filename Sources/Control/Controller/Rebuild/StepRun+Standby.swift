@@ -116,7 +116,7 @@ extension StepRun {
     }
 
     func promoteStandby(caveat: String?) async throws(OperatorError) -> Outcome {
-        guard record.isStandby else { return .unchanged }
+        guard record.activity.isStandby else { return .unchanged }
         // An earlier attempt may have built the data, for the address that the member has now.
         let isBuilt = seen.members.first?.directory == .intact
         var next = try await configured(confirmsPlacement: !isBuilt)
@@ -130,7 +130,7 @@ extension StepRun {
                 afterCleanStop: seen.hasSourceStoppedCleanly,
                 at: now
             )
-            try await records.save(next)
+            try await records.commit(next)
             record = next
             do throws(OperatorError) {
                 try await saveRootUsers()

@@ -38,10 +38,10 @@ extension StepChange {
 extension ClusterRecord {
     /// One phrase for each aspect of the record that the journal compares.
     fileprivate var phrases: [String] {
-        [
-            desired.rawValue, phase.rawValue,
-            "applied generation \(applied.metadata.shownGeneration)",
-        ] + members.map(\.journalPhrase)
+        let progress =
+            activity.hasBootstrapped ? "bootstrapped" : activity.hasStarted ? "started" : "planned"
+        let generation = "applied generation \(applied.metadata.shownGeneration)"
+        return [desired.rawValue, progress, generation] + members.map(\.journalPhrase)
     }
 }
 

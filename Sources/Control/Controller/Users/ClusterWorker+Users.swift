@@ -239,14 +239,15 @@ extension UserState.Inputs {
     /// False after a rebuild or a promotion, when the pass says nothing about the present users.
     fileprivate func describe(_ seen: Observation) -> Bool {
         guard case .read(let record) = seen.record else { return true }
-        return clusterID == record.clusterID && (sourceUsers != nil) == record.isStandby
+        return clusterID == record.clusterID && (sourceUsers != nil) == record.activity.isStandby
     }
 }
 
 extension Observation {
     /// The record of a standby that is not paused, down or being deleted.
     fileprivate var activeStandby: ClusterRecord? {
-        guard case .read(let known) = record, known.isStandby, known.desired == .up, !spec.paused
+        guard case .read(let known) = record, known.activity.isStandby, known.desired == .up,
+            !spec.paused
         else { return nil }
         return known
     }

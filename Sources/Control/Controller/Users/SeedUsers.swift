@@ -73,7 +73,7 @@ struct SeedUsersReader {
                 written.password = try await password(of: user)
                 // The user has no password now, so the backup's belongs to an earlier user of that
                 // name.
-                let isOwn = user.isManaged && !user.isInherited && record.phase == .bootstrapped
+                let isOwn = user.isManaged && !user.isInherited && record.activity.hasBootstrapped
                 if restore != nil, isOwn, executor.userStore != nil {
                     written.password = written.password ?? ""
                 }

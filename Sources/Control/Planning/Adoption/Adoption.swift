@@ -150,8 +150,7 @@ package struct AdoptionObservation: Hashable, Sendable {
 }
 
 extension ClusterRecord {
-    /// True until every adopted member has been replaced by a managed one.
-    package var isAdopting: Bool { members.contains { $0.adopted != nil } }
+    var hasAdoptedMembers: Bool { members.contains { $0.adopted != nil } }
 
     package var managedMembers: [Member] { members.filter { $0.adopted == nil } }
 
@@ -165,7 +164,7 @@ extension ClusterRecord {
         at addresses: [Member.Address],
         from source: Adoption? = nil
     ) {
-        activity = .serving
+        advance(.adopt(isStatefulSet: source != nil))
         clusterID = list.clusterID
         members = zip(members, zip(list.entries, addresses)).map { planned, other in
             Member(
@@ -202,5 +201,6 @@ extension ClusterRecord {
         members.removeAll { $0.name == member.name }
         let index = members.firstIndex { $0.ordinal > member.ordinal }
         members.insert(member, at: index ?? members.count)
+        advance(.adopt(isStatefulSet: true))
     }
 }

@@ -107,7 +107,7 @@ extension ClusterView {
     /// Regular checks find lost objects in the store before a restore needs them.
     package var isStoreCheckDue: Bool {
         guard let backups = seen.backups, backups.underWay == nil, !spec.paused,
-            record.phase == .bootstrapped, record.desired != .deleted
+            record.activity.hasBootstrapped, record.desired != .deleted
         else { return false }
         // Later times mean that the clock was set back.
         let limit = seen.now.wall.advanced(by: .seconds(300))

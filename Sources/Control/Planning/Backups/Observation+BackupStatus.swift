@@ -42,7 +42,7 @@ extension Observation {
     var backupStatus: BackupStatus? {
         guard let backups else { return nil }
         var status = BackupStatus(store: backups.store)
-        if case .read(let record) = record, record.phase == .bootstrapped {
+        if case .read(let record) = record, record.activity.hasBootstrapped {
             status.timeline = record.timelineName
         }
         status.count = backups.count

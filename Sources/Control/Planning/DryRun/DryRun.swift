@@ -217,7 +217,7 @@ package struct DryRun {
         case .trash(let name):
             change { $0.forget(name) }
             seen.members.removeAll { $0.name == name }
-        case .markBootstrapped: change { $0.activity = .serving }
+        case .markBootstrapped: change { $0.advance(.serve) }
         case .disarm: seen.alarms = []
         default: surprise = step
         }

@@ -66,10 +66,10 @@ extension ClusterRecord {
     /// Why a dry run cannot predict an edit's steps; nil if it can.
     fileprivate var doubt: String? {
         if desired == .deleted { return "the cluster is being deleted" }
-        if recovery != nil {
+        if activity.recovery != nil {
             return "a recovery or restore is in progress; the change takes effect afterwards"
         }
-        return phase == .bootstrapped
+        return activity.hasBootstrapped
             ? nil : "the cluster is not bootstrapped yet; it will start with this spec"
     }
 }

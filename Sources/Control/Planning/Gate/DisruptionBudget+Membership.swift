@@ -74,7 +74,7 @@ extension DisruptionBudget {
         if member.owner == .adopted {
             return "it is an original member, which the adoption removes"
         }
-        guard cluster.record.phase == .bootstrapped else { return "the cluster is bootstrapping" }
+        guard cluster.record.activity.hasBootstrapped else { return "the cluster is bootstrapping" }
         guard voters.hasQuorum else { return "the cluster has no quorum" }
         if let other = cluster.members.first(where: { $0.directoryOwner != nil }) {
             return "another member's directory is at the path of \(other.name)"

@@ -102,7 +102,7 @@ struct DisruptionBudget {
     // MARK: - Stops and files
 
     private func mayStop(_ member: MemberView) -> Bool {
-        if !cluster.isMeantToRun || cluster.record.recovery != nil { return true }
+        if !cluster.isMeantToRun || cluster.record.activity.recovery != nil { return true }
         return member.directoryOwner != nil || isUnlisted(member)
     }
 

@@ -26,10 +26,10 @@ extension Activity {
             // A rollout repairs a configuration that the first members cannot start with.
             case .bootstrapping: [.restore, .reconfiguration, .shutdown]
             case .serving, .rebuilding(.preparing): Operation.allCases
-            case .adopting(nil): [.backups, .users, .reconfiguration]
+            case .adopting(isStatefulSet: false): [.backups, .users, .reconfiguration]
             // A StatefulSet's adoption can be canceled, and must then leave etcd's users unchanged.
             case .adopting: [.backups, .reconfiguration]
-            case .rebuilding(.standby), .rebuilding(.cloning), .rebuilding(.switching): [.shutdown]
+            case .rebuilding: [.shutdown]
             }
         return permitted.contains(operation)
     }
@@ -37,7 +37,8 @@ extension Activity {
     fileprivate var obstacle: Obstacle {
         switch self {
         case .adopting: (.adopting, "the cluster's adoption is not complete")
-        case .rebuilding(.standby): (.notServing, "the cluster is a standby")
+        case .rebuilding(.standby), .rebuilding(.promoting):
+            (.notServing, "the cluster is a standby")
         case .rebuilding: (.notServing, "the cluster is being restored or recovered")
         default: (.notServing, "the cluster is not bootstrapped yet")
         }

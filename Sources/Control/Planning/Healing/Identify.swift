@@ -31,7 +31,7 @@ extension ClusterView {
             let message = "\(member.name) reports member ID \(reported), expected \(id)"
             findings.block(member.name, .foreignMember, message)
         }
-        if record.phase == .bootstrapped {
+        if record.activity.hasBootstrapped {
             findRemovedMembers(&findings)
             noteUnmanagedMembers(&findings)
         }

@@ -4,7 +4,7 @@ extension ClusterView {
     /// Each directory identifies its member, so nothing is guessed. Each step is one rename, so a
     /// crash in between needs no special handling.
     func returnMisplacedDirectories() -> [Proposal] {
-        guard record.phase != .planned else { return [] }
+        guard record.activity.hasStarted else { return [] }
         let stopped = members.filter { $0.observed.process == .none }
         if let member = stopped.first(where: { $0.directory == .aside }) {
             let why = "it was moved aside to free the path for another member's directory"

@@ -6,7 +6,7 @@ extension ClusterView {
     /// A majority's data is lost for good, so no start or membership change can help. Begins a
     /// recovery where the policy allows one, and otherwise says what the user can do.
     func handleQuorumLoss(_ findings: inout Findings) -> [Proposal] {
-        guard record.phase == .bootstrapped else { return [] }
+        guard record.activity.hasBootstrapped else { return [] }
         let presumed = presumedVoters
         let lost = presumed.filter(\.hasLostData)
         let survivors = presumed.filter { !$0.hasLostData }
@@ -109,7 +109,7 @@ extension ClusterView {
     /// The rest of the message, if the recovery needs a user.
     private var recoveryBlocker: String? {
         // Adopted members may hold acknowledged writes, and their data cannot be read at rest.
-        if record.isAdopting {
+        if record.activity.isAdopting {
             return "; adoption is incomplete, so save a snapshot of each remaining member "
                 + saveSnapshot
         }
@@ -154,7 +154,7 @@ extension ClusterView {
     /// An adoption has no quorum without original members that have long been silent. Only the
     /// user can start them.
     private func missingAdoptedVoters(_ lost: [MemberView]) -> String? {
-        guard record.isAdopting, !voters.hasQuorum else { return nil }
+        guard record.activity.isAdopting, !voters.hasQuorum else { return nil }
         let silent = members.filter { member in
             guard member.owner == .adopted, let since = member.observed.failingSince else {
                 return false

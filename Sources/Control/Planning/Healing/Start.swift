@@ -75,7 +75,7 @@ extension ClusterView {
     /// A learner needs the others. After a quorum loss it is started only to find out whether it
     /// was promoted, unless it has already exited the way a removed member does.
     private func canJoin(_ learner: MemberView) -> Bool {
-        guard record.phase == .bootstrapped, hasLostQuorum else {
+        guard record.activity.hasBootstrapped, hasLostQuorum else {
             return learner.record.launched || list != nil
         }
         return switch learner.observed.exits.last?.cause {

@@ -41,9 +41,9 @@ enum StartDecision: Hashable {
         case .damaged(let why):
             let message = "\(name)'s data is damaged (\(why)), so it will not be restarted"
             self =
-                record.phase == .bootstrapped
+                record.activity.hasBootstrapped
                 ? .lost(.dataDamaged, message: message) : .refuse(.dataDamaged, message: message)
-        case .intact where record.phase == .planned || member.id == nil:
+        case .intact where !record.activity.hasStarted || member.id == nil:
             self = .refusal(member, "its directory has data although it was never started")
         case .intact: self = .start(.existing)
         case .empty, .gone: self = .withoutData(member, in: record)
@@ -51,10 +51,10 @@ enum StartDecision: Hashable {
     }
 
     private static func withoutData(_ member: MemberView, in record: ClusterRecord) -> Self {
-        switch record.phase {
-        case .planned:
+        switch record.activity {
+        case .planned, .rebuilding(.standby), .rebuilding(.promoting):
             return refusal(member, "cannot start before the bootstrap is recorded")
-        case .started:
+        case .bootstrapping, .rebuilding(.cloning):
             if !member.record.launched { return .start(.new) }
             if member.failedFirstStart { return .withdraw }
             let hasOtherLog = record.members.contains { $0.hasLog && $0.name != member.name }
@@ -68,7 +68,7 @@ enum StartDecision: Hashable {
                 "it was started before but has no WAL; bootstrapping it again could lose "
                     + "acknowledged writes. \(advice)"
             )
-        case .bootstrapped:
+        case .serving, .adopting, .rebuilding(.preparing), .rebuilding(.switching):
             if member.id == nil { return .notYet }
             if !member.record.isVoter, !member.record.launched { return .start(.existing) }
             if !member.record.isVoter, member.failedFirstStart { return .withdraw }

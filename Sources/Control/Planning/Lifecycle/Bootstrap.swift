@@ -54,10 +54,10 @@ private func allocate(_ spec: ClusterSpec, because reason: String) -> Proposal {
 extension ClusterView {
     /// Takes a new cluster from its record to its first quorum. Until then no later rule runs.
     func bootstrap(_ findings: inout Findings) -> [Proposal] {
-        switch record.phase {
-        case .planned: startFirstMembers(&findings)
-        case .started: completeBootstrap(&findings)
-        case .bootstrapped: []
+        switch record.activity {
+        case .planned, .rebuilding(.standby), .rebuilding(.promoting): startFirstMembers(&findings)
+        case .bootstrapping, .rebuilding(.cloning): completeBootstrap(&findings)
+        case .serving, .adopting, .rebuilding(.preparing), .rebuilding(.switching): []
         }
     }
 
@@ -84,7 +84,7 @@ extension ClusterView {
             return [.act([.begin] + starts, because: "the cluster is new", .bootstrapping)]
         }
         let source =
-            RestoreOrigin(id: wanted.id) == .earlierCluster
+            wanted.origin == .earlierCluster
             ? "the backup store may hold backups of an earlier cluster with this name"
             : "spec.restore names a backup"
         let why = seen.prepared.flatMap { $0.answers(wanted) ? $0.failure : nil } ?? source

@@ -22,7 +22,7 @@ extension SpecMissing {
             return .held("several clusters were removed at once, which may be an accident")
         }
         guard let spec, let record else { return .held("its record cannot be read") }
-        if record.adoption?.isActive ?? record.isAdopting {
+        if record.adoption?.isActive ?? record.activity.isAdopting {
             return .held("it is being adopted, and the original members would lose quorum")
         }
         guard spec.deletionPolicy == .delete else {

@@ -103,7 +103,7 @@ extension ClusterRecord {
     /// A warning for an EtcdCluster that Kubernetes has deleted, whose Pods terminate without a
     /// planned stop. Nil if an earlier stop has saved everything, or backups are not automatic.
     package var deletionWarning: String? {
-        guard phase == .bootstrapped, accepted.spec.backup.isAutomatic else { return nil }
+        guard activity.hasBootstrapped, accepted.spec.backup.isAutomatic else { return nil }
         if let stop = plannedStop, stop.incarnation == incarnation, stop.stage == .ended,
             stop.problem == nil
         {

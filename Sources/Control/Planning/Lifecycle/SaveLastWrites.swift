@@ -61,7 +61,7 @@ extension ClusterView {
         let isDeletion = record.desired == .deleted
         // A cluster that an earlier release has hibernated gets no Pods for this.
         let isInReach = members.contains { $0.observed.process != .none || $0.directory == .intact }
-        guard record.phase == .bootstrapped,
+        guard record.activity.hasBootstrapped,
             isDeletion || record.plannedStop != nil || spec.backup.isAutomatic && isInReach
         else { return nil }
         var stop = PlannedStop(began: seen.now.wall, incarnation: record.incarnation)

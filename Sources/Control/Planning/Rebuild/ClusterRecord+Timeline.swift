@@ -43,7 +43,7 @@ extension ClusterRecord {
     package mutating func beginTimeline(startingAt revision: Int64, at now: Timestamp) {
         var origin = newOrigin(.recovery, at: now)
         origin.firstRevision = revision
-        if let restore = recovery?.restore {
+        if let restore = activity.recovery?.restore {
             let isClone = restore.parent.map { $0.cluster != "\(cluster)" } ?? false
             origin.cause = isClone ? .clone : .restore
             origin.restore = restore.id
@@ -56,7 +56,7 @@ extension ClusterRecord {
                 (origin.replaces, origin.replacedAt) = (past.replaces ?? [], past.replacedAt)
             }
         } else {
-            origin.dataRevision = recovery?.salvaged?.revision ?? 0
+            origin.dataRevision = activity.recovery?.salvaged?.revision ?? 0
             origin.parent = TimelineOrigin.Parent(
                 cluster: "\(cluster)",
                 timeline: TimelineID(uid: uid, incarnation: previousTimelineNumber),
@@ -66,8 +66,11 @@ extension ClusterRecord {
         }
         origin.replaces += predecessorTimelines
         add(origin)
-        let isRestore = recovery?.restore != nil
-        noteRevoked(leases: isRestore ? recovery?.restore?.leases : recovery?.salvaged?.leases)
+        let isRestore = activity.recovery?.restore != nil
+        noteRevoked(
+            leases: isRestore
+                ? activity.recovery?.restore?.leases : activity.recovery?.salvaged?.leases
+        )
     }
 
     mutating func beginTimeline(promoting point: StandbyPoint, isLossless: Bool, at now: Timestamp)
@@ -102,7 +105,7 @@ extension ClusterRecord {
         origin.replaces = origins?.last?.replaces ?? []
         origin.replacedAt = origins?.last?.replacedAt
         origin.skipped = skippedIncarnations
-        origin.restores = (restores ?? []).map(\.id).filter { RestoreOrigin(id: $0) == .requested }
+        origin.restores = (restores ?? []).filter { $0.origin == .requested }.map(\.id)
         return origin
     }
 

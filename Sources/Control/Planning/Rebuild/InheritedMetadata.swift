@@ -44,7 +44,7 @@ extension ClusterRecord {
                 source: "an earlier cluster with this name",
                 revision: 0
             )
-            if isStandby { restore.source = "the standby's source" }
+            if activity.isStandby { restore.source = "the standby's source" }
             restore.isDone = true
             restores = (restores ?? []) + [restore]
         }

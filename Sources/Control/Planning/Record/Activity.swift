@@ -6,55 +6,58 @@ package enum Activity: Hashable, Sendable {
     /// The first members may have run, and the cluster has not served yet.
     case bootstrapping
     case serving
-    /// Some members still run outside the operator. The value is nil unless they are Pods.
-    indirect case adopting(Adoption?)
+    /// Some members still run outside the operator.
+    case adopting(isStatefulSet: Bool)
     indirect case rebuilding(Rebuild)
 
-    /// Whether data may exist (safety rule 11, bootstrap once).
-    package var phase: ClusterRecord.Phase {
+    /// Members may have run, so data may exist (safety rule 11, bootstrap once).
+    package var hasStarted: Bool { self != .planned && !isStandby }
+
+    /// The cluster has served, and every first member has a WAL.
+    package var hasBootstrapped: Bool {
         switch self {
-        case .planned, .rebuilding(.standby): .planned
-        case .bootstrapping, .rebuilding(.cloning): .started
-        case .serving, .adopting, .rebuilding(.preparing), .rebuilding(.switching): .bootstrapped
-        }
-    }
-}
-
-extension Activity {
-    /// From the fields in which the record stores it; nil if they contradict each other.
-    init?(
-        _ phase: ClusterRecord.Phase,
-        isStandby: Bool = false,
-        recovery: Recovery?,
-        seed: ReservedSeed?
-    ) {
-        switch (phase, isStandby, recovery, seed) {
-        // Older releases wrote `started` into the members' copies of a standby's record.
-        case (.planned, true, nil, _), (.started, true, nil, _): self = .rebuilding(.standby(seed))
-        case (.planned, false, nil, nil): self = .planned
-        case (.started, false, nil, nil): self = .bootstrapping
-        case (.started, false, let recovery?, _): self = .rebuilding(.cloning(recovery, seed))
-        // A record that was rebuilt from such a copy kept the flag after its promotion.
-        case (.bootstrapped, _, nil, nil): self = .serving
-        case (.bootstrapped, _, nil, let seed?): self = .rebuilding(.preparing(seed))
-        case (.bootstrapped, _, let recovery?, _):
-            self = .rebuilding(.switching(recovery, seed))
-        default: return nil
-        }
-    }
-}
-
-extension ClusterRecord {
-    package var activity: Activity {
-        get { storedActivity == .serving && isAdopting ? .adopting(adoption) : storedActivity }
-        set {
-            if case .adopting = newValue {
-                storedActivity = .serving
-            } else {
-                storedActivity = newValue
-            }
+        case .serving, .adopting, .rebuilding(.preparing), .rebuilding(.switching): true
+        case .planned, .bootstrapping, .rebuilding: false
         }
     }
 
-    package var phase: Phase { storedActivity.phase }
+    package var isAdopting: Bool { if case .adopting = self { true } else { false } }
+
+    /// True until its promotion is complete.
+    package var isStandby: Bool {
+        switch self {
+        case .rebuilding(.standby), .rebuilding(.promoting): true
+        default: false
+        }
+    }
+
+    /// The switch that is in progress: from the decision to stop the old members until they are
+    /// retired.
+    package var recovery: Recovery? {
+        switch self {
+        case .rebuilding(.cloning(let recovery, _)), .rebuilding(.switching(let recovery, _)):
+            recovery
+        default: nil
+        }
+    }
+
+    /// The seeds of a rebuild, until they have replaced the old members.
+    package var reservedSeed: ReservedSeed? {
+        if case .rebuilding(let rebuild) = self { rebuild.seeds } else { nil }
+    }
+
+    /// For messages.
+    var name: String {
+        switch self {
+        case .planned: "planned"
+        case .bootstrapping: "bootstrapping"
+        case .serving: "serving"
+        case .adopting: "adopting"
+        case .rebuilding(.standby): "standby"
+        case .rebuilding(.promoting): "promoting"
+        case .rebuilding(.cloning): "cloning"
+        case .rebuilding(.preparing): "preparing seeds"
+        case .rebuilding(.switching): "switching"
+        }
+    }
 }

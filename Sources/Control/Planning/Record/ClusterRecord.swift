@@ -2,21 +2,6 @@ package import ClusterAPI
 
 /// The decisions about a cluster that must never be made twice, stored as `cluster.json`.
 package struct ClusterRecord: Hashable, Sendable {
-    /// It only advances (safety rule 11, bootstrap once). `started` is persisted before the first
-    /// process starts, so from that phase on data may exist.
-    package enum Phase: String, Hashable, Sendable, Codable, Comparable, CaseIterable {
-        /// Names, ports and the token are chosen; nothing has run.
-        case planned
-        /// Members may have run, so their WALs may exist.
-        case started
-        /// The cluster has served and every member has a WAL. The endpoints are published.
-        case bootstrapped
-
-        package static func < (left: Phase, right: Phase) -> Bool {
-            allCases.firstIndex(of: left) ?? 0 < allCases.firstIndex(of: right) ?? 0
-        }
-    }
-
     /// The state that the user requested by command, which overrides the spec (safety rule 14).
     package enum Desired: String, Hashable, Sendable, Codable {
         case up
@@ -33,8 +18,10 @@ package struct ClusterRecord: Hashable, Sendable {
     package var incarnation: Int
     /// See `TimelineOrigin.skipped`.
     package var skippedIncarnations: [Int]?
-    /// Never `.adopting`, which follows from the members. Use `activity`.
-    var storedActivity = Activity.planned
+    /// The operator changes it only with `advance`.
+    package var activity = Activity.planned
+    /// A change that was refused. It is never stored, because such a record is never saved.
+    var illegalChange: String?
     package private(set) var desired: Desired
     /// The value of `desired` before deletion was requested; nil if it never was.
     package private(set) var desiredBefore: Desired?
@@ -161,9 +148,12 @@ package struct ClusterRecord: Hashable, Sendable {
         defaults = Shared(wrappedValue: nothing)
     }
 
-    /// Assigns the slots, which determine the IDs and members. Allowed only in the phase `planned`.
+    /// Assigns the slots, which determine the IDs and members. Allowed only before any has started.
     package mutating func place(in slots: [Slot]) {
-        guard phase == .planned else { fatalError("\(name) has started; its ids must stay") }
+        if activity.hasStarted {
+            illegalChange = "its members have started, so their IDs must stay"
+            return
+        }
         let tls = applied.spec.tls.isEnabled
         let identity = ExpectedIdentity(peerURLs: slots.map { $0.peerURL(tls: tls) }, token: token)
         clusterID = identity.clusterID
@@ -266,6 +256,7 @@ extension ClusterRecord {
         guard let member = member(name) else { return }
         members.removeAll { $0.name == name }
         vacatePort(of: member)
+        if member.adopted != nil, !hasAdoptedMembers { advance(.finishAdoption) }
         guard let departure = member.departure else { return }
         departed.append(
             RemovedMember(
@@ -288,7 +279,7 @@ extension ClusterRecord {
     ///
     /// - Parameter undeleted: The seeds whose data could not be deleted.
     package mutating func keepOneSeed(leaving undeleted: [String]) {
-        if isStandby { reservedSeed = nil } else { reservedSeed?.count = nil }
+        if activity.isStandby { advance(.releaseSeeds) } else { updateSeeds { $0.count = nil } }
         if undeleted.isEmpty { return }
         unusedSeeds = ((unusedSeeds ?? []) + undeleted).suffix(ClusterRecord.departedKept)
     }
@@ -296,6 +287,16 @@ extension ClusterRecord {
     package mutating func update(_ name: String, _ change: (inout Member) -> Void) {
         guard let index = members.firstIndex(where: { $0.name == name }) else { return }
         change(&members[index])
+    }
+
+    /// Why this record must not be saved; nil if it may be.
+    package var brokenInvariant: String? {
+        if let why = illegalChange ?? flaw { return why }
+        if activity.isAdopting != hasAdoptedMembers {
+            return "its adopted members do not fit its state (\(activity.name))"
+        }
+        let ids = members.compactMap(\.id)
+        return Set(ids).count == ids.count ? nil : "two members have the same ID"
     }
 
     /// Why the record is invalid; nil if it is valid.
@@ -327,6 +328,10 @@ package func hostPort(_ address: String, _ port: Int) -> String {
 
 /// The stored form keeps the keys of every release, and spreads the activity over four of them.
 extension ClusterRecord: Codable {
+    private enum Phase: String, Codable {
+        case planned, started, bootstrapped
+    }
+
     private enum Key: String, CodingKey {
         case phase, isStandby, recovery, reservedSeed
         case namespace, name, uid, incarnation, desired, desiredBefore, token, clusterID, members
@@ -342,21 +347,6 @@ extension ClusterRecord: Codable {
 
     package init(from decoder: any Decoder) throws {
         let fields = try decoder.container(keyedBy: Key.self)
-        let activity = Activity(
-            try fields.required(.phase),
-            isStandby: try fields.optional(.isStandby) ?? false,
-            recovery: try fields.optional(.recovery),
-            seed: try fields.optional(.reservedSeed)
-        )
-        guard let activity else {
-            let why = "the phase contradicts isStandby, recovery or reservedSeed"
-            throw DecodingError.dataCorruptedError(
-                forKey: .phase,
-                in: fields,
-                debugDescription: why
-            )
-        }
-        storedActivity = activity
         namespace = try fields.required(.namespace)
         name = try fields.required(.name)
         uid = try fields.required(.uid)
@@ -397,14 +387,43 @@ extension ClusterRecord: Codable {
         ledger = try fields.optional(.ledger)
         ledgerVersion = try fields.optional(.ledgerVersion)
         movesVolumes = try fields.optional(.movesVolumes)
+        activity = try decodeActivity(from: fields)
+    }
+
+    private func decodeActivity(from fields: KeyedDecodingContainer<Key>) throws -> Activity {
+        let phase: Phase = try fields.required(.phase)
+        let isStandby: Bool = try fields.optional(.isStandby) ?? false
+        let recovery: Recovery? = try fields.optional(.recovery)
+        let seed: ReservedSeed? = try fields.optional(.reservedSeed)
+        switch (phase, isStandby, recovery, seed) {
+        // Older releases wrote `started` into the members' copies of a standby's record.
+        case (.planned, true, nil, _), (.started, true, nil, _):
+            return .rebuilding(hasRestored(Self.promotionID) ? .promoting(seed) : .standby(seed))
+        case (.planned, false, nil, nil): return .planned
+        case (.started, false, nil, nil): return .bootstrapping
+        case (.started, false, let recovery?, _): return .rebuilding(.cloning(recovery, seed))
+        // A record that was rebuilt from such a copy kept the flag after its promotion.
+        case (.bootstrapped, _, nil, nil):
+            return hasAdoptedMembers ? .adopting(isStatefulSet: adoption != nil) : .serving
+        case (.bootstrapped, _, nil, let seed?): return .rebuilding(.preparing(seed))
+        case (.bootstrapped, _, let recovery?, _): return .rebuilding(.switching(recovery, seed))
+        default:
+            throw DecodingError.dataCorruptedError(
+                forKey: .phase,
+                in: fields,
+                debugDescription: "the phase contradicts isStandby, recovery or reservedSeed"
+            )
+        }
     }
 
     package func encode(to encoder: any Encoder) throws {
         var fields = encoder.container(keyedBy: Key.self)
+        let phase: Phase =
+            activity.hasBootstrapped ? .bootstrapped : activity.hasStarted ? .started : .planned
         try fields.encode(phase, forKey: .phase)
-        if isStandby { try fields.encode(true, forKey: .isStandby) }
-        try fields.encodeIfPresent(recovery, forKey: .recovery)
-        try fields.encodeIfPresent(reservedSeed, forKey: .reservedSeed)
+        if activity.isStandby { try fields.encode(true, forKey: .isStandby) }
+        try fields.encodeIfPresent(activity.recovery, forKey: .recovery)
+        try fields.encodeIfPresent(activity.reservedSeed, forKey: .reservedSeed)
         try fields.encode(namespace, forKey: .namespace)
         try fields.encode(name, forKey: .name)
         try fields.encode(uid, forKey: .uid)

@@ -17,7 +17,7 @@ extension EtcdCluster {
     /// If the field is omitted, takes it from the embedded engine of the accepted spec.
     package func keepingCompatibility(of record: ClusterRecord) -> EtcdCluster {
         // An adoption replaces a planned cluster, and brings its own version.
-        let isReplaced = record.phase == .planned && spec.adopt != nil
+        let isReplaced = !record.activity.hasStarted && spec.adopt != nil
         guard omitsCompatibility, record.accepted.spec.isEmbedded, !isReplaced else { return self }
         var kept = self
         kept.spec.engine = record.accepted.spec.engine
@@ -28,7 +28,7 @@ extension EtcdCluster {
     ///
     /// - Parameter status: The last status; nil if there is none.
     package func takingVersion(of record: ClusterRecord, _ status: ClusterStatus?) -> EtcdCluster {
-        guard omitsCompatibility, record.phase != .planned,
+        guard omitsCompatibility, record.activity.hasStarted,
             case .etcd(let stated, _, _) = record.accepted.spec.engine
         else { return self }
         let known =

@@ -43,7 +43,7 @@ extension Observation {
     /// The unmanaged voters to record; nil if no member list of this cluster is available, or the
     /// cluster is being bootstrapped or rebuilt.
     package func observedUnmanagedVoters(_ record: ClusterRecord) -> [UnmanagedVoter]? {
-        guard record.phase == .bootstrapped, record.recovery == nil,
+        guard record.activity.hasBootstrapped, record.activity.recovery == nil,
             let list = memberList ?? leaderlessList, list.clusterID == record.clusterID
         else { return nil }
         let found = record.unknown(on: list).filter { entry in

@@ -14,7 +14,7 @@ extension ClusterView {
         if staying.contains(where: needsNewVolume) { return true }
         let outdated = outdated.map(\.record)
         guard !outdated.isEmpty, record.rollout?.halted == nil else { return false }
-        guard record.rollout != nil, !record.isAdopting else { return true }
+        guard record.rollout != nil, !record.activity.isAdopting else { return true }
         return outdated.contains { record.isMisplaced($0) || record.cannotUpdateInPlace($0) }
     }
 
@@ -48,7 +48,7 @@ extension ClusterView {
     var rolloutProgress: String {
         let done = members.count { !isOutdated($0) && $0.record.next == nil }
         let state =
-            if record.isAdopting || record.adoption?.isActive == true {
+            if record.activity.isAdopting || record.adoption?.isActive == true {
                 "managed by this operator"
             } else if staying.contains(where: needsNewVolume) {
                 "on new PVCs"
@@ -84,7 +84,7 @@ extension ClusterView {
     /// since the edit (safety rule 22, staged changes).
     var editAwaitingBackup: String? {
         guard spec.upgrade.backupFirst == .required, let backups = seen.backups else { return nil }
-        if record.isAdopting {
+        if record.activity.isAdopting {
             return record.adoption?.stage == .joining && backups.last == nil ? "spec.adopt" : nil
         }
         if let last = backups.last, last.incarnation == record.incarnation,

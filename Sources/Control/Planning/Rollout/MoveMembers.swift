@@ -4,7 +4,8 @@ import ClusterAPI
 /// storage class, or ties it to nodes that the spec has left.
 extension ClusterView {
     func needsNewVolume(_ member: MemberView) -> Bool {
-        guard record.phase == .bootstrapped, !record.isAdopting, member.record.isVoter else {
+        guard record.activity.hasBootstrapped, !record.activity.isAdopting, member.record.isVoter
+        else {
             return false
         }
         if member.hasDeletedClaim { return true }

@@ -9,7 +9,7 @@ extension ClusterView {
             findings.blocked[member.name] == nil || member.unreadableInNewPod != nil
         }
         let rollbacks = candidates.compactMap(rollBack)
-        return rollbacks + (record.phase == .bootstrapped ? haltForFailedLearner() : [])
+        return rollbacks + (record.activity.hasBootstrapped ? haltForFailedLearner() : [])
     }
 
     private func rollBack(_ member: MemberView) -> Proposal? {

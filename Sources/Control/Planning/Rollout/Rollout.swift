@@ -207,7 +207,7 @@ extension ClusterRecord {
             $0.launch = launch
             $0.next = nil
         }
-        guard phase != .bootstrapped, let rollout,
+        guard !activity.hasBootstrapped, let rollout,
             launch.isEmbedded == rollout.target.spec.isEmbedded
         else { return }
         applied = rollout.target

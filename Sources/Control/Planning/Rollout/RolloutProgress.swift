@@ -47,7 +47,7 @@ package enum RolloutProgress: Hashable, Sendable {
 extension ClusterRecord {
     /// The ID in `spec.restore`, until that restore has replaced the cluster's data.
     fileprivate var unfinishedRestore: String? {
-        guard let id = accepted.spec.restore?.id, !isStandby else { return nil }
+        guard let id = accepted.spec.restore?.id, !activity.isStandby else { return nil }
         let isDone = restores?.contains { $0.id == id && $0.isDone } ?? false
         return isDone ? nil : id
     }

@@ -41,7 +41,7 @@ package enum UpgradeState: Hashable, Sendable {
     private static func exclusion(of record: ClusterRecord) -> String? {
         let spec = record.accepted.spec
         if spec.paused { return "it is paused" }
-        if record.isStandby { return "it is a standby" }
+        if record.activity.isStandby { return "it is a standby" }
         if spec.replicas == 0 { return "it is hibernated" }
         return spec.image.map { "spec.image pins it to \($0)" }
     }

@@ -200,7 +200,7 @@ extension Observation {
     /// A restore or recovery is due or in progress. Its first steps find all members healthy.
     fileprivate var isBeingRebuilt: Bool {
         guard case .read(let record) = record else { return false }
-        return record.recovery != nil || ClusterView(record, self).wantedRestore != nil
+        return record.activity.recovery != nil || ClusterView(record, self).wantedRestore != nil
     }
 
     fileprivate var recordedVoters: Int {

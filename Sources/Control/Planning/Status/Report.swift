@@ -21,7 +21,7 @@ extension ClusterView {
             findings.note(.degraded, .foreignProcess, message)
         }
         noteCertificates(&findings)
-        if record.phase == .planned { return [] }
+        if !record.activity.hasStarted { return [] }
         if let restore = spec.restore, record.ignores(restore) {
             let message =
                 "spec.restore has changed, but restore \(restore.id) has already run: set a new "
@@ -54,7 +54,7 @@ extension ClusterView {
     private func noteScaling(_ findings: inout Findings) {
         let count = members.count { $0.lifecycle == .voter }
         // A surge is reported as a rollout.
-        guard record.phase == .bootstrapped, spec.replicas > 0,
+        guard record.activity.hasBootstrapped, spec.replicas > 0,
             count != spec.replicas || count != members.count, !isSurging
         else { return }
         let leaving = members.first(where: \.isLeaving)
@@ -79,7 +79,8 @@ extension ClusterView {
         if let why = rolloutHalt {
             let message = "rollout halted (\(rolloutProgress)): \(why); change the spec to resume"
             findings.note(.unmet, .rolloutHalted, message)
-        } else if record.isAdopting || record.adoption?.isActive == true, editAwaitingBackup == nil
+        } else if record.activity.isAdopting || record.adoption?.isActive == true,
+            editAwaitingBackup == nil
         {
             findings.note(.underway, .adopting, rolloutProgress)
         } else if let edit = editAwaitingBackup {

@@ -65,9 +65,9 @@ private func describe(
     status.revision = serving.compactMap(\.probe.revision).max()
     status.dbSize = serving.compactMap(\.probe.dbSize).max()
     status.version = serving.compactMap(\.probe.version).min()
-    status.clusterID = record.phase == .planned ? nil : record.clusterID
+    status.clusterID = !record.activity.hasStarted ? nil : record.clusterID
     // Endpoints are public only once the cluster cannot be seeded again (safety rule 11).
-    if record.phase == .bootstrapped, !seen.withholdsEndpoints(after: previous) {
+    if record.activity.hasBootstrapped, !seen.withholdsEndpoints(after: previous) {
         // Learners reject most requests.
         status.endpoints = record.members.filter(\.isVoter).map(\.clientURL)
     }

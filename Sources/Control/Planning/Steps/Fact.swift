@@ -40,7 +40,8 @@ package enum Fact: Hashable, Sendable {
         var facts: [Fact] = seen.members.compactMap { member in
             member.unmarkedDamage.map { .damaged(member: member.name, reason: $0) }
         }
-        if record.isStandby, seen.prepared?.standby != nil, let found = seen.prepared?.past,
+        if record.activity.isStandby, seen.prepared?.standby != nil,
+            let found = seen.prepared?.past,
             found != record.inheritance
         {
             facts.append(.inheritance(found))
@@ -50,7 +51,7 @@ package enum Fact: Hashable, Sendable {
         {
             facts.append(.restoreRefused(refused))
         }
-        guard record.phase != .planned else { return facts }
+        guard record.activity.hasStarted else { return facts }
         let forgotten = record.forgottenIncarnations(seen)
         if !forgotten.isEmpty { facts.append(.forgottenIncarnations(forgotten)) }
         for member in record.members {
@@ -59,7 +60,7 @@ package enum Fact: Hashable, Sendable {
                 facts.append(.hasLog(member: member.name))
             }
             // A recovery has already fixed whose votes count.
-            if record.recovery == nil, let departure = member.departure,
+            if record.activity.recovery == nil, let departure = member.departure,
                 departure.unlistedAt == nil, observed.exits.last?.cause.saysItWasRemoved == true
             {
                 facts.append(.unlisted(member: member.name, at: seen.now.wall))
@@ -72,7 +73,7 @@ package enum Fact: Hashable, Sendable {
         {
             facts.append(.unmanagedVoters(found))
         }
-        if record.recovery == nil, record.restores?.last?.awaitsService == true,
+        if record.activity.recovery == nil, record.restores?.last?.awaitsService == true,
             VoterSet(seen).hasQuorum
         {
             facts.append(.restoreServed(at: seen.now.wall))

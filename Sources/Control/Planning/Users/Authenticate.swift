@@ -30,7 +30,7 @@ extension ClusterView {
         if spec.auth.enabled == nil, let problem = seen.auth?.problem {
             findings.note(.unmet, .passwordUnusable, problem)
         }
-        guard let isWanted = spec.auth.enabled, record.phase == .bootstrapped, isMeantToRun else {
+        guard let isWanted = spec.auth.enabled, record.activity.hasBootstrapped, isMeantToRun else {
             return
         }
         let auth = seen.auth ?? AuthObservation()
@@ -39,7 +39,7 @@ extension ClusterView {
         }
         if let lockout = seen.lockout { return findings.note(.degraded, .loginFailed, lockout) }
         if let failure = auth.failure { return findings.note(.degraded, .stepFailed, failure) }
-        if record.isAdopting, !record.activity.permits(.users) { return }
+        if record.activity.isAdopting, !record.activity.permits(.users) { return }
         let unchecked = auth.isEnabled == nil && !seen.serving.isEmpty
         guard let state = unchecked ? "authentication is not checked yet" : authChange?.reason
         else { return }

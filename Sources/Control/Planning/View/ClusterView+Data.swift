@@ -16,7 +16,7 @@ extension ClusterView {
         // A cluster always has a voter: the last recorded one left after another was promoted.
         if known.isEmpty { return staying.filter(\.record.launched) }
         let survivors = known.filter { !$0.hasLostData }
-        guard record.phase == .bootstrapped, !survivors.isEmpty,
+        guard record.activity.hasBootstrapped, !survivors.isEmpty,
             survivors.allSatisfy(\.isLeaderless)
         else { return known }
         // The survivors cannot elect a leader, so they must be counting a lost member's vote.

@@ -29,7 +29,8 @@ extension PodRuntime {
     ///
     /// - Returns: A warning if the stores may lack writes.
     func announceDeletion() async -> String? {
-        guard let known = record.withLock({ $0 }), known.phase == .bootstrapped, known.ownsObjects,
+        guard let known = record.withLock({ $0 }), known.activity.hasBootstrapped,
+            known.ownsObjects,
             known.accepted.spec.backup.store.isThere
         else { return nil }
         var writes: LastWrites?

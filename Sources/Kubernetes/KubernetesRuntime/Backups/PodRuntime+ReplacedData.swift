@@ -83,8 +83,10 @@ extension PodRuntime {
         let snapshot = try await salvage(member, etcd: nil)
         let digest = try await copySnapshot(snapshot.snapshot, from: .member(member), to: [.work])
         var retiring = old.retirement(in: record)
-        retiring.recovery?.salvaged = snapshot
-        retiring.recovery?.source?.survivor = member
+        retiring.updateRecovery {
+            $0.salvaged = snapshot
+            $0.source?.survivor = member
+        }
         try await work.send(.keepSafetyBackup(record: retiring, sha256: digest))
         return snapshot.revision
     }
@@ -105,7 +107,7 @@ extension ReplacedCluster {
     fileprivate func retirement(in record: ClusterRecord) -> ClusterRecord {
         var retiring = record
         retiring.incarnation = incarnation + 1
-        retiring.recovery = recovery
+        retiring.activity = .rebuilding(.switching(recovery, record.activity.reservedSeed))
         return retiring
     }
 }

@@ -60,7 +60,7 @@ extension PodRuntime {
         _ members: [String],
         in record: ClusterRecord
     ) async throws(OperatorError) {
-        guard let recovery = record.recovery, let restore = recovery.restore,
+        guard let recovery = record.activity.recovery, let restore = recovery.restore,
             let salvaged = recovery.salvaged, let survivor = recovery.source?.survivor,
             members.contains(survivor), let next = record.clusterBeingBuilt
         else { return }

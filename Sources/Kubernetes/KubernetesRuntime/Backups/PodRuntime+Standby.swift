@@ -39,7 +39,7 @@ extension PodRuntime {
         in record: ClusterRecord
     ) async throws(OperatorError) -> Int64? {
         // An older agent would build a cluster of one.
-        for each in record.reservedSeed == nil ? [] : record.withCopies.members
+        for each in record.activity.reservedSeed == nil ? [] : record.withCopies.members
         where agents[each.name].evidence.report?.buildsSeedsTogether != true {
             throw OperatorError(.refused, "the agent of \(each.name) is unreachable or too old")
         }

@@ -42,7 +42,8 @@ struct WorkState: Sendable {
     func renewalAge(of record: ClusterRecord, at now: Duration) -> Duration? {
         let writers = record.accepted.spec.backup.continuous.isEnabled ? 1 : 0
         guard let deniedSince, isReachable, let report, report.running.count <= writers,
-            report.fetchProgress == nil, record.reservedSeed == nil || record.isStandby,
+            report.fetchProgress == nil,
+            record.activity.reservedSeed == nil || record.activity.isStandby,
             !mayHoldSafetyBackup
         else { return nil }
         return min(max((now - deniedSince) / 2, .seconds(60)), .seconds(900))
@@ -68,7 +69,7 @@ struct WorkState: Sendable {
             report = new
             reportedAt = now
             mayHoldSafetyBackup =
-                !new.unstoredSafetyBackups.isEmpty || record.recovery != nil
+                !new.unstoredSafetyBackups.isEmpty || record.activity.recovery != nil
                 || record.replaced != nil
             let backup = record.accepted.spec.backup
             stores = [backup.store, backup.secondary.store]

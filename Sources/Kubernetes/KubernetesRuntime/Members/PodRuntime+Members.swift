@@ -165,7 +165,7 @@ extension PodRuntime {
 
     /// Trashing only labels a PVC, so this has to protect only a recovery's reads.
     package func checkMovable(_ member: String) async throws(OperatorError) {
-        guard try currentRecord().recovery != nil else { return }
+        guard try currentRecord().activity.recovery != nil else { return }
         // The planner stops only running members. The agent of one that has crashed would restart
         // it if the operator went away during the recovery.
         try await send(.stop(gracePeriod: .seconds(10)), to: member)

@@ -71,17 +71,19 @@ extension PodRuntime {
         if snapshot.revokesLeases == true { try checkCanRevokeLeases(members) }
         let targets = members.map { SnapshotHolder.member($0.name) }
         let digest: String
-        if let restore = record.recovery?.restore {
+        if let restore = record.activity.recovery?.restore {
             digest = try await copyFetchedSnapshot(of: restore, to: targets, in: record)
         } else {
-            let source = record.recovery?.source.map { SnapshotHolder.member($0.survivor) } ?? .work
+            let source =
+                record.activity.recovery?.source.map { SnapshotHolder.member($0.survivor) } ?? .work
             digest = try await copySnapshot(snapshot.snapshot, from: source, to: targets)
         }
         var sent = record
         // Older agents keep the data's authentication in a restore that has not begun, and in a
         // cluster without TLS.
         switch record.restoredAuth(of: members[0]) {
-        case .disabled where record.recovery == nil: sent.accepted.spec.auth.enabled = false
+        case .disabled where record.activity.recovery == nil:
+            sent.accepted.spec.auth.enabled = false
         case .managed where !record.applied.spec.tls.isEnabled: sent.applied.spec.tls.mode = .auto
         default: break
         }
@@ -89,7 +91,8 @@ extension PodRuntime {
         var (data, written) = (snapshot, users)
         // All seeds must have the same users, so write none if any agent is too old to.
         if members.contains(where: { agents[$0.name].evidence.report?.writesUsers != true }) {
-            let isRestore = record.recovery == nil || record.recovery?.restore != nil
+            let isRestore =
+                record.activity.recovery == nil || record.activity.recovery?.restore != nil
             let names = users?.usersToLeaveOut(ofOldData: isRestore) ?? []
             (data.deletedUsers, written) = (names.isEmpty ? nil : names, nil)
         }
@@ -132,7 +135,7 @@ extension PodRuntime {
     }
 
     package func retireOldMembers(of record: ClusterRecord) async throws(OperatorError) {
-        for name in record.recovery?.retiring ?? [] {
+        for name in record.activity.recovery?.retiring ?? [] {
             // A replaced member's data stays in place until the safety backup is made from it.
             if !record.replacedMemberNames.contains(name) { await retire(name, as: record) }
             _ = try await moveToTrash(name, in: record)

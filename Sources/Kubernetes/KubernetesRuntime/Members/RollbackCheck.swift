@@ -28,7 +28,8 @@ package struct RollbackCheck {
             return "the copy of \(member) has the later incarnation \(copy.incarnation)"
         }
         // A recovery's seed is ahead of the record.
-        guard let copy, record.recovery == nil, copy.nextOrdinal > record.nextOrdinal else {
+        guard let copy, record.activity.recovery == nil, copy.nextOrdinal > record.nextOrdinal
+        else {
             return nil
         }
         return "the copy of \(member) has members that were added later"

@@ -38,7 +38,7 @@ package struct ClusterObjects: Sendable {
         selector[MetadataKey.voter] = "true"
         // Original members can be evicted under a budget of their own.
         let minAvailable: Int =
-            record.isAdopting ? voters : max(VoterSet.quorum(of: voters), voters - 1)
+            record.activity.isAdopting ? voters : max(VoterSet.quorum(of: voters), voters - 1)
         var budget = ownedObject(record.budgetName)
         budget["spec", "minAvailable"] = .integer(Int64(minAvailable))
         budget["spec", "selector", "matchLabels"] = .strings(selector)

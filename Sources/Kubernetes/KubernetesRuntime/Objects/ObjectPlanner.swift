@@ -89,11 +89,14 @@ extension ObjectState {
 
     /// The name of an unscheduled Pod that has priority over this seed's Pod.
     private func rival(of seed: String) -> String? {
-        let first = record.isStandby ? record.members.first?.name : record.seedNames.first
-        if record.recovery?.phase != .building, let old = record.members.first(where: awaitsRoom) {
+        let first = record.activity.isStandby ? record.members.first?.name : record.seedNames.first
+        if record.activity.recovery?.phase != .building,
+            let old = record.members.first(where: awaitsRoom)
+        {
             // The planner releases the other seeds. Their PVCs can be deleted only while they have
             // a Pod.
-            let isKept = !record.isStandby && seed != first && members[seed]?.pod?.nodeName != nil
+            let isKept =
+                !record.activity.isStandby && seed != first && members[seed]?.pod?.nodeName != nil
             return isKept ? nil : old.name
         }
         guard let first, seed != first else { return nil }

@@ -72,7 +72,7 @@ extension ClusterRecord {
     /// Whether the cluster should have no Pods. A recovery needs the agents until it is canceled,
     /// and a planned stop until it has read the members' last writes.
     var wantsNoPods: Bool {
-        recovery == nil && plannedStop?.readsMembers != true
+        activity.recovery == nil && plannedStop?.readsMembers != true
             && (desired != .up || accepted.spec.replicas == 0)
     }
 
@@ -82,7 +82,7 @@ extension ClusterRecord {
     var budgetName: String { adoption?.budgetName ?? name }
 
     func wantsNoPod(for member: String) -> Bool {
-        wantsNoPods || recovery?.room?.members.contains(member) == true
+        wantsNoPods || activity.recovery?.room?.members.contains(member) == true
     }
 
     /// Learners that may already be voters before the record says so.
@@ -92,7 +92,9 @@ extension ClusterRecord {
 
     /// The record of the cluster that a recovery is building; its members are the seeds.
     var clusterBeingBuilt: ClusterRecord? {
-        guard let recovery, recovery.phase == .building, let source = recovery.source else {
+        guard let recovery = activity.recovery, recovery.phase == .building,
+            let source = recovery.source
+        else {
             return nil
         }
         return successor(from: source)
@@ -101,8 +103,9 @@ extension ClusterRecord {
     /// The cluster whose seeds need Pods and PVCs. Until they are built, a guess is enough.
     var clusterWithSeed: ClusterRecord? {
         if let built = clusterBeingBuilt { return built }
-        if isStandby { return reservedSeed == nil ? nil : withCopies }
-        guard reservedSeed != nil, let voter = voters.first(where: { $0.launch != nil }) else {
+        if activity.isStandby { return activity.reservedSeed == nil ? nil : withCopies }
+        guard activity.reservedSeed != nil, let voter = voters.first(where: { $0.launch != nil })
+        else {
             return nil
         }
         return successor(like: voter.name, token: token)
@@ -112,7 +115,7 @@ extension ClusterRecord {
     /// up.
     var podNames: Set<String> {
         var names = Set(managedMembers.map(\.name) + replacedMemberNames)
-        names.formUnion(recovery?.retiring ?? [])
+        names.formUnion(activity.recovery?.retiring ?? [])
         names.formUnion(clusterWithSeed?.members.map(\.name) ?? [])
         return names
     }

@@ -37,7 +37,7 @@ struct WorkObjects: Sendable {
         // Use the members' etcd, so that a wrong image in the spec does not stop backups.
         current.applied.spec.engine = record.applied.spec.engine
         // Use the members' `spec.pod` too, once they have shown that it can be scheduled.
-        if record.phase == .bootstrapped, !hasLatestSettings {
+        if record.activity.hasBootstrapped, !hasLatestSettings {
             current.applied.spec.pod = record.applied.spec.pod
         }
         current.applied.spec.image = nil
@@ -199,8 +199,8 @@ extension ClusterRecord {
     var workPodName: String { "\(name)-work" }
 
     var wantsWorkPod: Bool {
-        if accepted.spec.backup.store.isThere || recovery?.restore != nil { return true }
-        if replaced != nil || isStandby { return true }
+        if accepted.spec.backup.store.isThere || activity.recovery?.restore != nil { return true }
+        if replaced != nil || activity.isStandby { return true }
         // The restore is repeated if its first member is lost.
         if restores?.last?.awaitsService == true { return true }
         if accepted.metadata.annotations[EtcdCluster.workPodAnnotation] != nil { return true }

@@ -11,7 +11,7 @@ struct RecordCopy {
         // Normalize the fields that change as members start, so that each start does not rewrite
         // the copies.
         var record = current
-        if record.activity == .planned { record.activity = .bootstrapping }
+        if record.activity == .planned { record.advance(.start) }
         for index in record.members.indices {
             // A member without a configuration has never run.
             guard record.members[index].launch != nil else { continue }

@@ -217,7 +217,7 @@ package struct ControlClient: Sendable {
         }
         if command == .down { try await stop(record, cluster) }
         if command == .down, record.accepted.spec.backup.isAutomatic,
-            record.phase == .bootstrapped, record.plannedStop?.stage != .ended
+            record.activity.hasBootstrapped, record.plannedStop?.stage != .ended
         {
             warn(
                 "\(name.argument): the last writes may not be backed up: no operator is running; "

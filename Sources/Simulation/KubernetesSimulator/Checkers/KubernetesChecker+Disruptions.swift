@@ -25,7 +25,7 @@ extension KubernetesChecker {
     /// A recovery stops all members, and a cluster of one or two restarts in place.
     func operatorStopped(_ container: Container) {
         guard let voter = servingVoter(in: container), voter.roster.voters.count > 2,
-            let record = world.record, record.recovery == nil
+            let record = world.record, record.activity.recovery == nil
         else { return }
         checkLeftService(container)
         disrupt(voter.id, of: voter.roster, how: "stopped by the operator")

@@ -29,9 +29,9 @@ extension KubernetesChecker {
     /// convergence check would miss this, because the simulated user declares every destroyed
     /// member lost.
     func operatorSaved(record new: Object, over old: Object) {
-        guard let record = world.record, record.recovery?.phase == .retiring,
+        guard let record = world.record, record.activity.recovery?.phase == .retiring,
             new["data", "epoch"] == old["data", "epoch"],
-            old.clusterRecord?.recovery?.phase == .building
+            old.clusterRecord?.activity.recovery?.phase == .building
         else { return }
         let nodes: String = new["data", "nodes"].stringValue ?? ""
         for seed in record.members where !nodes.contains("\"\(seed.name)\"") {

@@ -27,7 +27,7 @@ extension KubernetesWorld {
             let role = member.isVoter ? "voter" : "learner"
             return "\(member.name) (\(role)\(member.departure == nil ? "" : ", leaving"))"
         }
-        let recovery: String = record.recovery?.phase.rawValue ?? "none"
+        let recovery: String = record.activity.recovery?.phase.rawValue ?? "none"
         let head = "incarnation \(record.incarnation), cluster \(record.clusterID)"
         return "record: \(head), recovery \(recovery), \(members.joined(separator: ", "))"
     }

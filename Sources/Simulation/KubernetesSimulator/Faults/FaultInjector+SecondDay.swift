@@ -8,7 +8,7 @@ import SimulationKit
 /// Mistaken edits, and changes of the platform around a cluster that serves.
 extension FaultInjector {
     func injectSecondDay(_ fault: Fault, _ generator: inout Generator) -> Bool {
-        guard world.record?.phase == .bootstrapped, !world.isActive(.apiOutage) else {
+        guard world.record?.activity.hasBootstrapped == true, !world.isActive(.apiOutage) else {
             return false
         }
         switch fault {

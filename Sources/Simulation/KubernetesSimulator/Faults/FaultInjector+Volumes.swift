@@ -12,7 +12,7 @@ extension FaultInjector {
     /// Whether these volumes may be destroyed. Most random seeds spare one voter, because a total
     /// loss ends the interesting part of a run.
     func mayDestroy(_ victims: [SimulatedVolume]) -> Bool {
-        guard let record = world.record, record.phase == .bootstrapped else { return false }
+        guard let record = world.record, record.activity.hasBootstrapped else { return false }
         // Until the adoption has ended, only the user could recover.
         if let adoption = record.adoption {
             let isOriginal = victims.contains { adoption.members.map(\.name).contains($0.member) }

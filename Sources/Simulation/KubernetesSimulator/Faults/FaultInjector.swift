@@ -142,7 +142,7 @@ final class FaultInjector {
         guard let current = world.record, !world.recordHistory.isEmpty else { return false }
         let object = generator.pick(world.recordHistory)
         guard !object.isMarkedRolledBack, let old = object.clusterRecord,
-            old.phase == .bootstrapped, old != current, !old.isAdopting
+            old.activity.hasBootstrapped, old != current, !old.activity.isAdopting
         else { return false }
         let names = old.members.map { $0.name }.joined(separator: ", ")
         let epoch: String = object["data", "epoch"].stringValue ?? ""

@@ -86,7 +86,9 @@ final class SimulatedUser {
     /// Requests a restore. Its snapshot holds a marker key with the restore's ID, for the checker,
     /// and the users from a random point in the cluster's history.
     func requestRestore(_ generator: inout Generator) -> Bool {
-        guard let record = world.record, record.phase == .bootstrapped, !record.isAdopting else {
+        guard let record = world.record, record.activity.hasBootstrapped,
+            !record.activity.isAdopting
+        else {
             return false
         }
         let id = "restore-\(world.snapshots.count + 1)"

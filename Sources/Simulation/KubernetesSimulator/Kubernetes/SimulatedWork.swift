@@ -54,7 +54,7 @@ final class SimulatedWork: @unchecked Sendable {  // because one thread drives t
         case .keepSafetyBackup(let record, _):
             if world.options.bug == .losesSafetyBackup { break }
             result = try await agent.execute(request)
-            guard let id = record.recovery?.restore?.id else { break }
+            guard let id = record.activity.recovery?.restore?.id else { break }
             let bytes: [UInt8] = try onDisk { () throws(DiskError) in
                 try directory.disk.read("\(directory.path)/backup/safety/\(id).db")
             }
@@ -66,7 +66,7 @@ final class SimulatedWork: @unchecked Sendable {  // because one thread drives t
 
     private func fetch(_ restore: ClusterSpec.Restore) throws(OperatorError) {
         // An automatic restore repeats the one that the cluster began with.
-        let isRepeat = RestoreOrigin(id: restore.id) != .requested
+        let isRepeat = restore.origin != .requested
         let id = isRepeat ? world.record?.accepted.spec.restore?.id : restore.id
         guard let snapshot = id.flatMap({ world.snapshots[$0] }) else {
             throw OperatorError(.notFound, "restore \(restore.id) has no snapshot")

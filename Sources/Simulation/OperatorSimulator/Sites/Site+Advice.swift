@@ -11,7 +11,7 @@ extension Site {
     func followAdvice() {
         withdrawFailedRestore()
         // The source's manifest is applied after a promotion.
-        if let request = spentRestore, machine.record?.phase == .bootstrapped {
+        if let request = spentRestore, machine.record?.activity.hasBootstrapped == true {
             spentRestore = nil
             if spec.restore == nil { spec.restore = request }
         }

@@ -26,7 +26,7 @@ extension Site {
             inheritedUsers = Set(data.auth.users.keys)
             machine.note(.answer, "it was promoted with \(restore.source)")
             checkPromoted(data, from: stores.map(world.bucket), saying: restore.source)
-        } else if RestoreOrigin(id: restore.id) == .requested {
+        } else if restore.origin == .requested {
             report(SiteChecker.data, "the source's restore \(restore.id) ran again")
         } else {
             stage.count(.dataLossChecked)

@@ -162,7 +162,7 @@ extension Site {
         if formerStore != nil { return "the change of stores has not ended" }
         if let successor { return "\(successor) has replaced the cluster" }
         if isStandby, followed !== source { return "the standby does not follow the primary" }
-        if isStandby { return record.isStandby ? nil : "the standby was promoted unasked" }
+        if isStandby { return record.activity.isStandby ? nil : "the standby was promoted unasked" }
         guard let leader, record.activity == .serving, record.rollout == nil,
             leader.roster.voters.count == spec.replicas
         else { return "the members are not as declared" }

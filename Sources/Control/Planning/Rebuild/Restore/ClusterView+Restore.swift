@@ -12,7 +12,7 @@ extension ClusterView {
         guard permits(.restore), !isStandby else { return nil }
         let pending = spec.restore.flatMap { record.hasRestored($0.id) ? nil : $0 }
         // A new cluster waits for a refused restore to be corrected, instead of starting empty.
-        if record.phase == .planned { return pending ?? restoreOfEarlierCluster }
+        if !record.activity.hasStarted { return pending ?? restoreOfEarlierCluster }
         let declared = refusedRestore == nil ? pending : nil
         guard let delay = automaticRestoreDelay, delay <= .zero else { return declared }
         guard let declared else { return dataLossRestore }
@@ -28,7 +28,7 @@ extension ClusterView {
     /// How much longer lost data may reappear before the latest backup replaces it; nil unless all
     /// data is lost and such a restore is allowed.
     var automaticRestoreDelay: Duration? {
-        guard record.phase == .bootstrapped, record.desired == .up, spec.replicas > 0,
+        guard record.activity.hasBootstrapped, record.desired == .up, spec.replicas > 0,
             mayRestoreAutomatically, memberWithUnknownData == nil, hasLostAllData
         else { return nil }
         let delay = spec.healing.dataLoss.after
@@ -77,7 +77,8 @@ extension ClusterView {
     /// The restore of backed-up changes that a recovery's survivor lacks (safety rule 4). Nil if
     /// there are none, or they have been out of reach for too long; they stay in the store.
     var restoreBeyondSurvivor: ClusterSpec.Restore? {
-        guard let recovery = record.recovery, recovery.phase == .building, recovery.restore == nil,
+        guard let recovery = record.activity.recovery, recovery.phase == .building,
+            recovery.restore == nil,
             recovery.failedBuilds == nil, let salvaged = recovery.salvaged,
             record.desired != .deleted, !spec.paused,
             let saved = seen.backups?.logEnd(of: record.incarnation)
@@ -110,7 +111,7 @@ extension ClusterView {
         let age = seen.prepared.map { seen.now.wall.since($0.tried) } ?? .zero
         guard let prepared = seen.fetched(for: wanted) else {
             // An edit takes effect at once, but restores that take turns pause in between.
-            let isTurn = seen.prepared?.failure != nil && RestoreOrigin(id: wanted.id) == .dataLoss
+            let isTurn = seen.prepared?.failure != nil && wanted.origin == .dataLoss
             return isTurn && age >= .zero && age < .seconds(10) ? nil : wanted
         }
         guard prepared.failure != nil else { return nil }
@@ -124,8 +125,8 @@ extension ClusterView {
     /// A fetched snapshot that no restore needs. It is kept during a quorum loss, because a new
     /// operator waits again before it treats the data as lost.
     var hasUnusedSnapshot: Bool {
-        seen.prepared?.snapshot.isEmpty == false && record.phase == .bootstrapped
-            && record.recovery == nil && !spec.paused && seen.quorumLostSince == nil
+        seen.prepared?.snapshot.isEmpty == false && record.activity.hasBootstrapped
+            && record.activity.recovery == nil && !spec.paused && seen.quorumLostSince == nil
             && wantedRestore == nil
             // Deleting a large file takes seconds, which waiting clients would notice.
             && !(isMeantToRun && record.restores?.last?.awaitsService == true)

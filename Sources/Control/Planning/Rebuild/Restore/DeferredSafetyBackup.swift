@@ -25,7 +25,7 @@ package struct DeferredSafetyBackup: Hashable, Sendable, Codable {
     /// automatic restore compares it with the backup's, and an unschedulable seed displaces the old
     /// Pods.
     package init?(for restore: PreparedRestore, _ seen: Observation) {
-        guard RestoreOrigin(id: restore.id) == .requested, VoterSet(seen).hasQuorum,
+        guard restore.origin == .requested, VoterSet(seen).hasQuorum,
             seen.seedAbsence == nil, let probe = seen.serving.first?.probe,
             let revision = probe.revision,
             let index = probe.appliedIndex
@@ -51,19 +51,21 @@ extension ClusterRecord {
     package mutating func deferSalvage(nonce: String) {
         let (names, launch) = (members.map(\.name), members[0].launch)
         chooseSurvivor(names[0], walEnd: WALEnd(term: 0, index: 0, commit: 0), nonce: nonce)
-        recovery?.deferred?.members = names
-        recovery?.deferred?.launch = launch
-        recovery?.phase = .building
+        updateRecovery {
+            $0.deferred?.members = names
+            $0.deferred?.launch = launch
+            $0.phase = .building
+        }
     }
 
     /// Advances from a just-selected survivor to `building`, if the safety backup can be deferred.
     package mutating func deferSafetyBackupIfPossible(_ seen: Observation) {
-        guard var deferred = recovery?.deferred, let source = recovery?.source,
+        guard var deferred = activity.recovery?.deferred, let source = activity.recovery?.source,
             let survivor = member(source.survivor)
         else { return }
         let later = source.lastIndex - min(source.lastIndex, deferred.appliedIndex)
         guard later <= DeferredSafetyBackup.maxLaterEntries else {
-            recovery?.deferred = nil
+            updateRecovery { $0.deferred = nil }
             return
         }
         var others: [(term: UInt64, index: UInt64, name: String)] = []
@@ -77,8 +79,10 @@ extension ClusterRecord {
         others.sort { $0 > $1 }
         deferred.members = [survivor.name] + others.map { $0.name }
         deferred.launch = survivor.launch
-        recovery?.deferred = deferred
-        recovery?.phase = .building
+        updateRecovery {
+            $0.deferred = deferred
+            $0.phase = .building
+        }
     }
 }
 

@@ -15,8 +15,8 @@ extension ClusterView {
 
     /// The seed's Pod can start during the fetch, because it can no longer displace the work Pod.
     func reserveSeedDuringFetch(for wanted: ClusterSpec.Restore) -> [Proposal] {
-        guard record.reservedSeed == nil, record.isOnKubernetes, seen.fetching != nil,
-            RestoreOrigin(id: wanted.id) == .requested, isMeantToRun, voters.hasQuorum
+        guard record.activity.reservedSeed == nil, record.isOnKubernetes, seen.fetching != nil,
+            wanted.origin == .requested, isMeantToRun, voters.hasQuorum
         else { return [] }
         return [.act(.reserveSeed, because: "restore \(wanted.id) is being fetched", .running)]
     }
@@ -26,10 +26,10 @@ extension ClusterView {
         let running = members.filter { $0.isRunning && $0.record.launch != nil }
         let model = running.first { $0.record.isVoter && $0.health == .healthy } ?? running.first
         // In the other cases no member serves clients, so preparing gains nothing.
-        guard RestoreOrigin(id: prepared.id) == .requested, isMeantToRun, !hasLostQuorum
+        guard prepared.origin == .requested, isMeantToRun, !hasLostQuorum
         else { return nil }
         // After a canceled attempt no member runs yet. Waiting for the seed lets them restart.
-        if let reserved = record.reservedSeed, let absence = seen.seedAbsence,
+        if let reserved = record.activity.reservedSeed, let absence = seen.seedAbsence,
             model != nil || reserved.stoppedFor == prepared.id
         {
             return awaitSeed(reserved, absence, for: prepared.id, &findings)
@@ -50,7 +50,7 @@ extension ClusterView {
         } else {
             findings.note(.underway, .restorePreparing, Self.seedProgress)
         }
-        if record.reservedSeed == nil { return [.act(.reserveSeed, because: why, phase)] }
+        if record.activity.reservedSeed == nil { return [.act(.reserveSeed, because: why, phase)] }
         guard let build, build.failure == nil else {
             if seen.runningStep != nil { return [] }
             return [.act(.prepareSeed(prepared, like: model.name), because: why, phase)]
@@ -101,7 +101,8 @@ extension ClusterView {
     /// A rebuild waits for every old member, which may need the capacity or volume that a seed
     /// holds.
     func releaseSeedsForMembers() -> [Proposal] {
-        guard record.reservedSeed?.count != nil, !isStandby, record.recovery?.phase != .building,
+        guard record.activity.reservedSeed?.count != nil, !isStandby,
+            record.activity.recovery?.phase != .building,
             seen.runningStep == nil
         else { return [] }
         for member in members {
@@ -114,7 +115,7 @@ extension ClusterView {
 
     /// Deletes the seeds of a restore that was withdrawn, or of a recovery that was canceled.
     func releaseSeed() -> [Proposal] {
-        guard record.reservedSeed != nil, wantedRestore == nil,
+        guard record.activity.reservedSeed != nil, wantedRestore == nil,
             seen.seedAbsence?.isTransient != true
         else { return [] }
         return [.act(.releaseSeed, because: "no restore or recovery needs them", .running)]
@@ -161,7 +162,7 @@ extension ClusterView {
     /// Why to cancel a restore and restart the old members; nil while its seed runs or may yet run.
     func seedFailure(in recovery: Recovery) -> String? {
         guard recovery.phase == .building, isMeantToRun, !hasLostQuorum,
-            let restore = recovery.restore, RestoreOrigin(id: restore.id) == .requested,
+            let restore = recovery.restore, restore.origin == .requested,
             let absence = seen.seedAbsence, !absence.isTransient
         else { return nil }
         let since = recovery.room?.at ?? recovery.salvaged?.at ?? recovery.at

@@ -39,7 +39,7 @@ extension ClusterSpec.Restore {
 extension Observation {
     /// Set if `spec.restore` is refused for good, whether or not the record says so yet.
     func refusedRestore(in record: ClusterRecord) -> RefusedRestore? {
-        guard let wanted = spec.restore, !record.hasRestored(wanted.id), !record.isStandby
+        guard let wanted = spec.restore, !record.hasRestored(wanted.id), !record.activity.isStandby
         else { return nil }
         if let known = record.refusedRestores?.first(where: { $0.covers(wanted) }) { return known }
         guard wanted.isAhead(of: now.wall) || namesFutureRevision(wanted, record) else {

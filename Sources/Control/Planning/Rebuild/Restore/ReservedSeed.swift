@@ -71,26 +71,32 @@ package struct SeedBuildInputs: Hashable, Sendable {
 extension ClusterRecord {
     /// The members that a rebuild creates, or has reserved.
     package var seedNames: [String] {
-        let isBuilding = recovery.map { $0.source != nil && $0.phase != .retiring } ?? false
-        return (reservedSeed?.ordinals ?? (isBuilding ? [nextOrdinal] : [])).map { "\(name)-\($0)" }
+        let isBuilding =
+            activity.recovery.map { $0.source != nil && $0.phase != .retiring } ?? false
+        return (activity.reservedSeed?.ordinals ?? (isBuilding ? [nextOrdinal] : [])).map {
+            "\(name)-\($0)"
+        }
     }
 
     /// Reserves a name for each member that the spec asks for. A standby already has its first
     /// member.
     package mutating func reserveSeed(at now: Timestamp) {
-        guard reservedSeed == nil else { return }
-        let count = max(accepted.spec.replicas - (isStandby ? 1 : 0), 1)
-        reservedSeed = ReservedSeed(ordinal: nextOrdinal, count: count > 1 ? count : nil, at: now)
+        guard activity.reservedSeed == nil else { return }
+        let count = max(accepted.spec.replicas - (activity.isStandby ? 1 : 0), 1)
+        let seeds = ReservedSeed(ordinal: nextOrdinal, count: count > 1 ? count : nil, at: now)
+        advance(.reserveSeeds(seeds))
         nextOrdinal += count
     }
 
     /// Gives the restored cluster the token and model member that its seed was prepared with.
     package mutating func takeIdentity(of build: SeedBuild?) {
         guard let build, let contents = build.contents, build.seed == seedNames.first,
-            build.restore == recovery?.restore, member(contents.model) != nil
+            build.restore == activity.recovery?.restore, member(contents.model) != nil
         else { return }
-        recovery?.source?.token = contents.recipe.token
-        recovery?.source?.model = contents.model
+        updateRecovery {
+            $0.source?.token = contents.recipe.token
+            $0.source?.model = contents.model
+        }
     }
 
     /// - Parameter nonce: Makes the token unique.

@@ -8,7 +8,7 @@ extension ClusterView {
             let message = "cannot start restore \(refused.id): \(refused.message)"
             findings.note(.unmet, .restoreFailed, message)
         }
-        guard record.phase == .bootstrapped, let wanted = wantedRestore else { return [] }
+        guard record.activity.hasBootstrapped, let wanted = wantedRestore else { return [] }
         if let drop = dropUnplacedMember(for: wanted) { return [drop] }
         // A restore that sets or disables the passwords lets a locked-out operator in again.
         let auth = RestoredAuth(spec.auth, isEmbeddedRestore: false)
@@ -80,14 +80,14 @@ extension ClusterView {
     /// Proposes nothing while the snapshot is missing; the notes say why.
     func beginRestore(_ wanted: ClusterSpec.Restore, _ findings: inout Findings) -> [Proposal] {
         if refusedRestore?.covers(wanted) == true { return [] }
-        let origin = RestoreOrigin(id: wanted.id)
+        let origin = wanted.origin
         guard let prepared = seen.fetched(for: wanted) else {
             if let blocker = seen.backupsBlocker {
                 let reason: Reason = origin == .earlierCluster ? .bootstrapBlocked : .restoreFailed
                 var note = Note(.unmet, reason, "cannot read backups: \(blocker)")
                 // A new cluster's Secrets may come late, and a work Pod leaves a node that is down.
                 let isNodeDown = seen.members.contains { $0.process == .unreachable }
-                note.mayPass = origin == .requested && (record.phase == .planned || isNodeDown)
+                note.mayPass = origin == .requested && (!record.activity.hasStarted || isNodeDown)
                 findings.add(note)
                 return []
             }
@@ -112,7 +112,7 @@ extension ClusterView {
             switch origin {
             case .earlierCluster: "the cluster has no local state, and \(source) is available"
             case .dataLoss: "the data of all members is lost, and \(source) is available"
-            case .requested where record.phase == .planned && hasRunBefore:
+            case .requested where !record.activity.hasStarted && hasRunBefore:
                 "an earlier cluster with this name has already run restore \(wanted.id), and "
                     + "\(source) has its latest data"
             case .requested: "spec.restore (id \(wanted.id)) requests \(source)"

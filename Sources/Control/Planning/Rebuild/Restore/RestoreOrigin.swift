@@ -1,4 +1,6 @@
-/// Why a restore runs. The ID of an automatic restore encodes it.
+package import ClusterAPI
+
+/// Why a restore runs. It is stored in the ID, which is all that earlier agents and jobs keep.
 package enum RestoreOrigin: Hashable, Sendable {
     /// `spec.restore` names it.
     case requested
@@ -10,7 +12,7 @@ package enum RestoreOrigin: Hashable, Sendable {
     package static let earlierClusterID = "former-life"
     private static let dataLossPrefix = "data-loss-"
 
-    package init(id: String) {
+    init(id: String) {
         if id == Self.earlierClusterID {
             self = .earlierCluster
         } else {
@@ -27,4 +29,16 @@ package enum RestoreOrigin: Hashable, Sendable {
             ? "checking the backup store for backups of an earlier cluster with this name"
             : "fetching the backup"
     }
+}
+
+extension ClusterSpec.Restore {
+    package var origin: RestoreOrigin { RestoreOrigin(id: id) }
+}
+
+extension PreparedRestore {
+    package var origin: RestoreOrigin { RestoreOrigin(id: id) }
+}
+
+extension RestoreRecord {
+    package var origin: RestoreOrigin { RestoreOrigin(id: id) }
 }

@@ -121,7 +121,7 @@ extension ClusterRecord {
     ///
     /// - Parameter declared: The spec's `restore`.
     package func obstacleToUndo(declared: ClusterSpec.Restore?) -> String? {
-        if let running = recovery?.restore {
+        if let running = activity.recovery?.restore {
             return "restore \(running.id) is still in progress; wait for it with `etcd-operator "
                 + "rollout status \(cluster.argument)`, then undo it"
         }
@@ -160,7 +160,7 @@ extension Observation {
         guard let prepared, prepared.answers(wanted) else { return nil }
         // The fetch is stale: the data was lost before, came back, and has been backed up since.
         let saved = [backups?.last?.time, backups?.log?.time].compactMap(\.self).max()
-        if RestoreOrigin(id: wanted.id) == .dataLoss, let saved, prepared.tried < saved,
+        if wanted.origin == .dataLoss, let saved, prepared.tried < saved,
             saved <= now.wall
         {
             return nil
@@ -173,7 +173,7 @@ extension Observation {
         let cluster = ClusterView(self)
         // An automatic restore may run beside a refused one.
         if let cluster, let refused = cluster.refusedRestore,
-            cluster.record.recovery?.restore == nil,
+            cluster.record.activity.recovery?.restore == nil,
             cluster.wantedRestore.map(refused.covers) ?? true
         {
             return RestoreStatus(
@@ -184,12 +184,12 @@ extension Observation {
             )
         }
         // Checking a new cluster's store is not a restore until it finds a backup and starts one.
-        if let wanted = cluster?.wantedRestore, wanted.id != RestoreOrigin.earlierClusterID {
+        if let wanted = cluster?.wantedRestore, wanted.origin != .earlierCluster {
             let known = prepared?.answers(wanted) == true ? prepared : nil
             let failure = known?.failure ?? known.flatMap(seedBuildFailure(from:))
-            let isFetched = known != nil && RestoreOrigin(id: wanted.id) == .requested
+            let isFetched = known != nil && wanted.origin == .requested
             let step =
-                isFetched ? ClusterView.seedProgress : RestoreOrigin(id: wanted.id).preparation
+                isFetched ? ClusterView.seedProgress : wanted.origin.preparation
             return RestoreStatus(
                 id: wanted.id,
                 phase: failure == nil || fetching != nil ? .preparing : .failed,
@@ -205,8 +205,8 @@ extension Observation {
         guard case .read(let record) = record, let restores = record.restores, !restores.isEmpty
         else { return nil }
         return restores.suffix(10).reversed().enumerated().map { place, restore in
-            let isRunning = place == 0 && record.recovery?.restore?.id == restore.id
-            var step: String? = isRunning ? record.recovery?.restoreProgress : nil
+            let isRunning = place == 0 && record.activity.recovery?.restore?.id == restore.id
+            var step: String? = isRunning ? record.activity.recovery?.restoreProgress : nil
             if step == nil, let unsaved = unsavedData, unsaved.restore == restore.id,
                 !unsaved.isSaved
             {

@@ -25,7 +25,7 @@ extension ClusterRecord {
     /// For the first member of the cluster that a restore or recovery builds.
     package func restoredAuth(of seed: Member) -> RestoredAuth {
         // Only a restore builds its seed before it begins.
-        let isRestore = recovery == nil || recovery?.restore != nil
+        let isRestore = activity.recovery == nil || activity.recovery?.restore != nil
         let isEmbeddedRestore = isRestore && seed.launch?.isEmbedded != false
         return RestoredAuth(accepted.spec.auth, isEmbeddedRestore: isEmbeddedRestore)
     }

@@ -28,6 +28,7 @@ extension ClusterRecord {
         )
         entry.asked = asked
         entry.asOf = point.backupTime
+        advance(.beginPromotion)
         restores = nil
         if let inheritance { inherit(inheritance, at: now) }
         restores = (restores ?? []).filter { $0.id != entry.id } + [entry]
@@ -50,13 +51,15 @@ extension ClusterRecord {
 
     /// Why a standby cannot be restored, and what to do instead; nil for any other cluster.
     package var obstacleToRestore: String? {
-        guard isStandby else { return nil }
+        guard activity.isStandby else { return nil }
         return "\(cluster) is a standby; restore its source, or promote it first"
     }
 
     /// The standby's record with its copies as members, which changes all IDs.
     package var withCopies: ClusterRecord {
-        guard isStandby, let ordinals = reservedSeed?.ordinals else { return self }
+        guard activity.isStandby, let ordinals = activity.reservedSeed?.ordinals else {
+            return self
+        }
         let first = members[0]
         let slots = slots(forSeeds: [first.name] + seedNames, like: first)
         let urls = slots.map { $0.peerURL(tls: first.hasPeerTLS) }
@@ -99,7 +102,7 @@ extension ClusterRecord {
             members[index].launched = true
             members[index].hasLog = true
         }
-        activity = .serving
+        advance(.finishPromotion)
     }
 }
 

@@ -4,7 +4,7 @@ import ClusterAPI
 /// Pod fetches what is new, a background step applies it, and the promotion starts the member.
 extension ClusterView {
     var isStandby: Bool {
-        record.phase == .planned && (spec.standby != nil || record.isStandby)
+        !record.activity.hasStarted && (spec.standby != nil || record.activity.isStandby)
     }
 
     func standBy(_ findings: inout Findings) -> [Proposal] {
@@ -26,7 +26,7 @@ extension ClusterView {
             findings.note(.underway, .standbyBehind, "waiting for \(member.name)'s volume")
             return [awaitReachable(member).during(.standby)]
         }
-        if member.directory == .intact, record.hasRestored(ClusterRecord.promotionID) {
+        if member.directory == .intact, case .rebuilding(.promoting) = record.activity {
             return [.act(.promoteStandby(caveat: nil), because: "its data is built", .standby)]
         }
         guard member.directory.isBlank, !member.isRunning else {

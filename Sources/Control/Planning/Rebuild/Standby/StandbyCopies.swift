@@ -14,7 +14,7 @@ extension ClusterView {
 
     /// Why the reserved copies cannot be promoted; nil if they can, or there are none.
     var obstacleToCopies: String? {
-        guard record.reservedSeed != nil else { return nil }
+        guard record.activity.reservedSeed != nil else { return nil }
         if let absence = copyAbsence { return absence.message }
         if seen.staged?.copies == record.seedNames { return nil }
         return seen.staged?.copyFailure ?? "the standby's data has not been copied yet"
@@ -24,7 +24,7 @@ extension ClusterView {
         guard seen.promotionAsked == nil else { return nil }
         guard record.seedNames.count == max(wantedCopies, 0) else {
             let step: RebuildStep =
-                record.reservedSeed == nil ? .reserveStandbyCopies : .keepOneSeed
+                record.activity.reservedSeed == nil ? .reserveStandbyCopies : .keepOneSeed
             let why = "the standby is to have \(counted(max(wantedCopies, 0) + 1, "member"))"
             return .act(step, because: why, .standby)
         }
@@ -40,7 +40,8 @@ extension ClusterView {
 
     func noteCopies(_ findings: inout Findings) {
         guard wantedCopies > 0 else { return }
-        let lack = record.reservedSeed == nil ? "the others have no names yet" : obstacleToCopies
+        let lack =
+            record.activity.reservedSeed == nil ? "the others have no names yet" : obstacleToCopies
         guard let lack else { return }
         let isFailing = copyAbsence.map { !$0.isTransient } ?? (seen.staged?.copyFailure != nil)
         let message = "a promotion would start only one member: \(lack)"

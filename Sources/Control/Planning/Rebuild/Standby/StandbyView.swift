@@ -16,7 +16,7 @@ final class StandbyView {
 
     /// Nil unless the cluster is a standby.
     init?(_ seen: Observation) {
-        guard case .read(let record) = seen.record, record.isStandby,
+        guard case .read(let record) = seen.record, record.activity.isStandby,
             let standby = seen.spec.standby
         else { return nil }
         self.seen = seen

@@ -4,7 +4,7 @@ package import ClusterAPI
 extension ClusterRecord {
     /// - Parameter voters: The presumed voters. Stopped members cannot reveal them any more.
     package mutating func beginRecovery(_ recovery: Recovery, voters: [String]) {
-        self.recovery = recovery
+        advance(.beginSwitch(recovery))
         reserveSeed(at: recovery.at)
         keepVotes(of: voters)
     }
@@ -13,9 +13,9 @@ extension ClusterRecord {
     /// reserved until they are released.
     package mutating func cancelRecovery() {
         // An earlier release built its seed under the next name, without reserving it.
-        if let recovery { reserveSeed(at: recovery.at) }
+        if let recovery = activity.recovery { reserveSeed(at: recovery.at) }
         dropRestore()
-        recovery = nil
+        advance(.endSwitch)
     }
 
     /// - Parameter nonce: Makes the new cluster's token unique.
@@ -27,37 +27,45 @@ extension ClusterRecord {
             undecided: walEnd.undecided,
             token: successorToken(nonce: nonce)
         )
-        recovery?.source = source
-        recovery?.phase = .salvaging
+        updateRecovery {
+            $0.source = source
+            $0.phase = .salvaging
+        }
     }
 
     /// For a restore when no member has data. The seed takes the first member's address.
     package mutating func buildWithoutSurvivor(nonce: String) {
         let first = members[0].name
         chooseSurvivor(first, walEnd: WALEnd(term: 0, index: 0, commit: 0), nonce: nonce)
-        recovery?.deferred = nil
+        updateRecovery { $0.deferred = nil }
         skipSalvage()
     }
 
     package mutating func countFailedSnapshot(_ failure: Recovery.Failure) {
-        let count = (recovery?.failedSalvages ?? 0) + 1
-        recovery?.failedSalvages = count
-        recovery?.lastFailure = failure
+        let count = (activity.recovery?.failedSalvages ?? 0) + 1
+        updateRecovery {
+            $0.failedSalvages = count
+            $0.lastFailure = failure
+        }
     }
 
     package mutating func abandonSurvivor() {
-        recovery?.phase = .stopping
-        recovery?.source = nil
-        recovery?.salvaged = nil
-        recovery?.deferred = nil
-        recovery?.room = nil
-        recovery?.failedSalvages = nil
-        recovery?.lastFailure = nil
+        updateRecovery {
+            $0.phase = .stopping
+            $0.source = nil
+            $0.salvaged = nil
+            $0.deferred = nil
+            $0.room = nil
+            $0.failedSalvages = nil
+            $0.lastFailure = nil
+        }
     }
 
     package mutating func skipSalvage() {
-        recovery?.phase = .building
-        recovery?.lastFailure = nil
+        updateRecovery {
+            $0.phase = .building
+            $0.lastFailure = nil
+        }
     }
 
     /// - Parameter reportedRevision: The highest revision that a member has reported.
@@ -69,33 +77,39 @@ extension ClusterRecord {
         var salvaged = snapshot
         salvaged.bump = Recovery.bump(of: snapshot.revision, beyond: reportedRevision)
         salvaged.at = now
-        recovery?.salvaged = salvaged
-        recovery?.phase = .building
-        recovery?.lastFailure = nil
+        updateRecovery {
+            $0.salvaged = salvaged
+            $0.phase = .building
+            $0.lastFailure = nil
+        }
         // An automatic restore was to replace lost data, but newer data has reappeared. Only at
         // this point can it be distinguished from a restore that begins later because the survivor
         // lacks writes.
-        guard let restore = recovery?.restore, RestoreOrigin(id: restore.id) == .dataLoss,
+        guard let restore = activity.recovery?.restore, restore.origin == .dataLoss,
             salvaged.revision > restore.revision,
-            let survivor = recovery?.source?.survivor, member(survivor)?.departure == nil,
+            let survivor = activity.recovery?.source?.survivor, member(survivor)?.departure == nil,
             accepted.spec.healing.quorumLoss.policy == .automatic
         else { return }
         dropRestore()
     }
 
     package mutating func countFailedBuild(_ failure: Recovery.Failure) {
-        let count = (recovery?.failedBuilds ?? 0) + 1
-        recovery?.failedBuilds = count
-        recovery?.lastFailure = failure
+        let count = (activity.recovery?.failedBuilds ?? 0) + 1
+        updateRecovery {
+            $0.failedBuilds = count
+            $0.lastFailure = failure
+        }
     }
 
     /// Continues with the survivor's snapshot. `failedBuilds` stays, and keeps the same restore
     /// from being planned again.
     package mutating func dropRestore() {
-        guard let id = recovery?.restore?.id else { return }
+        guard let id = activity.recovery?.restore?.id else { return }
         restores?.removeAll { $0.id == id }
-        recovery?.restore = nil
-        recovery?.lastFailure = nil
+        updateRecovery {
+            $0.restore = nil
+            $0.lastFailure = nil
+        }
     }
 
     /// The record of the new cluster, whose members are the seeds. Nil if the survivor or its
@@ -120,7 +134,7 @@ extension ClusterRecord {
     }
 
     package mutating func finishRecovery() {
-        recovery = nil
+        advance(.endSwitch)
         guard let last = restores?.indices.last else { return }
         restores?[last].isDone = true
     }
@@ -131,7 +145,7 @@ extension Recovery {
     /// withdraw a requested restore.
     package var canFallBackToSurvivor: Bool {
         guard let restore, salvaged != nil else { return false }
-        return RestoreOrigin(id: restore.id) == .dataLoss
+        return restore.origin == .dataLoss
     }
 
     /// The new cluster's initial data: the restore's snapshot, or else the survivor's.

@@ -7,7 +7,8 @@ extension ClusterRecord {
     ///
     /// - Parameter status: The last status before the old members were replaced.
     package func hasSavedSurvivor(status: ClusterStatus?, backups: BackupObservation?) -> Bool {
-        guard let recovery, recovery.restore == nil, let source = recovery.source,
+        guard let recovery = activity.recovery, recovery.restore == nil,
+            let source = recovery.source,
             let revision = recovery.salvaged?.revision,
             member(source.survivor)?.departure?.isSuspect != true,
             let saved = backups?.logEnd(of: incarnation), saved >= revision

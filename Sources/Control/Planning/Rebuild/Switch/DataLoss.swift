@@ -10,7 +10,7 @@ extension ClusterRecord {
         backups: BackupObservation?,
         at now: Timestamp
     ) -> DataLossStatus? {
-        guard let recovery else { return nil }
+        guard let recovery = activity.recovery else { return nil }
         let observed = status?.incarnation == incarnation ? status?.members ?? [] : []
         let log = backups?.log.flatMap { $0.incarnation == incarnation ? $0 : nil }
         let source: String
@@ -18,8 +18,8 @@ extension ClusterRecord {
         if let restore = recovery.restore {
             let hasSurvivor = recovery.salvaged != nil || recovery.deferred != nil
             let hasNoData = !hasSurvivor && recovery.failedSalvages == nil
-            let isTotalLoss = phase == .bootstrapped && hasNoData
-            guard RestoreOrigin(id: restore.id) != .requested || isTotalLoss else { return nil }
+            let isTotalLoss = activity.hasBootstrapped && hasNoData
+            guard restore.origin != .requested || isTotalLoss else { return nil }
             source = restore.source
             var time = restore.asOf
             if let log, restore.backup != nil, log.revision == restore.revision {

@@ -3,7 +3,7 @@ import ClusterAPI
 /// Whether the observation must include `MemberObservation.walEnd`. Reading a WAL is slow, so it is
 /// done only when a survivor is about to be selected.
 package func needsWALEnds(_ seen: Observation) -> Bool {
-    guard case .read(let record) = seen.record, record.recovery?.phase == .stopping,
+    guard case .read(let record) = seen.record, record.activity.recovery?.phase == .stopping,
         !seen.spec.paused, seen.members.allSatisfy({ $0.process == .none || !$0.isOwn })
     else { return false }
     let cluster = ClusterView(record, seen)
@@ -18,7 +18,7 @@ extension ClusterView {
 
     /// Takes a recovery or restore through its phases. No other rule runs meanwhile.
     func recover(_ findings: inout Findings) -> [Proposal] {
-        guard let recovery = record.recovery else { return [] }
+        guard let recovery = record.activity.recovery else { return [] }
         // The recovery builds its seed in the same place.
         if let step = seen.runningStep, step.preparesSeed {
             return [.wait(for: step.end, because: recovery.why)]
@@ -42,7 +42,7 @@ extension ClusterView {
     /// A member whose data loss the recovery depends on, and which cannot be confirmed at the
     /// moment. That is no reason to cancel: its data has not returned.
     private func unconfirmedLoss(in recovery: Recovery) -> MemberView? {
-        let replacesLoss = recovery.restore.map { RestoreOrigin(id: $0.id) == .dataLoss } ?? true
+        let replacesLoss = recovery.restore.map { $0.origin == .dataLoss } ?? true
         guard replacesLoss, recovery.phase != .retiring, isMeantToRun, !hasLostQuorum else {
             return nil
         }
@@ -60,8 +60,8 @@ extension ClusterView {
             return "every voter has lost its data"
         }
         // A new cluster that starts from a backup has nothing to return to.
-        if recovery.restore != nil, record.phase != .bootstrapped { return nil }
-        if let restore = recovery.restore, RestoreOrigin(id: restore.id) != .dataLoss {
+        if recovery.restore != nil, !record.activity.hasBootstrapped { return nil }
+        if let restore = recovery.restore, restore.origin != .dataLoss {
             if spec.restore?.id != restore.id {
                 return "restore \(restore.id) was removed from spec.restore"
             }
@@ -79,7 +79,7 @@ extension ClusterView {
                 : "the data of \(unknown.names) is not known to be lost"
         }
         // A user has started an old member since the stop: its writes would be in no copy.
-        return recovery.phase != .stopping && record.phase == .bootstrapped ? dataInUse : nil
+        return recovery.phase != .stopping && record.activity.hasBootstrapped ? dataInUse : nil
     }
 
     private func selectSurvivor(_ recovery: Recovery, _ findings: inout Findings) -> [Proposal] {
@@ -110,7 +110,9 @@ extension ClusterView {
     /// Reading large WALs is slow. A deferred safety backup can do it later, if any member would do
     /// as its source.
     fileprivate var mayRankMembersLater: Bool {
-        guard let recovery = record.recovery, recovery.deferred != nil else { return false }
+        guard let recovery = record.activity.recovery, recovery.deferred != nil else {
+            return false
+        }
         let age = seen.now.wall.since(recovery.at)
         let programs = Set(members.map { $0.record.launch?.program })
         return age >= .zero && age < DeferredSafetyBackup.maxDelay && programs.count == 1
@@ -165,7 +167,7 @@ extension ClusterView {
         }
         // Clients are waiting. The backed-up changes stay in the store, and can be restored later.
         if let restore = recovery.restore, let salvaged = recovery.salvaged,
-            RestoreOrigin(id: restore.id) == .dataLoss, let failure = recovery.lastFailure,
+            restore.origin == .dataLoss, let failure = recovery.lastFailure,
             recovery.failedBuilds ?? 0 >= Self.maxAttempts,
             failure.isDamage || recovery.timeSinceSnapshot(at: seen.now.wall) >= Recovery.backupWait
         {

@@ -142,7 +142,7 @@ extension ClusterRecord {
     /// The first members of the new cluster, and that cluster's ID.
     package func seeds(of source: Recovery.Source) -> (members: [Member], clusterID: String)? {
         guard let model = member(source.model ?? source.survivor) else { return nil }
-        let ordinals = reservedSeed?.ordinals ?? [nextOrdinal]
+        let ordinals = activity.reservedSeed?.ordinals ?? [nextOrdinal]
         let names = ordinals.map { "\(name)-\($0)" }
         let slots = slots(forSeeds: names, like: model)
         let tls = model.hasPeerTLS
@@ -184,7 +184,7 @@ extension ClusterRecord {
         let old = members
         unmanagedVoters = nil
         let oldID = self.clusterID
-        recovery?.clusterID = oldID
+        updateRecovery { $0.clusterID = oldID }
         for member in old.reversed() { vacatePort(of: member) }
         members = seeds
         passOver(seeds.map(\.name))
@@ -192,10 +192,12 @@ extension ClusterRecord {
         self.token = token
         incarnation = nextTimelineNumber
         // A cluster that starts from a backup has data, so treat it as having served.
-        enter(.bootstrapped, recovery: recovery, seed: nil)
-        recovery?.phase = .retiring
-        recovery?.retiring = old.map(\.name)
-        guard isOnKubernetes, let recovery, let restore = recovery.restore,
+        advance(.replaceMembers)
+        updateRecovery {
+            $0.phase = .retiring
+            $0.retiring = old.map(\.name)
+        }
+        guard isOnKubernetes, let recovery = activity.recovery, let restore = recovery.restore,
             let names = recovery.deferred?.members
         else { return }
         let held = ReplacedCluster(

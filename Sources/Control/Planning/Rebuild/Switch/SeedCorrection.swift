@@ -20,7 +20,7 @@ extension ClusterRecord {
         let model = member(source.model ?? source.survivor)
         // Prefer the configuration that is known to start.
         var launch = model?.lastGood ?? model?.launch
-        guard let correction = recovery?.correction else { return launch }
+        guard let correction = activity.recovery?.correction else { return launch }
         launch?.program = correction.program
         launch?.sha256 = correction.sha256
         launch?.pod = correction.pod.isDefault ? nil : correction.pod
