@@ -26,6 +26,15 @@ final class Replica {
         raft = try RaftNode(template)
     }
 
+    fileprivate func hasOnDisk(_ entry: Entry) -> Bool {
+        entry.index <= log.snapshot.index || (try? log.term(at: entry.index)) == entry.term
+    }
+
+    /// Like a member, it does not act in a configuration that it could forget.
+    fileprivate var mayApply: Bool {
+        applyWork.first?.entries.allSatisfy { $0.confChange == nil || hasOnDisk($0) } ?? false
+    }
+
     fileprivate func crash() {
         isUp = false
         appendWork = []
@@ -48,6 +57,13 @@ final class Replica {
 /// step it looks for what must never be: two leaders of one term, different entries applied at one
 /// index, a read that misses what was applied before it began.
 final class Cluster {
+    enum Mode: CaseIterable {
+        case synchronous
+        case asynchronous
+        /// Asynchronous, and applying entries before they are on disk, as members do.
+        case appliesUnstable
+    }
+
     private(set) var violations: [String] = []
     private(set) var replicas: [Replica] = []
     private var generator: Generator
@@ -63,14 +79,15 @@ final class Cluster {
     /// For each read that is under way, the least index it may be answered with.
     private var reads: [[UInt8]: LogIndex] = [:]
     private(set) var readsAnswered = 0
+    private(set) var appliedBeforeSync = 0
     private var counter: UInt64 = 0
     private let changesMembership: Bool
     private let isAsync: Bool
 
-    init(seed: Seed, isAsync: Bool, changesMembership: Bool) throws {
+    init(seed: Seed, mode: Mode, changesMembership: Bool) throws {
         generator = seed.generator()
         self.changesMembership = changesMembership
-        self.isAsync = isAsync
+        isAsync = mode != .synchronous
         let count = changesMembership ? 5 : 3 + 2 * generator.below(2)
         let voters = (1...UInt64(changesMembership ? 3 : count)).map(NodeID.init)
         // Without both a removed node that does not know it disturbs the others for ever.
@@ -103,6 +120,7 @@ final class Cluster {
             configuration.maxInflightMessages = inflight
             configuration.checkQuorum = checkQuorum
             configuration.preVote = preVote
+            configuration.appliesUnstable = mode == .appliesUnstable
             configuration.stepDownOnRemoval = stepDown
             replicas.append(try Replica(configuration))
         }
@@ -243,7 +261,9 @@ extension Cluster {
 
     private func compact(_ replica: Replica) {
         let log = replica.log
-        guard replica.applied > log.snapshot.index, replica.applied <= log.lastIndex else { return }
+        guard replica.applied > log.snapshot.index, 
+            replica.hasOnDisk(history[Int(replica.applied.rawValue - base) - 1])
+        else { return }
         do throws(LogError) {
             try log.createSnapshot(
                 index: replica.applied,
@@ -272,7 +292,7 @@ extension Cluster {
             take(replica.inbox.removeFirst(), on: replica)
         } else if !replica.appendWork.isEmpty, generator.chance(0.4) {
             append(replica)
-        } else if !replica.applyWork.isEmpty, generator.chance(0.4) {
+        } else if replica.mayApply, generator.chance(0.4) {
             let message = replica.applyWork.removeFirst()
             apply(message.entries, on: replica)
             answer(message.responses, from: replica)
@@ -361,6 +381,7 @@ extension Cluster {
         for entry in entries where entry.index > replica.applied {
             check(entry.index == replica.applied + 1, "\(replica.id) skips to \(entry.index)")
             replica.applied = entry.index
+            if !replica.hasOnDisk(entry) { appliedBeforeSync += 1 }
             let place = Int(entry.index.rawValue - base) - 1
             if place == history.count {
                 history.append(entry)

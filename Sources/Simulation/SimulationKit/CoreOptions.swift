@@ -4,6 +4,8 @@ import SeededRandom
 /// Options specific to the Raft-only world.
 package struct CoreOptions: Sendable {
     package var asyncStorage = true
+    /// The mode that members run.
+    package var appliesUnstable = true
     package var preVote = true
     package var checkQuorum = true
     package var leaseBasedReads = false
@@ -35,12 +37,14 @@ package struct CoreOptions: Sendable {
         options.applyDelay = 0...generator.pick([0, 5, 100])
         options.spares = generator.pick([1, 2, 3])
         options.entriesKept = generator.pick([0, 5, 50])
+        options.appliesUnstable = options.asyncStorage && generator.chance(0.7)
         return options
     }
 
     var summary: String {
         let parts = [
             asyncStorage ? "asynchronous storage" : "synchronous storage",
+            appliesUnstable ? "applying before the sync" : "applying after the sync",
             "pre-vote \(preVote)", "check-quorum \(checkQuorum)",
             "lease-based reads \(leaseBasedReads)",
             "forwarding \(forwardsProposals)", "step-down on removal \(stepsDownOnRemoval)",

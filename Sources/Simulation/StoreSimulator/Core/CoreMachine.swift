@@ -13,6 +13,7 @@ final class CoreMachine {
 
     // The state machine.
     var applied = LogIndex.zero
+    var appliedTerm = Term.zero
     var chain: UInt64 = 0
     var confState = ConfState()
     /// Entries up to here are part of a snapshot that is being installed.
@@ -47,9 +48,14 @@ final class CoreMachine {
         return (try? store.term(at: index)) == term
     }
 
+    /// Like a member, it does not act in a configuration that it could forget.
+    func mayApply(_ message: Message) -> Bool {
+        message.entries.allSatisfy { $0.confChange == nil || has($0.index, $0.term) }
+    }
+
     /// Resets the state machine to the latest snapshot.
     func restoreState() {
-        applied = store.snapshot.index
+        (applied, appliedTerm) = (store.snapshot.index, store.snapshot.term)
         chain = Self.number(store.snapshot.data)
         confState = store.snapshot.confState
         skipUpTo = .zero
@@ -70,22 +76,18 @@ final class CoreMachine {
 
     func install(_ snapshot: Snapshot) {
         guard (try? store.apply(snapshot)) != nil else { return }
-        applied = snapshot.index
+        (applied, appliedTerm) = (snapshot.index, snapshot.term)
         chain = Self.number(snapshot.data)
         confState = snapshot.confState
     }
 
     var currentSnapshot: Snapshot {
-        Snapshot(
-            data: Self.bytes(chain),
-            confState: confState,
-            index: applied,
-            term: (try? store.term(at: applied)) ?? store.snapshot.term
-        )
+        Snapshot(data: Self.bytes(chain), confState: confState, index: applied, term: appliedTerm)
     }
 
     /// Saves a snapshot and compacts the log, keeping the last `entries` entries.
     func saveSnapshot(keeping entries: UInt64, forgetting: Bool) -> Bool {
+        guard has(applied, appliedTerm) else { return false }
         let state = forgetting ? store.snapshot.confState : confState
         let data = Self.bytes(chain)
         let saved: Void? = try? store.createSnapshot(

@@ -65,7 +65,7 @@ final class CoreWorld {
 
     private func configuration(_ machine: CoreMachine, run: Int) -> RaftNode.Configuration {
         let core = options.core
-        return RaftNode.Configuration(
+        var configuration = RaftNode.Configuration(
             id: machine.id,
             log: machine.store,
             applied: machine.store.snapshot.index,
@@ -80,6 +80,8 @@ final class CoreWorld {
             stepDownOnRemoval: core.stepsDownOnRemoval,
             seed: stage.seed.value ^ machine.id.rawValue << 32 ^ UInt64(run)
         )
+        configuration.appliesUnstable = core.asyncStorage && core.appliesUnstable
+        return configuration
     }
 }
 
@@ -256,6 +258,7 @@ extension CoreWorld {
             for message in messages { persist(message, index) }
             for message in messages { deliver(message.responses, index) }
             append(index)
+            applyNext(index)
         }
     }
 
@@ -299,13 +302,15 @@ extension CoreWorld {
     /// Simulates the apply thread, which applies everything queued as one batch.
     private func applyNext(_ index: Int) {
         let machine = machines[index]
-        guard !machine.isApplying, !machine.applies.isEmpty else { return }
+        guard !machine.isApplying, machine.applies.first.map(machine.mayApply) == true else {
+            return
+        }
         machine.isApplying = true
         let delay = stage.generator.within(options.core.applyDelay.micros)
         stage.plan(for: index, in: delay) { [unowned self] in
             machine.isApplying = false
-            let messages = machine.applies
-            machine.applies = []
+            let messages = machine.applies.prefix(while: machine.mayApply)
+            machine.applies.removeFirst(messages.count)
             for message in messages {
                 for entry in message.entries { apply(entry, index) }
                 deliver(message.responses, index)
@@ -322,10 +327,10 @@ extension CoreWorld {
         stage.report(committed.note(entry, appliedBy: machine.name, in: term))
         stage.report(appliedOnce.note(index, machine.name, entry.index))
         let durable = machine.durable
-        stage.report(
-            DurabilityChecker.check(applied: entry.index, by: machine.name, durable)
-        )
-        machine.applied = entry.index
+        if !options.core.appliesUnstable || entry.confChange != nil {
+            stage.report(DurabilityChecker.check(applied: entry.index, by: machine.name, durable))
+        }
+        (machine.applied, machine.appliedTerm) = (entry.index, entry.term)
         machine.chain = CoreMachine.link(machine.chain, entry)
         if let change = entry.confChange {
             update(index) { machine.confState = $0.apply(change) }
