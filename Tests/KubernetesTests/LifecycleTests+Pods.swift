@@ -40,7 +40,7 @@ extension LifecycleTests {
                 advance(seconds: delay - 1)
                 await runtime.maintain(record)
                 try await runtime.refresh()
-                let state = await runtime.state(of: "db-0", in: record)
+                let state = await runtime.volumes.reader.state(of: "db-0", in: record)
                 let work = await WorkPodBackups(runtime).absence()
                 let message: String = name == "db-0" ? "\(state)" : (work?.message ?? "")
                 #expect(message.contains("keeps failing (the node is low on disk)"))

@@ -18,18 +18,18 @@ extension LifecycleTests {
         record.accepted.spec.storage.storageClassName = "fast"
         await runtime.maintain(record)
         advance(seconds: 86_400)
-        let mounted = await runtime.expiredTrash(of: record)
+        let mounted = await runtime.volumes.reader.expiredTrash(of: record)
         #expect(mounted.isEmpty)
         await runtime.maintain(record)
         await runtime.maintain(record)
         #expect(pod("db-work") != nil)
-        let expired = await runtime.expiredTrash(of: record)
+        let expired = await runtime.volumes.reader.expiredTrash(of: record)
         let paths: [String] = expired.map { $0.path }
         #expect(paths == ["PVC db-work-u1-1"])
         #expect(expired.first?.isWorkVolume == true)
-        try await runtime.purge("PVC db-work-u1-1")
+        try await runtime.volumes.storage.purge("PVC db-work-u1-1")
         #expect(firstWorkClaim == nil)
-        await #expect(throws: OperatorError.self) { try await runtime.purge("PVC db-work-u1-2") }
+        await #expect(throws: OperatorError.self) { try await runtime.volumes.storage.purge("PVC db-work-u1-2") }
     }
 
     @Test func `a work PVC that may hold a safety backup never expires`() async throws {
@@ -45,7 +45,7 @@ extension LifecycleTests {
         for _ in 0..<3 { await runtime.maintain(record) }
         #expect(firstWorkClaim?.labels["etcd-operator.dev/trash"] == "true")
         advance(seconds: 86_400)
-        let expired = await runtime.expiredTrash(of: record)
+        let expired = await runtime.volumes.reader.expiredTrash(of: record)
         #expect(expired.isEmpty)
     }
 

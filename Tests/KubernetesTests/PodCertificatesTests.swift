@@ -132,7 +132,7 @@ import Testing
         var bench = try await SecurityBench()
         try await bench.launchWithTLS()
         bench.record.members[0].launched = false
-        try await bench.runtime.stamp("orders-0", in: bench.record)
+        try await bench.runtime.volumes.memberData.stamp("orders-0", in: bench.record)
         _ = try await bench.runtime.start(
             bench.record.members[0],
             binary: "a",

@@ -131,7 +131,7 @@ private func newRecord() -> ClusterRecord {
         await runtime.maintain(newRecord())
         #expect(server.object("Service/db") == foreign)
         #expect(server.object("Pod/db-0") == nil)
-        let state = await runtime.state(of: "db-0", in: newRecord())
+        let state = await runtime.volumes.reader.state(of: "db-0", in: newRecord())
         #expect("\(state)".contains("Service db exists"))
     }
 }

@@ -66,13 +66,13 @@ import Testing
         try await records.save(record)
         #expect(records.nodes == [seed: "node1"])
 
-        let volume = await runtime.state(of: seed, in: record)
+        let volume = await runtime.volumes.reader.state(of: seed, in: record)
         let early = await runtime.observe(seed)
         #expect(volume == DirectoryState.gone)
         #expect(early.state == ProcessState.unreachable)
 
         server.advance(60)
-        _ = await runtime.state(of: seed, in: record)
+        _ = await runtime.volumes.reader.state(of: seed, in: record)
         let late = await runtime.observe(seed)
         #expect(late.state == ProcessState.none)
     }
@@ -87,7 +87,7 @@ import Testing
         let next = try #require(record.successor(from: source))
         try await records.save(record)
         schedulePod(next.members[0].name)
-        _ = await runtime.seedAbsences(of: record)
+        _ = await runtime.volumes.reader.seedAbsences(of: record)
         try await expectFencing(after: next)
     }
 
@@ -99,7 +99,7 @@ import Testing
         ]
         try await records.save(record)
         schedulePod("orders-0")
-        _ = await runtime.state(of: "orders-0", in: record)
+        _ = await runtime.volumes.reader.state(of: "orders-0", in: record)
         record.finishPromotion()
         try await expectFencing(after: record)
     }
@@ -108,7 +108,7 @@ import Testing
         let record = AgentFixture.record(launched: true)
         try await records.save(record)
         schedulePod("orders-0")
-        _ = await runtime.state(of: "orders-0", in: record)
+        _ = await runtime.volumes.reader.state(of: "orders-0", in: record)
         try await records.save(record)
         #expect(records.nodes.isEmpty)
     }

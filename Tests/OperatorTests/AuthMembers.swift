@@ -5,7 +5,9 @@ import Planning
 import Synchronization
 
 /// A cluster with etcd's rules for users and roles, and the store of its passwords.
-final class AuthMembers: Members, PasswordStore {
+final class AuthMembers: Members, AuthRequests, PasswordStore {
+    var auth: any AuthRequests { self }
+
     struct State {
         var isEnabled = false
         var hasRootRole = false

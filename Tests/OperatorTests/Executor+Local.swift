@@ -33,12 +33,8 @@ extension Executor {
         )
         self.init(
             records: DirectoryRecords(directory),
-            runtime: ProcessRuntime(
-                directory,
-                processes: runtime,
-                ports: ports,
-                adoptionBlocker: objection
-            ),
+            runtime: ProcessRuntime(directory, processes: runtime, ports: ports),
+            placement: PortPlacement(ports, adoptionBlocker: objection),
             volumes: volumes,
             members: members,
             programs: programs,

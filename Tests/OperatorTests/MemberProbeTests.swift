@@ -74,7 +74,7 @@ import Testing
         let failure = GRPCStatus(.unavailable, "etcdserver: request timed out")
         try await AnsweringMember.with({ $0.failures["Range"] = failure }) { member in
             let members = EtcdMembers(group: MultiThreadedEventLoopGroup.singleton)
-            let isRequired = await members.requiresAuthentication(at: [member.url])
+            let isRequired = await members.auth.requiresAuthentication(at: [member.url])
             #expect(isRequired == nil)
             await members.close()
         }
@@ -87,7 +87,7 @@ import Testing
             let members = EtcdMembers(group: MultiThreadedEventLoopGroup.singleton, access: access)
             let looks = await members.look(at: [member.url])
             #expect(looks.map(\.probe.verdict) == [.serving])
-            let isRequired: Bool? = await members.requiresAuthentication(at: [member.url])
+            let isRequired: Bool? = await members.auth.requiresAuthentication(at: [member.url])
             let expected: Bool? = token != nil
             #expect(isRequired == expected)
             await members.close()

@@ -5,7 +5,7 @@ import Planning
 
 // What a test double does with the requests that its test is not about.
 
-extension Members {
+private struct NoAuthentication: AuthRequests {
     func requiresAuthentication(at urls: [String]) async -> Bool? { false }
 
     func logIn(as account: Account, at url: String) async throws(MemberError) -> Login {
@@ -15,6 +15,10 @@ extension Members {
     func administer(_: AuthChange, as _: Account?, through url: String) async throws(MemberError) {
         throw MemberError(.refused, "\(url) does not support authentication")
     }
+}
+
+extension Members {
+    var auth: any AuthRequests { NoAuthentication() }
 
     func setDowngrade(to _: String?, through url: String) async throws(MemberError) {
         throw MemberError(.refused, "\(url) does not support downgrades")

@@ -37,6 +37,8 @@ package final class EtcdMembers: Members {
         ports = PortChecks(group: group, knownAddress: access.knownAddress)
     }
 
+    package var auth: any AuthRequests { EtcdAuth(self) }
+
     /// The URLs that have a cached client.
     package var held: [String] { clients.withLock { $0.keys.sorted() } }
 

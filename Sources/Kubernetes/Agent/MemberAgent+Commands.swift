@@ -121,38 +121,38 @@ extension MemberAgent {
             leaveService(for: duration)
         case .stamp(let record):
             try volume.initialize(for: record)
-            try await volumes.stamp(member, in: record)
+            try await volumes.memberData.stamp(member, in: record)
         case .updateCopy(let record):
             guard try volume.owner() != nil else { break }
-            if let failure = await volumes.updateCopies(of: record).first { throw failure }
+            if let failure = await volumes.storage.updateCopies(of: record).first { throw failure }
         case .markDamaged(let reason):
-            try await volumes.markDamaged(member, because: reason)
+            try await volumes.memberData.markDamaged(member, because: reason)
         case .checkUnused:
             try await checkUnused()
         case .state(let record):
             result.state = volume.state(in: record)
         case .walEnd:
-            result.walEnd = try await volumes.walEnd(of: member)
+            result.walEnd = try await volumes.reader.walEnd(of: member)
         case .databaseEnd:
             try await checkUnused()
-            result.databaseEnd = try await volumes.databaseEnd(of: member)
+            result.databaseEnd = try await volumes.reader.databaseEnd(of: member)
         case .exportChanges(let revision):
             try await checkUnused()
-            _ = try await volumes.exportChanges(of: member, after: revision)
+            _ = try await volumes.memberData.exportChanges(of: member, after: revision)
         case .clusterVersion:
-            result.version = try await volumes.clusterVersion(in: member)?.description
+            result.version = try await volumes.memberData.clusterVersion(in: member)?.description
         case .verifyWAL(let record):
             guard let etcd else {
                 throw OperatorError(.refused, "cannot start \(member): its Pod has no etcd binary")
             }
-            try await volumes.verifyWAL(of: member, binary: etcd.path, in: record)
+            try await volumes.memberData.verifyWAL(of: member, binary: etcd.path, in: record)
         case .isAuthenticationEnabled:
-            result.flag = try await volumes.isAuthenticationEnabled(in: member)
+            result.flag = try await volumes.reader.isAuthenticationEnabled(in: member)
         case .checkSpaceToSalvage:
-            try await volumes.checkSpaceToSalvage(member)
+            try await volumes.replacedData.checkSpaceToSalvage(member)
         case .salvage:
             try await checkUnused()
-            result.salvaged = try await volumes.salvage(member, etcd: etcd?.path)
+            result.salvaged = try await volumes.replacedData.salvage(member, etcd: etcd?.path)
         case .readSnapshot(let path, let offset):
             result = try volume.readChunk(of: volume.salvagedPath(path), at: offset)
         case .writeSnapshot(let chunk, let offset):
@@ -178,7 +178,7 @@ extension MemberAgent {
             let memory = MemoryFiles(directory: volume.directory)
             defer { memory.removeRootUsers() }
             if let rootUsers { try memory.store(rootUsers: rootUsers) }
-            try await volumes.seed(
+            try await volumes.seeds.seed(
                 [seed],
                 of: all ?? [seed],
                 from: snapshot,
@@ -187,28 +187,28 @@ extension MemberAgent {
                 in: record
             )
             result.flag = true
-            _ = try await volumes.clearRecoveryWork()
+            _ = try await volumes.replacedData.clearRecoveryWork()
         case .stageStandby(var fetched, let sha256, let record):
             if fetched != nil { try checkReceived(is: sha256) }
             fetched?.snapshot = AgentVolume.receivedSnapshot
-            result.standby = try await volumes.stage(fetched, for: member, in: record)
-            _ = try await volumes.clearRecoveryWork()
+            result.standby = try await volumes.seeds.stage(fetched, for: member, in: record)
+            _ = try await volumes.replacedData.clearRecoveryWork()
         case .promoteStandby(let point, let record, let rootUsers, let users):
             let memory = MemoryFiles(directory: volume.directory)
             defer { memory.removeRootUsers() }
             if let rootUsers { try memory.store(rootUsers: rootUsers) }
-            result.leases = try await volumes.promote(point, of: member, users, in: record)
+            result.leases = try await volumes.seeds.promote(point, of: member, users, in: record)
         case .installStandby(let point, let sha256, let record):
             try checkIsSeed(member, in: record)
             try checkReceived(is: sha256)
             try volume.initialize(for: record)
-            try await volumes.stamp(member, in: record)
-            try volumes.install(volume.receivedPath, as: point, for: member)
+            try await volumes.memberData.stamp(member, in: record)
+            try volumes.seeds.install(volume.receivedPath, as: point, for: member)
         case .clearSeed(let record):
             try checkIsSeed(member, in: record)
-            result.flag = try await volumes.clearSeed(member)
+            result.flag = try await volumes.seeds.clearSeed(member)
         case .clearRecoveryWork:
-            result.flag = try await volumes.clearRecoveryWork()
+            result.flag = try await volumes.replacedData.clearRecoveryWork()
         case .retire(var record):
             guard record.activity.recovery?.retiring.contains(member) == true else {
                 throw OperatorError(.refused, "cannot retire \(member): no recovery replaced it")
@@ -216,7 +216,7 @@ extension MemberAgent {
             try await checkUnused()
             guard try volume.owner() != nil else { break }
             record.updateRecovery { $0.retiring = [member] }
-            try await volumes.retireOldMembers(of: record)
+            try await volumes.replacedData.retireOldMembers(of: record)
         case .replaceCertificates(let files):
             try certificateWrites.withLock { _ throws(OperatorError) in
                 try volume.replaceCertificates(with: files)
@@ -235,7 +235,7 @@ extension MemberAgent {
     private func checkUnused() async throws(OperatorError) {
         // The lock alone proves nothing if the volume was wiped under the member.
         if isRunning { throw OperatorError(.foreign, "\(identity.member) is still running") }
-        try await volumes.checkUnused(identity.member)
+        try await volumes.memberData.checkUnused(identity.member)
     }
 
     /// Keeps the commands that build a seed from touching the data of an existing member.

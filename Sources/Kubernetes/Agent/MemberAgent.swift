@@ -173,7 +173,7 @@ package final class MemberAgent: Sendable {
         // Testing the data directory's lock could make the running command fail.
         let isInUse = !hasProcess && state.withLock { $0.isBusy }
         if let member = record.member(identity.member), !isInUse {
-            return await volumes.observe(member, in: record, isRunning: hasProcess)
+            return await volumes.reader.observe(member, in: record, isRunning: hasProcess)
         }
         var observed = VolumeObservation(state: volume.files.state(in: record))
         if isInUse { observed.lockedBy = "its agent is still executing an order" }

@@ -9,7 +9,7 @@ import Synchronization
 /// Runs each member of one cluster in a Pod of its own, on a PVC of its own.
 ///
 /// It implements the controller's ports with the parts below, each of which owns its state.
-package final class PodRuntime: Runtime, Placement, Volumes {
+package final class PodRuntime: Runtime {
     let context: ClusterContext
     let records: ConfigMapRecords
     let reader: ObjectReader
@@ -53,6 +53,7 @@ package final class PodRuntime: Runtime, Placement, Volumes {
     }
 
     var namespace: String { context.name.namespace }
+    var location: String { "namespace \(namespace)" }
 
     func currentRecord() throws(OperatorError) -> ClusterRecord {
         guard let record = record.withLock({ $0 }) else {
@@ -68,7 +69,11 @@ package final class PodRuntime: Runtime, Placement, Volumes {
         try await agents.send(order, to: member, uid: currentRecord().uid)
     }
 
-    func isReachable(_ member: String) -> Bool { agents[member].evidence.report != nil }
+    func hasAgentThatIgnoresUsers(among members: [ClusterRecord.Member]) -> Bool {
+        members.contains { each in
+            agents[each.name].evidence.report.map { $0.writesUsers != true } ?? false
+        }
+    }
 
     // MARK: - Upkeep
 
@@ -105,7 +110,7 @@ package final class PodRuntime: Runtime, Placement, Volumes {
         let warnings = [placement.warning, routes.warning, work.state.identityWarning(of: record)]
         records.publisher.setWarnings(growth.warnings + warnings.compactMap(\.self))
         // An agent that was unreachable may have missed changes to the record.
-        for error in await updateCopies(of: record) {
+        for error in await volumes.storage.updateCopies(of: record) {
             context.warn("cannot update a member's copy of the cluster record", error)
         }
     }

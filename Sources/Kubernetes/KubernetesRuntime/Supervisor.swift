@@ -330,7 +330,8 @@ final class Supervisor: Sendable {
         let executor = Executor(
             records: records,
             runtime: runtime,
-            volumes: runtime,
+            placement: runtime.placement,
+            volumes: runtime.volumes,
             members: members,
             programs: ImageStore(image: configuration.memberImage),
             certificates: PodCertificates(runtime),
@@ -346,7 +347,7 @@ final class Supervisor: Sendable {
             executor: executor,
             backups: WorkPodBackups(runtime),
             backupWork: WorkPodBackups(runtime),
-            users: UserPorts(requests: members, store: UserSecrets(runtime)),
+            users: UserPorts(requests: EtcdAuth(members), store: UserSecrets(runtime)),
             fleet: fleet,
             planner: Planning.plan,
             progress: progress,

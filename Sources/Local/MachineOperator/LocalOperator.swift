@@ -324,7 +324,7 @@ package final class LocalOperator: Sendable {
                 memberBinary: programs.embeddedPath,
                 events: events
             ),
-            userRequests: members,
+            userRequests: EtcdAuth(members),
             fleet: fleet,
             progress: report,
             logger: logger

@@ -1,8 +1,11 @@
-package import ClusterAPI
+import ClusterAPI
 package import Controller
+import DiskIO
 package import Logging
 package import Machine
-package import Planning
+import Planning
+import StateFiles
+import Storage
 import Synchronization
 import SystemClock
 
@@ -46,113 +49,62 @@ package final class DirectoryVolumes: Volumes {
         self.logger = logger
     }
 
-    package var location: String { directory.path }
+    package var reader: any VolumeReader { DirectoryReader(volumes: self) }
+    package var storage: any ClusterStorage { DirectoryStorage(volumes: self) }
+    package var memberData: any MemberData { DirectoryMemberData(volumes: self) }
+    package var replacedData: any ReplacedData { DirectoryReplacedData(volumes: self) }
+    package var seedBuilder: any SeedBuilder { seeds }
+    package var seeds: DirectorySeeds { DirectorySeeds(volumes: self) }
+}
 
-    package func location(of member: String) -> String { directory.member(member).path }
+/// What the ports on a cluster's directory share.
+protocol DirectoryPort {
+    var volumes: DirectoryVolumes { get }
+}
 
-    // MARK: - Creating
+extension DirectoryPort {
+    var directory: ClusterDirectory { volumes.directory }
+    var processes: any ProcessHost { volumes.processes }
+    var tools: any RecoveryTools { volumes.tools }
+    var programs: any BinaryStore { volumes.programs }
+    var clocks: Clocks { volumes.clocks }
+    var logger: Logger { volumes.logger }
 
-    package func predecessors(of cluster: EtcdCluster) async throws(OperatorError) -> [String]? {
-        let deleted = try directory.predecessorUIDs(trash: trash)
-        // Members on their own disks outlive a lost state directory, and are newer than any backup.
-        let others = try directory.membersElsewhere(on: cluster.spec.storage.paths, except: deleted)
-        guard let first = others.first else { return deleted.isEmpty ? nil : deleted }
-        throw OperatorError(
-            .refused,
-            "found data of cluster \(cluster.name), but the state directory has no record of it",
-            at: first,
-            remedy:
-                "restore the state directory, or link every member directory into "
-                + "\(directory.path)/members; if the data is not needed, move it away"
-        )
-    }
-
-    package func initialize(uid: String) async throws(OperatorError) {
-        try directory.writeSentinel(uid)
-    }
-
-    package func missingDisks(of spec: ClusterSpec) async -> [String] {
-        spec.storage.paths.filter { !directory.canStoreMember(in: $0) }
-    }
-
-    package func stamp(_ member: String, in record: ClusterRecord) async throws(OperatorError) {
-        let files = directory.member(member)
-        if let disk = record.member(member)?.disk { try files.create(on: disk, of: record) }
-        guard let problem = try files.stamp(record) else { return }
-        logger.warning(
-            "cannot update a member's copy of the cluster record",
-            metadata: ["error": "\(problem)"]
-        )
-    }
-
-    package func updateCopies(of record: ClusterRecord) async -> [OperatorError] {
-        directory.renewCopies(record)
-    }
-
-    // MARK: - Checking
-
-    package func checkUnused(_ member: String) async throws(OperatorError) {
-        try directory.member(member).claim().release()
-    }
-
-    package func checkMovable(_ member: String) async throws(OperatorError) {
-        try directory.member(member).claimToMove()?.release()
-    }
-
-    package func clusterVersion(in member: String) async throws(OperatorError) -> EtcdVersion? {
-        let data = directory.member(member).data
-        return try EtcdDatabase(dataDirectory: data, on: directory.disk).clusterVersion()
-    }
-
-    package func markDamaged(_ member: String, because reason: String) async throws(OperatorError) {
-        try directory.member(member).mark(damage: reason)
-    }
-
-    // MARK: - Moving and deleting
-
-    package func move(
-        _ member: String,
-        from source: String,
-        to target: String,
-        in record: ClusterRecord
-    ) async throws(OperatorError) -> Bool {
-        let files = directory.member(source)
-        let claim = try files.claim()
-        defer { claim.release() }
-        // An empty directory has no owner. Move it if it has swapped paths with another member's
-        // data.
-        let isSwapped =
-            files.state(in: record) == .empty
-            && directory.member(member).state(in: record) == .misplaced(owner: source)
-        guard isSwapped || files.state(in: record) == .misplaced(owner: member) else {
-            return false
+    func walEnd(in data: String) throws(OperatorError) -> WALEnd {
+        do throws(WALError) {
+            let wal = try Survivor.read(dataDirectory: data, on: directory.disk)
+            return WALEnd(term: wal.last.term, index: wal.last.index, commit: wal.commit)
+        } catch {
+            if case .disk(let cause) = error { throw OperatorError(state: cause) }
+            throw OperatorError(.damaged, "\(error)")
         }
-        try files.move(to: directory.member(target), as: member, record)
+    }
+
+    /// Deletes a directory. If a process still uses it, stops that and returns false.
+    func clear(_ path: String) throws(OperatorError) -> Bool {
+        // The last scan may have found a tool that has exited since.
+        try processes.adopt(ifOlderThan: .zero)
+        let used = processes.directoriesInUse(below: path)
+        for data in used { _ = try processes.stop(data, patience: .seconds(3)) }
+        guard used.isEmpty else { return false }
+        try onDisk { () throws(DiskError) in try directory.disk.removeAll(path) }
         return true
     }
 
-    package func moveToTrash(
-        _ member: String,
-        in record: ClusterRecord
-    ) async throws(OperatorError) -> String? {
-        try directory.member(member).discard(at: clocks.wallNow().fileName, of: record)
-    }
-
-    package func discard(_ record: ClusterRecord) async throws(OperatorError) -> String {
-        let claims = try directory.claims(record.uid)
-        defer { for claim in claims { claim.release() } }
-        let place = "\(trash)/\(clocks.wallNow().fileName)-\(record.namespace)-\(record.name)"
-        try directory.discard(to: place)
-        return place
-    }
-
-    package func purge(_ trash: String) async throws(OperatorError) {
-        do throws(OperatorError) {
-            try directory.purge(trash)
+    func checkSpace(forCopies count: Int64, of data: String) throws(OperatorError) {
+        do throws(DiskError) {
+            let needed = Quantity(bytes: count * (try directory.disk.size(of: data)))
+            let free = Quantity(bytes: try directory.disk.freeSpace(directory.path))
+            guard free.bytes - DiskSpace.reserve.bytes < needed.bytes else { return }
+            throw DiskError(
+                .noSpace,
+                "copy the surviving member's data to",
+                directory.path,
+                reason: "not enough free space: have \(free), need \(needed) plus a reserve of "
+                    + "\(DiskSpace.reserve)"
+            )
         } catch {
-            let now = clocks.monotonicNow()
-            stuckTrash.withLock { $0[trash] = now }
-            throw error
+            throw OperatorError(state: error)
         }
     }
 }

@@ -1,75 +1,24 @@
-package import ClusterAPI
+import ClusterAPI
 package import Controller
 package import Machine
 package import Planning
 import Synchronization
 
 /// Runs the members of one cluster as processes of this machine.
-package final class ProcessRuntime: Runtime, Placement {
+package final class ProcessRuntime: Runtime {
     let directory: ClusterDirectory
     let processes: any ProcessHost
     let ports: Ports
-    let blocker: @Sendable (String) -> String?
     let logCounters = Mutex<[String: LogCounter]>([:])
     /// Command lines with the listen addresses that `provide` resolved. A second DNS lookup could
     /// fail after the start has been recorded.
     private let resolvedArguments = Mutex<[[String]: [String]]>([:])
 
-    package init(
-        _ directory: ClusterDirectory,
-        processes: any ProcessHost,
-        ports: Ports,
-        adoptionBlocker: @escaping @Sendable (String) -> String? = SupervisorCheck.objection
-    ) {
+    package init(_ directory: ClusterDirectory, processes: any ProcessHost, ports: Ports) {
         self.directory = directory
         self.processes = processes
         self.ports = ports
-        blocker = adoptionBlocker
     }
-
-    // MARK: - Addresses
-
-    package func place(
-        members count: Int,
-        in network: ClusterSpec.Network,
-        uid: String
-    ) async throws(OperatorError) -> [ClusterRecord.Slot] {
-        try ports.allocate(count, in: network, uid: uid)
-    }
-
-    package func confirmPlacement(
-        of record: ClusterRecord
-    ) async throws(OperatorError) -> [ClusterRecord.Slot] {
-        do throws(OperatorError) {
-            try ports.probe(record.slots)
-            return record.slots
-        } catch {
-            let network = record.applied.spec.network
-            guard error.code == .portInUse, network.basePort == 0 else { throw error }
-            return try ports.allocate(record.slots.count, in: network, uid: record.uid)
-        }
-    }
-
-    package func checkFree(_ slots: [ClusterRecord.Slot], uid: String) async throws(OperatorError) {
-        try ports.checkFree(slots, uid: uid)
-    }
-
-    package func placeNewMember(
-        of record: ClusterRecord,
-        in network: ClusterSpec.Network
-    ) async throws(OperatorError) -> ClusterRecord.Slot {
-        try ports.extend(record, in: network)
-    }
-
-    package func reserve(_ record: ClusterRecord) async { ports.reserve(record) }
-
-    package func release(uid: String) async { ports.release(uid: uid) }
-
-    package func adoptionBlocker(at clientURL: String) async -> String? { blocker(clientURL) }
-
-    package var adoptionSource: (any AdoptionSource)? { nil }
-
-    // MARK: - Starting and stopping
 
     package func provide(for member: ClusterRecord.Member) async throws(OperatorError) -> String? {
         try ports.probe([member.slot])

@@ -6,7 +6,9 @@ import Planning
 import SimulationKit
 
 /// The requests about authentication and users.
-extension SimulatedMembers: UserRequests {
+extension SimulatedMembers: AuthRequests, UserRequests {
+    var auth: any AuthRequests { self }
+
     /// Whether the operator's saved password logs in as root, or authentication is disabled.
     func hasAccess(to replica: Replica) -> Bool {
         guard replica.story.auth.isEnabled else { return true }

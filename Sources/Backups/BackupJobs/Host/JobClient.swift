@@ -55,6 +55,10 @@ package protocol JobClient: Sendable {
 }
 
 extension EtcdMembers: JobMembers {
+    package func managedUsers(at url: String) async throws(MemberError) -> [String] {
+        try await EtcdAuth(self).managedUsers(at: url)
+    }
+
     package func connect(to url: String) -> any JobClient { Connection(client: streamer(of: url)) }
 }
 

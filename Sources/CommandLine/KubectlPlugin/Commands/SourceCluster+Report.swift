@@ -27,7 +27,7 @@ extension SourceCluster {
         }
         let group = MultiThreadedEventLoopGroup.singleton
         let anonymous = EtcdMembers(group: group, access: access)
-        let requiresLogin = await anonymous.requiresAuthentication(at: urls) == true
+        let requiresLogin = await anonymous.auth.requiresAuthentication(at: urls) == true
         await anonymous.close()
         if requiresLogin {
             let root = etcdUser(inFile: Array("root:\(try await rootPassword())".utf8))

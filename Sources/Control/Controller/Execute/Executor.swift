@@ -10,11 +10,8 @@ package struct Executor: Sendable {
     let volumes: any VolumeReader
     let storage: any ClusterStorage
     let memberData: any MemberData
-    let volumeTrash: any VolumeTrash
-    let salvager: any RecoverySnapshotter
     let seedBuilder: any SeedBuilder
     let replacedData: any ReplacedData
-    let standbyData: any StandbyData
     let members: any Members
     let programs: any BinaryStore
     /// Nil if the runtime supports no TLS.
@@ -31,7 +28,8 @@ package struct Executor: Sendable {
 
     package init(
         records: any Records,
-        runtime: any Runtime & Placement,
+        runtime: any Runtime,
+        placement: any Placement,
         volumes: any Volumes,
         members: any Members,
         programs: any BinaryStore,
@@ -43,15 +41,12 @@ package struct Executor: Sendable {
     ) {
         self.records = records
         self.runtime = runtime
-        placement = runtime
-        self.volumes = volumes
-        storage = volumes
-        memberData = volumes
-        volumeTrash = volumes
-        salvager = volumes
-        seedBuilder = volumes
-        replacedData = volumes
-        standbyData = volumes
+        self.placement = placement
+        self.volumes = volumes.reader
+        storage = volumes.storage
+        memberData = volumes.memberData
+        seedBuilder = volumes.seedBuilder
+        replacedData = volumes.replacedData
         self.members = members
         self.programs = programs
         self.certificates = certificates

@@ -41,7 +41,7 @@ extension StepRun {
         let known = try await passwords.accounts(for: seen.spec.auth).known
         let logins: Logins
         do throws(MemberError) {
-            logins = try await members.logins(of: known, at: url)
+            logins = try await members.auth.logins(of: known, at: url)
         } catch {
             throw OperatorError(.member, "cannot change authentication: \(error)")
         }
@@ -60,7 +60,7 @@ extension StepRun {
         to url: String
     ) async throws(OperatorError) -> Bool {
         do throws(MemberError) {
-            try await members.administer(change, as: admin, through: url)
+            try await members.auth.administer(change, as: admin, through: url)
             return true
         } catch {
             if error.kind == .alreadyDone { return false }

@@ -29,7 +29,7 @@ extension StepRun {
         if let doubt = evidence.doubt { found.doubt = failure ?? doubt }
         if let source = evidence.source, let saved, saved < source.end.revision {
             do throws(OperatorError) {
-                found.file = try await salvager.exportChanges(of: source.member, after: saved)
+                found.file = try await memberData.exportChanges(of: source.member, after: saved)
             } catch {
                 found.doubt = "cannot read the changes after revision \(saved): \(error)"
             }

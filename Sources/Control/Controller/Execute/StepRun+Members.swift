@@ -123,7 +123,7 @@ extension StepRun {
         if needsBarrier, let outcome = try await commitBarrier(for: name, votes: false) {
             return outcome
         }
-        let place = try await volumeTrash.moveToTrash(name, in: record)
+        let place = try await memberData.moveToTrash(name, in: record)
         try await changeMembers { $0.forget(name) }
         await placement.reserve(record)
         guard let place else { return .done }

@@ -22,8 +22,7 @@ final class StepRun {
     var volumes: any VolumeReader { executor.volumes }
     var storage: any ClusterStorage { executor.storage }
     var memberData: any MemberData { executor.memberData }
-    var volumeTrash: any VolumeTrash { executor.volumeTrash }
-    var salvager: any RecoverySnapshotter { executor.salvager }
+    var replacedData: any ReplacedData { executor.replacedData }
     var seedBuilder: any SeedBuilder { executor.seedBuilder }
     var members: any Members { executor.members }
     var programs: any BinaryStore { executor.programs }
@@ -48,10 +47,10 @@ final class StepRun {
         case .restart(let name): return try await stop([name], gracePeriod: .seconds(3))
 
         case .discard:
-            let place = try await volumeTrash.discard(record)
+            let place = try await storage.discard(record)
             await placement.release(uid: record.uid)
             return .discarded(to: place)
-        case .purge(let trash): try await volumeTrash.purge(trash)
+        case .purge(let trash): try await storage.purge(trash)
         case .putAside(let name, let place):
             return try await moveData(of: name, from: place, to: aside(name))
         case .putBack(let name, let place):

@@ -126,7 +126,7 @@ package struct AuthObserver: Sendable {
             if now - known.at < Self.checkInterval { return known.result }
             let isSettled = known.result == AuthObservation(isEnabled: inputs.isWanted)
             if isSettled, now - known.loggedInAt < Self.loginInterval,
-                await members.requiresAuthentication(at: [url]) == known.result.isEnabled
+                await members.auth.requiresAuthentication(at: [url]) == known.result.isEnabled
             {
                 last?.at = now
                 return known.result
@@ -135,7 +135,7 @@ package struct AuthObserver: Sendable {
         let result: AuthObservation
         if inputs.mayLogIn {
             result = try await Self.logIn(inputs, at: url, members)
-        } else if let isEnabled = await members.requiresAuthentication(at: [url]) {
+        } else if let isEnabled = await members.auth.requiresAuthentication(at: [url]) {
             result = AuthObservation(isEnabled: isEnabled)
         } else {
             throw MemberError(.notYet, "\(url) does not respond to reads")
@@ -152,11 +152,11 @@ package struct AuthObserver: Sendable {
     ) async throws(MemberError) -> AuthObservation {
         // A cluster that is meant to be open may have no TLS, so it gets passwords only if needed.
         if inputs.isWanted == false {
-            let anonymous = try await members.logins(of: [], at: url)
+            let anonymous = try await members.auth.logins(of: [], at: url)
             if !anonymous.isEnabled { return AuthObservation(isEnabled: false) }
         }
         let known = inputs.accounts?.known ?? []
-        let logins = try await members.logins(of: known, at: url)
+        let logins = try await members.auth.logins(of: known, at: url)
         var result = AuthObservation(isEnabled: logins.isEnabled)
         result.isLockedOut = logins.isLockedOut
         guard logins.isEnabled, inputs.isWanted == true else { return result }

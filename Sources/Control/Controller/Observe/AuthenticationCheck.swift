@@ -39,7 +39,7 @@ extension ClusterWorker {
             var isIgnored = try await executor.volumes.isAuthenticationEnabled(in: source.name)
             if isIgnored {
                 let urls = record.voters.map(\.clientURL)
-                guard let isEnforced = await executor.members.requiresAuthentication(at: urls)
+                guard let isEnforced = await executor.members.auth.requiresAuthentication(at: urls)
                 else { return nil }
                 // A newer member's database lags behind a recent `auth disable`.
                 if !isEnforced, authenticationCheck.suspected != record.clusterID {

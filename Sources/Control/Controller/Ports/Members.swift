@@ -18,19 +18,7 @@ package protocol Members: Sendable {
         reconnect: ClientCertificateReports.Reconnect
     ) async -> [ClientCertificateReports.Report]
 
-    /// Whether the first of these members that can decide it refuses a read without credentials.
-    /// Nil if none can.
-    func requiresAuthentication(at urls: [String]) async -> Bool?
-
-    /// Tries a name and password, whichever the operator normally uses.
-    func logIn(as account: Account, at url: String) async throws(MemberError) -> Login
-
-    /// - Parameter admin: Nil while authentication is off.
-    func administer(
-        _ change: AuthChange,
-        as admin: Account?,
-        through url: String
-    ) async throws(MemberError)
+    var auth: any AuthRequests { get }
 
     /// The member list, confirmed by a quorum.
     func list(from url: String) async throws(MemberError) -> MemberList

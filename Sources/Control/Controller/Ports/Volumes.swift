@@ -1,6 +1,16 @@
 package import ClusterAPI
 package import Planning
 
+/// The ports for the members' data. No method moves, writes or deletes data that a process uses
+/// (safety rule 12, proven stopped), and each can be repeated after a crash.
+package protocol Volumes: Sendable {
+    var reader: any VolumeReader { get }
+    var storage: any ClusterStorage { get }
+    var memberData: any MemberData { get }
+    var replacedData: any ReplacedData { get }
+    var seedBuilder: any SeedBuilder { get }
+}
+
 /// Reads the members' data at rest. No method changes it.
 package protocol VolumeReader: Sendable {
     /// What the member's volume holds (safety rule 5, proven loss).
@@ -63,12 +73,6 @@ package struct Leftovers: Hashable, Sendable {
     package init() {}
 }
 
-/// Every port for the members' data, for a type that implements them all. No method moves, writes
-/// or deletes data that a process uses (safety rule 12, proven stopped), and each can be repeated
-/// after a crash.
-package typealias Volumes = VolumeReader & ClusterStorage & MemberData & VolumeTrash
-    & RecoverySnapshotter
-    & SeedBuilder & ReplacedData & StandbyData
 
 /// The storage of a cluster as a whole.
 package protocol ClusterStorage: Sendable {
@@ -98,6 +102,12 @@ package protocol ClusterStorage: Sendable {
     /// Updates the members' copies of the record, and returns the failures. They matter only if
     /// the record itself is lost.
     func updateCopies(of record: ClusterRecord) async -> [OperatorError]
+
+    /// Moves the whole cluster to the trash, with its record, and returns its location there.
+    func discard(_ record: ClusterRecord) async throws(OperatorError) -> String
+
+    /// Deletes data from the trash. What cannot be deleted is left out of `space` for a while.
+    func purge(_ trash: String) async throws(OperatorError)
 }
 
 /// Prepares, checks and marks one member's data.
@@ -137,79 +147,18 @@ package protocol MemberData: Sendable {
         to target: String,
         in record: ClusterRecord
     ) async throws(OperatorError) -> Bool
-}
 
-/// Moves data to the trash, and deletes it from there.
-package protocol VolumeTrash: Sendable {
     /// - Returns: The data's location in the trash; nil if there was no data left.
     func moveToTrash(
         _ member: String,
         in record: ClusterRecord
     ) async throws(OperatorError) -> String?
 
-    /// Marks the data of the members that a recovery replaced, so that none can start on it, and
-    /// moves it to the trash.
-    func retireOldMembers(of record: ClusterRecord) async throws(OperatorError)
-
-    /// Moves the whole cluster to the trash, with its record, and returns its location there.
-    func discard(_ record: ClusterRecord) async throws(OperatorError) -> String
-
-    /// Deletes data from the trash. What cannot be deleted is left out of `space` for a while.
-    func purge(_ trash: String) async throws(OperatorError)
-}
-
-/// Takes snapshots of the data that a recovery or restore replaces, or a stop leaves unsaved.
-package protocol RecoverySnapshotter: Sendable {
-    /// Throws unless there is free space for a recovery from this member (safety rule 9).
-    func checkSpaceToSalvage(_ member: String) async throws(OperatorError)
-
-    /// Takes a snapshot of a copy of the member's data. Throws `.damaged` if the data is corrupt,
-    /// and `.process` if the attempt failed for a reason that may lie in the data.
-    ///
-    /// - Parameter etcd: The member's binary; nil for an embedded member.
-    func salvage(_ member: String, etcd: String?) async throws(OperatorError)
-        -> Recovery.SourceSnapshot
-
     /// Hands a stopped member's changes after a revision to the backup jobs.
     func exportChanges(
         of member: String,
         after revision: Int64
     ) async throws(OperatorError) -> LastWrites.File
-
-    /// Takes what a recovery still needs from the volumes of members that are to lose their Pods.
-    func evacuate(_ members: [String], in record: ClusterRecord) async throws(OperatorError)
-
-    /// Hands a restore's snapshot of the replaced data, if any, to the next backup. A deferred
-    /// safety backup is handed to `ReplacedData` instead (safety rule 8).
-    func keepSafetyBackup(of record: ClusterRecord) async throws(OperatorError)
-
-    /// Deletes what `salvage` made. If a process still uses it, stops that and returns false.
-    func clearRecoveryWork() async throws(OperatorError) -> Bool
-}
-
-/// Builds the data of a new cluster's first members.
-package protocol SeedBuilder: Sendable {
-    /// Creates the data of all members of a new cluster, side by side and from the same snapshot.
-    /// Throws as `salvage` does, once every attempt has ended.
-    ///
-    /// Authentication in the data follows `record.restoredAuth(of:)`. The root users get the
-    /// passwords that `Passwords.save` has just stored.
-    ///
-    /// - Parameter record: The old cluster's. No copy may name the new one before it has data.
-    func seed(
-        _ members: [ClusterRecord.Member],
-        from snapshot: Recovery.SourceSnapshot,
-        _ users: SeedUsers?,
-        token: String,
-        in record: ClusterRecord
-    ) async throws(OperatorError)
-
-    /// Deletes what `seed` made. If a process still uses it, stops that and returns false.
-    func clearSeed(_ member: String) async throws(OperatorError) -> Bool
-
-    /// Like `clearSeed`, and permanently releases the reserved seed's Pod or volume.
-    func releaseSeed(_ member: String) async throws(OperatorError) -> Bool
-
 }
 
 extension ClusterStorage {

@@ -28,7 +28,7 @@ extension StepRun {
         case .retireOld: return try await retireOld()
         case .saveReplacedData(let id): return try await saveData(replacedBy: id)
         case .skipReplacedData(let id):
-            try await executor.replacedData.skipData(replacedBy: id)
+            try await replacedData.skipData(replacedBy: id)
             try await releaseMembers(replacedBy: id)
         case .releaseReplacedMembers(let id): try await releaseMembers(replacedBy: id)
         }
@@ -36,7 +36,7 @@ extension StepRun {
     }
 
     private func saveData(replacedBy restore: String) async throws(OperatorError) -> Outcome {
-        guard let saved = try await executor.replacedData.saveData(replacedBy: restore, in: record)
+        guard let saved = try await replacedData.saveData(replacedBy: restore, in: record)
         else { return .unchanged }
         return .changed(
             from: "the data of \(saved.member) in the trash",
@@ -49,6 +49,6 @@ extension StepRun {
         var changed = record
         guard let released = changed.releaseMembers(replacedBy: restore) else { return }
         try await changeMembers { $0 = changed }
-        await executor.replacedData.retire(released, in: record)
+        await replacedData.retire(released, in: record)
     }
 }

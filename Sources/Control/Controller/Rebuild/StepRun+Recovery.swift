@@ -55,7 +55,7 @@ extension StepRun {
         if record.activity.recovery?.salvaged != nil || record.activity.recovery?.deferred != nil {
             try await changeMembers { $0.abandonSurvivor() }
         }
-        guard try await salvager.clearRecoveryWork() else { return busy }
+        guard try await replacedData.clearRecoveryWork() else { return busy }
         let restore = record.activity.recovery?.restore?.id
         try await changeMembers { record in
             record.cancelRecovery()
@@ -125,20 +125,20 @@ extension StepRun {
             throw OperatorError(.state, "no surviving member was selected", at: storage.location)
         }
         let name = member.name
-        guard try await salvager.clearRecoveryWork() else {
+        guard try await replacedData.clearRecoveryWork() else {
             return .notYet("a process from the previous attempt has not exited yet")
         }
         let state = await volumes.state(of: name, in: record)
         guard state == .intact else { return .notYet("\(name)'s directory has changed (\(state))") }
         try await memberData.checkMovable(name)
-        try await salvager.checkSpaceToSalvage(name)
+        try await replacedData.checkSpaceToSalvage(name)
         var etcd: String?
         if let launch = member.launch, !launch.isEmbedded {
             etcd = try await binary(for: name, launch).reference
         }
         let snapshot: Recovery.SourceSnapshot
         do throws(OperatorError) {
-            snapshot = try await salvager.salvage(name, etcd: etcd)
+            snapshot = try await replacedData.salvage(name, etcd: etcd)
         } catch {
             // A tool that was killed because the operator is exiting says nothing about the data.
             if error.code == .process, !Task.isCancelled {
@@ -204,10 +204,10 @@ extension StepRun {
 
     func retireOld() async throws(OperatorError) -> Outcome {
         guard record.activity.recovery != nil else { return .unchanged }
-        try await volumeTrash.retireOldMembers(of: record)
+        try await replacedData.retireOldMembers(of: record)
         // The survivor's snapshot is among the recovery's work files, which are deleted next.
-        try await salvager.keepSafetyBackup(of: record)
-        guard try await salvager.clearRecoveryWork() else {
+        try await replacedData.keepSafetyBackup(of: record)
+        guard try await replacedData.clearRecoveryWork() else {
             return .notYet("a recovery process has not exited yet")
         }
 

@@ -91,7 +91,7 @@ extension StepRun {
     }
 
     func makeRoom(of names: [String]) async throws(OperatorError) {
-        try await salvager.evacuate(names, in: record)
+        try await replacedData.evacuate(names, in: record)
         let room = Recovery.FreedCapacity(members: names, at: clocks.wallNow())
         try await changeMembers { $0.updateRecovery { $0.room = room } }
     }
@@ -151,7 +151,7 @@ extension StepRun {
 
         // Only until the new cluster is recorded can the restore be canceled (safety rule 8).
         if recovery.room?.members.contains(source.survivor) != true {
-            try await salvager.evacuate([source.survivor], in: record)
+            try await replacedData.evacuate([source.survivor], in: record)
         }
         // An unreadable status only lowers what is known to be lost.
         let status = try? await records.status()

@@ -11,7 +11,7 @@ extension StepRun {
         let found: StandbyPoint?
         do throws(OperatorError) {
             if update?.isSnapshot == true { try await memberData.stamp(member, in: record) }
-            found = try await executor.standbyData.stage(fetched, for: member, in: record)
+            found = try await seedBuilder.stage(fetched, for: member, in: record)
         } catch {
             memory.recordStandbyFailure(error, at: clocks.wallNow())
             throw error
@@ -53,7 +53,7 @@ extension StepRun {
         for copies: [String],
         expecting point: StandbyPoint
     ) async throws(OperatorError) {
-        let (data, record) = (executor.standbyData, record)
+        let (data, record) = (seedBuilder, record)
         _ = try await copies.concurrentMap { name throws(OperatorError) in
             let found = try await data.stage(fetched, for: name, in: record)
             if found?.withoutSize == point { return }
@@ -72,7 +72,7 @@ extension StepRun {
             for name in names where try await !seedBuilder.clearSeed(name) {
                 throw OperatorError(.process, "a process still uses the data of \(name)")
             }
-            try await executor.standbyData.copy(point, in: record)
+            try await seedBuilder.copy(point, in: record)
             try await stage(nil, for: names, expecting: point)
         } catch {
             memory.forgetCopies(after: (error, clocks.wallNow()))
@@ -94,7 +94,7 @@ extension StepRun {
     /// The first member comes last, so that its data directory proves that all have theirs.
     /// Returns the number of leases that the data had.
     private func promoteData(at point: StandbyPoint) async throws(OperatorError) -> Int64? {
-        let (data, record) = (executor.standbyData, record)
+        let (data, record) = (seedBuilder, record)
         let users = await seedUsers(for: nil)
         // The promotion consumes the copies, even if it fails.
         memory.forgetCopies()

@@ -1,5 +1,5 @@
 import AgentProtocol
-package import ClusterAPI
+import ClusterAPI
 package import Controller
 import KubernetesAPI
 import KubernetesModel
@@ -7,47 +7,6 @@ package import Planning
 import Synchronization
 
 extension PodRuntime {
-    // MARK: - Addresses
-
-    package func place(
-        members count: Int,
-        in network: ClusterSpec.Network,
-        uid: String
-    ) async throws(OperatorError) -> [ClusterRecord.Slot] {
-        (0..<count).map { slot(ordinal: $0) }
-    }
-
-    package func confirmPlacement(
-        of record: ClusterRecord
-    ) async throws(OperatorError) -> [ClusterRecord.Slot] {
-        record.slots
-    }
-
-    /// Nothing to check: a host name belongs to one member.
-    package func checkFree(_ slots: [ClusterRecord.Slot], uid: String) async throws(OperatorError) {
-    }
-
-    package func placeNewMember(
-        of record: ClusterRecord,
-        in network: ClusterSpec.Network
-    ) async throws(OperatorError) -> ClusterRecord.Slot {
-        slot(ordinal: record.nextOrdinal)
-    }
-
-    private func slot(ordinal: Int) -> ClusterRecord.Slot {
-        let name = context.name
-        return ClusterRecord.Slot(member: "\(name.name)-\(ordinal)", domain: name.peerDomain)
-    }
-
-    /// Host names are never shared between clusters, so this only notes the record.
-    package func reserve(_ record: ClusterRecord) async {
-        self.record.withLock { $0 = record }
-    }
-
-    package func release(uid: String) async {}
-
-    // MARK: - Starting and stopping
-
     package func provide(for member: ClusterRecord.Member) async throws(OperatorError) -> String? {
         let record = try currentRecord()
         let name = member.name
@@ -114,120 +73,5 @@ extension PodRuntime {
         // An unusable agent starts nothing, and must not write to files of another user.
         if evidence.isIdle, evidence.isAgentUnusable { return nil }
         return try await send(.stop(gracePeriod: gracePeriod), to: member).process
-    }
-
-    // MARK: - Volumes
-
-    package var location: String { "namespace \(namespace)" }
-
-    package func location(of member: String) -> String {
-        guard let record = record.withLock({ $0 }) else { return "the PVC of \(member)" }
-        if record.isEphemeral { return "Pod \(member)" }
-        return "PVC \(ClusterObjects(record, owner: context.owner).claimName(of: member))"
-    }
-
-    /// `leftovers` has reported any earlier cluster's PVC.
-    package func predecessors(of cluster: EtcdCluster) async throws(OperatorError) -> [String]? {
-        nil
-    }
-
-    package func initialize(uid: String) async throws(OperatorError) {}
-
-    package func missingDisks(of spec: ClusterSpec) async -> [String] { [] }
-
-    package func stamp(_ member: String, in record: ClusterRecord) async throws(OperatorError) {
-        try await send(.stamp(record: record), to: member)
-    }
-
-    /// Skips unreachable members; `maintain` catches up when they return.
-    package func updateCopies(of record: ClusterRecord) async -> [OperatorError] {
-        self.record.withLock { $0 = record }
-        var errors: [OperatorError] = []
-        for name in record.members.map(\.name) {
-            let known = agents[name]
-            guard known.evidence.report?.volume.state == .intact, known.copy != record else {
-                continue
-            }
-            do throws(OperatorError) {
-                try await send(.updateCopy(record: record), to: name)
-                agents.update(name) { $0.copy = record }
-            } catch {
-                errors.append(error)
-            }
-        }
-        return errors
-    }
-
-    package func checkUnused(_ member: String) async throws(OperatorError) {
-        if agents[member].evidence.isFenced { return }
-        try await send(.checkUnused, to: member)
-    }
-
-    /// Trashing only labels a PVC, so this has to protect only a recovery's reads.
-    package func checkMovable(_ member: String) async throws(OperatorError) {
-        guard try currentRecord().activity.recovery != nil else { return }
-        // The planner stops only running members. The agent of one that has crashed would restart
-        // it if the operator went away during the recovery.
-        try await send(.stop(gracePeriod: .seconds(10)), to: member)
-        try await send(.checkUnused, to: member)
-    }
-
-    package func markDamaged(_ member: String, because reason: String) async throws(OperatorError) {
-        try await send(.markDamaged(reason: reason), to: member)
-    }
-
-    package func moveToTrash(
-        _ member: String,
-        in record: ClusterRecord
-    ) async throws(OperatorError) -> String? {
-        // Its PVC is not the operator's.
-        if record.member(member)?.adopted != nil { return nil }
-        var state = objectState(of: record)
-        state.members[member] = try await readObjects(of: member, in: record)
-        try await applier.pursue(.trash(member: member), in: state).check()
-        guard let claim = state.members[member]?.claim, !claim.isTerminating, !claim.isEphemeral
-        else { return nil }
-        return "PVC \(claim.name) with the label \(MetadataKey.trash)=true"
-    }
-
-    package func expiredTrash(of record: ClusterRecord) async -> [DiskSpace.Trash] {
-        trash.expired(of: record)
-    }
-
-    package func purge(_ trash: String) async throws(OperatorError) {
-        try await self.trash.purge(trash, of: currentRecord())
-    }
-
-    package func clusterVersion(in member: String) async throws(OperatorError) -> EtcdVersion? {
-        let result = try await send(.clusterVersion, to: member)
-        return result.version.flatMap { EtcdVersion($0) }
-    }
-
-    package func verifyWAL(
-        of member: String,
-        binary: String,
-        in record: ClusterRecord
-    ) async throws(OperatorError) {
-        try await send(.verifyWAL(record: record), to: member)
-    }
-
-    // MARK: - Not supported
-
-    private func unsupported(_ what: String) -> OperatorError {
-        OperatorError(.refused, "\(what) is not supported on Kubernetes yet")
-    }
-
-    package func move(
-        _ member: String,
-        from source: String,
-        to target: String,
-        in record: ClusterRecord
-    ) async throws(OperatorError) -> Bool {
-        throw unsupported("moving data between volumes")
-    }
-
-    /// A worker ends with its EtcdCluster, and `DataDeletion` takes over.
-    package func discard(_ record: ClusterRecord) async throws(OperatorError) -> String {
-        throw unsupported("deleting a cluster's data")
     }
 }

@@ -2,7 +2,7 @@ import AgentProtocol
 import ClusterAPI
 package import Controller
 import KubernetesAPI
-package import Planning
+import Planning
 import Synchronization
 
 extension PodRuntime {
@@ -37,37 +37,4 @@ extension PodRuntime {
 
     /// Empty, because upkeep deletes the Pods of unknown members.
     package func strays(besides members: [String]) async -> [String] { [] }
-
-    // MARK: - Volumes
-
-    package func observe(
-        _ member: ClusterRecord.Member,
-        in record: ClusterRecord,
-        isRunning: Bool
-    ) async -> VolumeObservation {
-        agents[member.name].volume
-    }
-
-    /// Observes again, because steps call this to confirm the state that they were planned on.
-    package func state(of member: String, in record: ClusterRecord) async -> DirectoryState {
-        await agents.inspect(member, in: record)
-        return agents[member].volume.state
-    }
-
-    package func space(of record: ClusterRecord) async -> (own: DiskSpace?, others: [DiskSpace]) {
-        var disks: [DiskSpace] = []
-        for name in record.members.map(\.name) {
-            guard let free = agents[name].evidence.report?.freeBytes else { continue }
-            disks.append(DiskSpace(free: free, folder: location(of: name), members: [name]))
-        }
-        return (nil, disks)
-    }
-
-    package func walEnd(of member: String) async throws(OperatorError) -> WALEnd {
-        try await send(.walEnd, to: member).required(\.walEnd)
-    }
-
-    package func isAuthenticationEnabled(in member: String) async throws(OperatorError) -> Bool {
-        try await send(.isAuthenticationEnabled, to: member).required(\.flag)
-    }
 }

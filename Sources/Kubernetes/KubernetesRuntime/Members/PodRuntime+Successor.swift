@@ -1,13 +1,11 @@
 import ClusterAPI
 import Controller
 import KubernetesAPI
-package import Planning
+import Planning
 import Synchronization
 
 /// A rollout deletes no Pod before the API server has accepted its successor in a dry run.
 extension PodRuntime {
-    package var successorRefusal: UnavailableReason? { refusedSuccessor.withLock { $0 } }
-
     func checkSuccessor(in record: ClusterRecord) async {
         var refusal: UnavailableReason?
         if let pod = nextPod(in: record) { refusal = await self.refusal(of: pod) }

@@ -40,12 +40,6 @@ package struct LocalWorker: Sendable {
         progress: AsyncStream<Progress>.Continuation,
         logger: Logger
     ) {
-        let runtime = ProcessRuntime(
-            directory,
-            processes: processes,
-            ports: ports,
-            adoptionBlocker: adoptionBlocker
-        )
         let volumes = DirectoryVolumes(
             directory,
             trash: trash,
@@ -59,7 +53,8 @@ package struct LocalWorker: Sendable {
         let pki = directory.certificates
         let executor = Executor(
             records: DirectoryRecords(directory),
-            runtime: runtime,
+            runtime: ProcessRuntime(directory, processes: processes, ports: ports),
+            placement: PortPlacement(ports, adoptionBlocker: adoptionBlocker),
             volumes: volumes,
             members: members,
             programs: programs,

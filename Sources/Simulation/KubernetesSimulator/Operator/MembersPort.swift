@@ -155,7 +155,9 @@ struct MembersPort: Members {
 }
 
 /// The operator is assumed to be logged in, except when it tests a password.
-extension MembersPort: UserRequests {
+extension MembersPort: AuthRequests, UserRequests {
+    var auth: any AuthRequests { self }
+
     private func users(at url: String) async throws(MemberError) -> AuthState {
         await process.delay()
         return try leader(behind: url).story.auth

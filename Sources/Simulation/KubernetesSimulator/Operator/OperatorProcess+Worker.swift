@@ -28,7 +28,8 @@ extension OperatorProcess {
         let executor = Executor(
             records: store,
             runtime: runtime,
-            volumes: runtime,
+            placement: runtime.placement,
+            volumes: runtime.volumes,
             members: MembersPort(process: self),
             programs: ImageStore(image: Self.image),
             passwords: PodPasswords(runtime),

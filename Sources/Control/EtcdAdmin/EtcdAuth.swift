@@ -5,7 +5,14 @@ import EtcdProto
 import GRPC
 import NIOCore
 
-extension EtcdMembers {
+/// Requests of etcd's Auth service, on the connections of the probes where they can be.
+package struct EtcdAuth: AuthRequests {
+    private let members: EtcdMembers
+
+    package init(_ members: EtcdMembers) { self.members = members }
+
+    func client(_ url: String) -> EtcdClient { members.client(url) }
+
     package func requiresAuthentication(at urls: [String]) async -> Bool? {
         var request = RangeRequest()
         request.key = Data("health".utf8)
@@ -72,9 +79,9 @@ extension EtcdMembers {
     /// A client with the operator's certificate and this account. The caller closes it.
     func temporaryClient(of url: String, as account: Account?) -> EtcdClient {
         let user = account.map { EtcdUser($0) }
-        var own = access
+        var own = members.access
         own.user = { user }
-        return own.client(of: url, group: group)
+        return own.client(of: url, group: members.group)
     }
 }
 

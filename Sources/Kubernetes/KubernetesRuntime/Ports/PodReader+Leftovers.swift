@@ -1,18 +1,18 @@
 import AgentProtocol
 import ClusterAPI
-package import Controller
+import Controller
 import KubernetesAPI
 import KubernetesModel
 import Planning
 
 /// Rebuilds a lost record from the copies on the members' PVCs.
-extension PodRuntime {
+extension PodReader {
     /// Only an agent can read a PVC, so this creates missing Pods. They start no member.
-    package func leftovers() async -> Leftovers {
+    func leftovers() async -> Leftovers {
         var leftovers = Leftovers()
         let claims: [ClaimView]
         do throws(OperatorError) {
-            claims = try await reader.claims(
+            claims = try await runtime.reader.claims(
                 matching: "\(MetadataKey.cluster)=\(context.name.name)"
             )
         } catch {
@@ -21,7 +21,7 @@ extension PodRuntime {
         }
         leftovers.descriptions = claims.map { "PVC \($0.name) exists" }
         // An empty cluster would look healthy (safety rule 11).
-        if claims.isEmpty, let clusterID = records.publisher.latest?.clusterID {
+        if claims.isEmpty, let clusterID = runtime.records.publisher.latest?.clusterID {
             let remedy = "to start over, delete the EtcdCluster and apply it again"
             leftovers.descriptions = ["the status shows that cluster \(clusterID) ran (\(remedy))"]
         }
@@ -74,7 +74,7 @@ extension PodRuntime {
         }
         // A running member overrides an old copy that says the cluster is stopped.
         if !nodes.isEmpty { record.want(.up) }
-        records.prepareRebuild(epoch: epoch + 1, revision: revision, nodes: nodes)
+        runtime.records.prepareRebuild(epoch: epoch + 1, revision: revision, nodes: nodes)
         return record
     }
 
@@ -86,7 +86,7 @@ extension PodRuntime {
     /// A placeholder record for building the Pods and the Secret. Nil if the cluster is paused.
     private func draftRecord(uid: String) async throws(OperatorError) -> ClusterRecord? {
         let name = context.name
-        guard let object = try await reader.read(.etcdClusters, name.name, namespace: namespace),
+        guard let object = try await runtime.reader.read(.etcdClusters, name.name, namespace: namespace),
             let cluster = EtcdCluster.decode(served: object.tree).resource
         else { throw OperatorError(.state, "the EtcdCluster is deleted or invalid") }
         if cluster.spec.paused { return nil }
@@ -99,13 +99,13 @@ extension PodRuntime {
         on claims: [ClaimView],
         _ draft: ClusterRecord
     ) async throws(OperatorError) -> [PodView] {
-        var state = objectState(of: draft)
+        var state = runtime.objectState(of: draft)
         for claim in claims {
             guard let name = claim.member else { continue }
-            let pod = try await reader.pod(name, of: draft)
+            let pod = try await runtime.reader.pod(name, of: draft)
             state.members[name] = ObjectState.Member(pod: pod, claim: claim)
         }
-        try await applier.pursue(.rebuild, in: state).check()
+        try await runtime.applier.pursue(.rebuild, in: state).check()
         var pods: [PodView] = []
         for (name, found) in state.members.sorted(by: { $0.key < $1.key }) {
             if found.claim?.isGoing == true, found.pod?.container.isRunning != true { continue }

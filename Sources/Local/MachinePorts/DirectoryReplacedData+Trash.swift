@@ -1,25 +1,25 @@
 import BackupJobs
 import ClusterAPI
-package import Controller
+import Controller
 import DiskIO
 import Machine
-package import Planning
+import Planning
 import StateFiles
 import Synchronization
 
-extension DirectoryVolumes {
+extension DirectoryReplacedData {
     /// Separate from a recovery's work directory, because another restore may begin meanwhile.
     private var savingDirectory: String { directory.path + "/saving" }
 
-    package func unsavedData() async -> UnsavedData? {
+    func unsavedData() async -> UnsavedData? {
         // On an error, the next observation tries again.
         guard let restore = (try? directory.restoresAwaitingSafetyBackup())?.first else {
             return nil
         }
-        return failedSaves.withLock { $0[restore] } ?? UnsavedData(restore: restore)
+        return volumes.failedSaves.withLock { $0[restore] } ?? UnsavedData(restore: restore)
     }
 
-    package func saveData(
+    func saveData(
         replacedBy restore: String,
         in record: ClusterRecord
     ) async throws(OperatorError) -> (member: String, revision: Int64)? {
@@ -38,7 +38,7 @@ extension DirectoryVolumes {
         }
     }
 
-    package func skipData(replacedBy restore: String) async throws(OperatorError) {
+    func skipData(replacedBy restore: String) async throws(OperatorError) {
         do throws(OperatorError) {
             try clearSavingDirectory()
             let members = try directory.pendingSafetyBackup(of: restore)?.sources.members ?? []
@@ -56,13 +56,13 @@ extension DirectoryVolumes {
     }
 
     /// Nothing to do: no member is kept, since the trash can be read without one.
-    package func retire(_ released: ReplacedCluster, in record: ClusterRecord) async {}
+    func retire(_ released: ReplacedCluster, in record: ClusterRecord) async {}
 
     private func countFailure(_ error: OperatorError, of restore: String) {
         let failure = Recovery.Failure(message: error.what, isDamage: error.code == .damaged)
         let count = error.code == .process ? 1 : 0
         let now = clocks.monotonicNow()
-        failedSaves.withLock { saves in
+        volumes.failedSaves.withLock { saves in
             var unsaved = saves[restore] ?? UnsavedData(restore: restore)
             unsaved.failures += count
             unsaved.lastFailure = failure

@@ -7,7 +7,7 @@ import GRPC
 import NIOCore
 package import Planning
 
-extension EtcdMembers: UserRequests {
+extension EtcdAuth: UserRequests {
     /// The target size of a page in bytes, and its maximum number of keys.
     private static let pageBytes = 1 << 20
     private static let pageKeys: Int64 = 1000

@@ -1,26 +1,26 @@
 import AgentProtocol
 import ClusterAPI
-package import Controller
-package import Planning
+import Controller
+import Planning
 import Synchronization
 
 /// Makes a restore's safety backup in the Pods that the record keeps for it.
-extension PodRuntime {
+extension PodReplacedData {
     /// How many attempts wait for every member, since any of them may have the newest data.
     private static let patientAttempts = 3
 
-    package func unsavedData() async -> UnsavedData? {
-        guard let restore = record.withLock({ $0?.replaced?.first?.restore }) else { return nil }
-        return saves.withLock { $0[restore] } ?? UnsavedData(restore: restore)
+    func unsavedData() async -> UnsavedData? {
+        guard let restore = runtime.record.withLock({ $0?.replaced?.first?.restore }) else { return nil }
+        return runtime.saves.withLock { $0[restore] } ?? UnsavedData(restore: restore)
     }
 
-    package func saveData(
+    func saveData(
         replacedBy restore: String,
         in record: ClusterRecord
     ) async throws(OperatorError) -> (member: String, revision: Int64)? {
         guard let old = record.replaced?.first(where: { $0.restore == restore }) else { return nil }
-        var progress = saves.withLock { $0[restore] } ?? UnsavedData(restore: restore)
-        defer { saves.withLock { [progress] in $0[restore] = progress } }
+        var progress = runtime.saves.withLock { $0[restore] } ?? UnsavedData(restore: restore)
+        defer { runtime.saves.withLock { [progress] in $0[restore] = progress } }
         do throws(OperatorError) {
             let isPatient = progress.failures < Self.patientAttempts
             let saved = try await saveBestMember(of: old, in: record, isPatient: isPatient)
@@ -44,7 +44,7 @@ extension PodRuntime {
     ) async throws(OperatorError) -> (member: String, revision: Int64) {
         let names = old.members.map(\.name)
         let what = "the data of \(names.joined(separator: ", ")) is damaged or was deleted"
-        var failure = OperatorError(.damaged, what, at: location)
+        var failure = OperatorError(.damaged, what, at: runtime.location)
         func passOver(_ error: OperatorError) throws(OperatorError) {
             guard error.code != .damaged else { return }
             if isPatient { throw error }
@@ -55,7 +55,7 @@ extension PodRuntime {
             await agents.inspect(name, in: record)
             if isReachable(name), agents[name].volume.state != .intact { continue }
             do throws(OperatorError) {
-                ends[name] = try await walEnd(of: name)
+                ends[name] = try await runtime.volumes.reader.walEnd(of: name)
             } catch {
                 try passOver(error)
             }
@@ -81,21 +81,21 @@ extension PodRuntime {
         }
         try await checkSpaceToSalvage(member)
         let snapshot = try await salvage(member, etcd: nil)
-        let digest = try await copySnapshot(snapshot.snapshot, from: .member(member), to: [.work])
+        let digest = try await runtime.copySnapshot(snapshot.snapshot, from: .member(member), to: [.work])
         var retiring = old.retirement(in: record)
         retiring.updateRecovery {
             $0.salvaged = snapshot
             $0.source?.survivor = member
         }
-        try await work.send(.keepSafetyBackup(record: retiring, sha256: digest))
+        try await runtime.work.send(.keepSafetyBackup(record: retiring, sha256: digest))
         return snapshot.revision
     }
 
     /// The PVCs stay in the trash.
-    package func skipData(replacedBy restore: String) async throws(OperatorError) {}
+    func skipData(replacedBy restore: String) async throws(OperatorError) {}
 
-    package func retire(_ released: ReplacedCluster, in record: ClusterRecord) async {
-        saves.withLock { $0[released.restore] = nil }
+    func retire(_ released: ReplacedCluster, in record: ClusterRecord) async {
+        runtime.saves.withLock { $0[released.restore] = nil }
         for name in released.members.map(\.name) {
             await retire(name, as: released.retirement(in: record))
         }

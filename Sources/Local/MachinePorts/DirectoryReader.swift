@@ -1,39 +1,23 @@
 import BackupJobs
 import ClusterAPI
-package import Controller
+import Controller
 import DiskIO
 import Logging
 import Machine
-package import Planning
+import Planning
 import StateFiles
 import Storage
 import Synchronization
 
-extension DirectoryVolumes {
-    package func maintain(_ record: ClusterRecord) async {
-        // If this fails, the state of the members' directories reports the missing sentinel.
-        if record.activity.hasStarted { try? directory.renewSentinel(record) }
-        if let ballast, let free = try? directory.disk.freeSpace(directory.path) {
-            // The next reconcile tries again.
-            _ = try? ballast.adjust(to: free)
-        }
-        for member in record.members {
-            let files = directory.member(member.name)
-            // The log of an exited member does not grow, and its last lines explain the exit.
-            guard processes.process(using: files.data) != .none else { continue }
-            do throws(OperatorError) {
-                try MemberLog(path: files.log, disk: directory.disk).trim()
-            } catch {
-                logger.warning("cannot rotate a member log", metadata: ["error": "\(error)"])
-            }
-        }
-    }
+/// Reads the members' directories.
+struct DirectoryReader: VolumeReader, DirectoryPort {
+    let volumes: DirectoryVolumes
 
-    package func state(of member: String, in record: ClusterRecord) async -> DirectoryState {
+    func state(of member: String, in record: ClusterRecord) async -> DirectoryState {
         directory.member(member).state(in: record)
     }
 
-    package func observe(
+    func observe(
         _ member: ClusterRecord.Member,
         in record: ClusterRecord,
         isRunning: Bool
@@ -59,7 +43,7 @@ extension DirectoryVolumes {
         return volume
     }
 
-    package func walEnd(of member: String) async throws(OperatorError) -> WALEnd {
+    func walEnd(of member: String) async throws(OperatorError) -> WALEnd {
         let files = directory.member(member)
         // A process may have opened the data since it was observed (safety rule 12, proven
         // stopped).
@@ -67,26 +51,25 @@ extension DirectoryVolumes {
         return try walEnd(in: files.data)
     }
 
-    func walEnd(in data: String) throws(OperatorError) -> WALEnd {
-        do throws(WALError) {
-            let wal = try Survivor.read(dataDirectory: data, on: directory.disk)
-            return WALEnd(term: wal.last.term, index: wal.last.index, commit: wal.commit)
-        } catch {
-            if case .disk(let cause) = error { throw OperatorError(state: cause) }
-            throw OperatorError(.damaged, "\(error)")
-        }
-    }
-
-    package func isAuthenticationEnabled(in member: String) async throws(OperatorError) -> Bool {
+    func isAuthenticationEnabled(in member: String) async throws(OperatorError) -> Bool {
         try await tools.traits(of: directory.member(member).data).isAuthEnabled
     }
 
-    // MARK: - Free space
+    func databaseEnd(of member: String) async throws(OperatorError) -> DatabaseEnd {
+        try await volumes.memberData.checkUnused(member)
+        let files = directory.member(member)
+        var end = try await tools.tail(of: files.data, export: nil)
+        end.wasClosed = MemberLog(path: files.log, disk: directory.disk).showsShutdown
+        return end
+    }
+
+    /// No seed is ever unavailable here, since seeds take the slots of old members.
+    func seedAbsences(of record: ClusterRecord) async -> [String: UnavailableReason] { [:] }
 
     /// Trash is kept until space is short.
-    package func expiredTrash(of record: ClusterRecord) async -> [DiskSpace.Trash] { [] }
+    func expiredTrash(of record: ClusterRecord) async -> [DiskSpace.Trash] { [] }
 
-    package func space(of record: ClusterRecord) async -> (own: DiskSpace?, others: [DiskSpace]) {
+    func space(of record: ClusterRecord) async -> (own: DiskSpace?, others: [DiskSpace]) {
         (ownSpace(), otherDisks(record))
     }
 
@@ -120,7 +103,7 @@ extension DirectoryVolumes {
     /// Omits entries whose deletion failed recently, so that others are tried first.
     private func purgeableTrash(onDiskOf path: String) -> [DiskSpace.Trash] {
         let found = (try? directory.trash(onDiskOf: path)) ?? []
-        let failedAt = stuckTrash.withLock { $0 }
+        let failedAt = volumes.stuckTrash.withLock { $0 }
         let now = clocks.monotonicNow()
         return found.filter { entry in
             failedAt[entry.path].map { now - $0 >= .seconds(600) } ?? true

@@ -1,28 +1,28 @@
 import AgentProtocol
 import ClusterAPI
-package import Controller
-package import Planning
+import Controller
+import Planning
 import Synchronization
 
 /// A standby: each fetched file goes from the work Pod to a member's Pod.
-extension PodRuntime {
-    package func stage(
+extension PodSeeds {
+    func stage(
         _ fetched: PreparedRestore?,
         for member: String,
         in record: ClusterRecord
     ) async throws(OperatorError) -> StandbyPoint? {
         var digest: String?
         if let fetched {
-            digest = try await copySnapshot(fetched.snapshot, from: .work, to: [.member(member)])
+            digest = try await runtime.copySnapshot(fetched.snapshot, from: .work, to: [.member(member)])
         }
         let order = MemberCommand.stageStandby(fetched: fetched, sha256: digest, record: record)
         return try await send(order, to: member).standby
     }
 
-    package func copy(_ point: StandbyPoint, in record: ClusterRecord) async throws(OperatorError) {
+    func copy(_ point: StandbyPoint, in record: ClusterRecord) async throws(OperatorError) {
         let (first, names) = (record.members[0].name, record.seedNames)
         let targets = names.map(SnapshotHolder.member)
-        let digest = try await copySnapshot(
+        let digest = try await runtime.copySnapshot(
             MemberCommand.stagedFile,
             from: .member(first),
             to: targets
@@ -32,7 +32,7 @@ extension PodRuntime {
         }
     }
 
-    package func promote(
+    func promote(
         _ point: StandbyPoint,
         of member: String,
         _ users: SeedUsers?,
@@ -46,9 +46,9 @@ extension PodRuntime {
         if record.origin?.revokesLeases == true {
             try checkCanRevokeLeases(record.withCopies.members)
         }
-        let rootUsers = identity.withLock { $0.rootUsers }
+        let rootUsers = runtime.identity.withLock { $0.rootUsers }
         // All members must have the same users, so write none if any agent is too old to.
-        let hasOldAgent = hasAgentThatIgnoresUsers(among: record.withCopies.members)
+        let hasOldAgent = runtime.hasAgentThatIgnoresUsers(among: record.withCopies.members)
         let order = MemberCommand.promoteStandby(
             point: point,
             record: record,
@@ -56,11 +56,5 @@ extension PodRuntime {
             users: hasOldAgent ? nil : users
         )
         return try await send(order, to: member).leases
-    }
-
-    func hasAgentThatIgnoresUsers(among members: [ClusterRecord.Member]) -> Bool {
-        members.contains { each in
-            agents[each.name].evidence.report.map { $0.writesUsers != true } ?? false
-        }
     }
 }

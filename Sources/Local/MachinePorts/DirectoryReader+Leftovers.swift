@@ -1,11 +1,11 @@
 import ClusterAPI
-package import Controller
+import Controller
 import Machine
 import Planning
 
 /// Finds the traces of a cluster whose record is lost.
-extension DirectoryVolumes {
-    package func leftovers() async -> Leftovers {
+extension DirectoryReader {
+    func leftovers() async -> Leftovers {
         var found = Leftovers()
         do throws(OperatorError) {
             let members = try directory.memberNames()

@@ -12,7 +12,7 @@ import StateFiles
 ///     standby/store         what `etcd-member snapshot stage` keeps
 ///     standby/point.json    its `StandbyPoint`; the revision in the store takes precedence
 ///     standby.new/          the same, while a full backup is loaded; point.json is written last
-extension DirectoryVolumes {
+extension DirectorySeeds {
     private func standbyPath(of member: String) -> String {
         directory.member(member).path + "/standby"
     }

@@ -1,19 +1,12 @@
 import ClusterAPI
-package import Controller
+import Controller
 import KubernetesAPI
 import KubernetesModel
 import Planning
 import Synchronization
 
-extension PodRuntime {
-    package var adoptionSource: (any AdoptionSource)? { StatefulSetSource(runtime: self) }
-
-    /// `StatefulSetSource` has done the checks.
-    package func adoptionBlocker(at clientURL: String) async -> String? { nil }
-}
-
 /// The operator has no standing permission for StatefulSets. A Role grants it for the adopted one.
-private struct StatefulSetSource: AdoptionSource {
+struct StatefulSetSource: AdoptionSource {
     let runtime: PodRuntime
 
     func inspect(

@@ -1,3 +1,20 @@
+/// The requests that test and change a cluster's authentication.
+package protocol AuthRequests: Sendable {
+    /// Whether the first of these members that can decide it refuses a read without credentials.
+    /// Nil if none can.
+    func requiresAuthentication(at urls: [String]) async -> Bool?
+
+    /// Tries a name and password, whichever the operator normally uses.
+    func logIn(as account: Account, at url: String) async throws(MemberError) -> Login
+
+    /// - Parameter admin: Nil while authentication is off.
+    func administer(
+        _ change: AuthChange,
+        as admin: Account?,
+        through url: String
+    ) async throws(MemberError)
+}
+
 /// A member's response to a name and password.
 package enum Login: Hashable, Sendable {
     /// Authentication is off.
@@ -36,8 +53,7 @@ struct Logins {
     }
 }
 
-extension Members {
-
+extension AuthRequests {
     /// Tries each account. Without any, it still finds out whether authentication is on.
     func logins(of accounts: [Account], at url: String) async throws(MemberError) -> Logins {
         var logins = Logins()

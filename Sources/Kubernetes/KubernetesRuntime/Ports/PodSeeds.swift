@@ -1,0 +1,168 @@
+import AgentProtocol
+import ClusterAPI
+import Controller
+import KubernetesAPI
+import KubernetesModel
+import Planning
+import Synchronization
+
+/// Has the seeds' agents build their data from a snapshot that another Pod holds.
+struct PodSeeds: SeedBuilder, PodPort {
+    let runtime: PodRuntime
+
+    /// Upkeep has created the seeds' PVCs and Pods.
+    func seed(
+        _ members: [ClusterRecord.Member],
+        from snapshot: Recovery.SourceSnapshot,
+        _ users: SeedUsers?,
+        token: String,
+        in record: ClusterRecord
+    ) async throws(OperatorError) {
+        if snapshot.revokesLeases == true { try checkCanRevokeLeases(members) }
+        let targets = members.map { SnapshotHolder.member($0.name) }
+        let digest: String
+        if let restore = record.activity.recovery?.restore {
+            digest = try await copyFetchedSnapshot(of: restore, to: targets, in: record)
+        } else {
+            let source =
+                record.activity.recovery?.source.map { SnapshotHolder.member($0.survivor) } ?? .work
+            digest = try await runtime.copySnapshot(snapshot.snapshot, from: source, to: targets)
+        }
+        var sent = record
+        // Older agents keep the data's authentication in a restore that has not begun, and in a
+        // cluster without TLS.
+        switch record.restoredAuth(of: members[0]) {
+        case .disabled where record.activity.recovery == nil:
+            sent.accepted.spec.auth.enabled = false
+        case .managed where !record.applied.spec.tls.isEnabled: sent.applied.spec.tls.mode = .auto
+        default: break
+        }
+        let rootUsers = runtime.identity.withLock { $0.rootUsers }
+        var (data, written) = (snapshot, users)
+        // All seeds must have the same users, so write none if any agent is too old to.
+        if members.contains(where: { agents[$0.name].evidence.report?.writesUsers != true }) {
+            let isRestore =
+                record.activity.recovery == nil || record.activity.recovery?.restore != nil
+            let names = users?.usersToLeaveOut(ofOldData: isRestore) ?? []
+            (data.deletedUsers, written) = (names.isEmpty ? nil : names, nil)
+        }
+        _ = try await members.concurrentMap {
+            [self, sent, data, written] member throws(OperatorError) in
+            let order = MemberCommand.seed(
+                member: member,
+                snapshot: data,
+                sha256: digest,
+                token: token,
+                record: sent,
+                rootUsers: rootUsers,
+                cluster: members.count > 1 ? members : nil,
+                users: written
+            )
+            let result = try await send(order, to: member.name)
+            // Each seed would otherwise start as a cluster of its own.
+            guard members.count == 1 || result.flag == true else {
+                throw OperatorError(
+                    .refused,
+                    "the agent of \(member.name) ignored the other members"
+                )
+            }
+        }
+    }
+
+    /// An older agent would ignore the request, and keep the leases.
+    func checkCanRevokeLeases(_ seeds: [ClusterRecord.Member]) throws(OperatorError) {
+        for seed in seeds {
+            guard let report = agents[seed.name].evidence.report else {
+                throw OperatorError(.control, "the agent of \(seed.name) is unreachable")
+            }
+            if report.revokesLeases == true { continue }
+            throw OperatorError(
+                .refused,
+                "the image of \(seed.name) is too old to revoke leases",
+                remedy: "set spec.healing.leases to Keep until the members are updated"
+            )
+        }
+    }
+
+    /// The PVC stays, for the next attempt.
+    func clearSeed(_ member: String) async throws(OperatorError) -> Bool {
+        let record = try currentRecord()
+        // Nothing is written to a seed that has no Pod.
+        guard record.clusterWithSeed != nil else { return true }
+        await agents.inspect(member, in: record)
+        let known = agents[member]
+        if known.evidence.report != nil {
+            return try await send(.clearSeed(record: record), to: member).required(\.flag)
+        }
+        if known.evidence.readError == nil, known.evidence.claim?.isUnbound ?? true {
+            return true
+        }
+        if known.absence.isTransient { return false }
+        throw OperatorError(
+            .control,
+            "cannot reach \(member), a member of the new cluster: \(known.absence.message)",
+            remedy: "fix that, or delete \(runtime.volumes.memberData.location(of: member)), which holds only a copy"
+        )
+    }
+
+    /// A PVC whose agent has not confirmed that it is empty goes to the trash.
+    func releaseSeed(_ member: String) async throws(OperatorError) -> Bool {
+        let record = try currentRecord()
+        await agents.inspect(member, in: record)
+        let isEmpty = isReachable(member)
+        if isEmpty, try await !clearSeed(member) { return false }
+        var state = runtime.objectState(of: record)
+        state.members[member] = try await runtime.readObjects(of: member, in: record)
+        try await runtime.applier.pursue(.releaseSeed(member, isEmpty: isEmpty), in: state).check()
+        return true
+    }
+
+    func copyFetchedSnapshot(
+        of restore: PreparedRestore,
+        to seeds: [SnapshotHolder],
+        in record: ClusterRecord
+    ) async throws(OperatorError) -> String {
+        let path: String
+        do throws(OperatorError) {
+            if let fetched = fetchedPath(of: restore) {
+                path = fetched
+            } else {
+                path = try await fetchAgain(restore, in: record)
+            }
+        } catch {
+            // With this code, an automatic restore eventually falls back to the survivor.
+            throw OperatorError(.process, "cannot read \(restore.source): \(error)")
+        }
+        return try await runtime.copySnapshot(path, from: .work, to: seeds)
+    }
+
+    private func fetchedPath(of restore: PreparedRestore) -> String? {
+        let known = runtime.work.state
+        guard known.isReachable, let found = known.report?.prepared, found.failure == nil,
+            found.id == restore.id, found.backup == restore.backup,
+            found.revision == restore.revision, found.hasHash == restore.hasHash
+        else { return nil }
+        return found.snapshot
+    }
+
+    /// The work PVC was replaced after the restore began. Only the recorded data may be restored
+    /// (safety rule 2).
+    private func fetchAgain(
+        _ restore: PreparedRestore,
+        in record: ClusterRecord
+    ) async throws(OperatorError) -> String {
+        var wanted = ClusterSpec.Restore()
+        wanted.id = restore.id
+        wanted.backup = "latest"
+        if let declared = record.accepted.spec.restore, declared.id == restore.id {
+            wanted = declared
+        }
+        try await runtime.work.run(.fetch(wanted)) { await runtime.inspectWork(record) }
+        if let path = fetchedPath(of: restore) { return path }
+        throw OperatorError(
+            .store,
+            "the fetched snapshot was lost, and the store now yields another one",
+            remedy: "change spec.restore.id to start over"
+        )
+    }
+}

@@ -1,0 +1,55 @@
+import AgentProtocol
+import ClusterAPI
+import Controller
+import KubernetesAPI
+import KubernetesModel
+import Planning
+import Synchronization
+
+/// The cluster's PVCs as a whole.
+struct PodStorage: ClusterStorage, PodPort {
+    let runtime: PodRuntime
+
+    var location: String { runtime.location }
+    var upkeepNotes: [Note] { runtime.upkeepNotes }
+    var successorRefusal: UnavailableReason? { runtime.refusedSuccessor.withLock { $0 } }
+
+    func maintain(_ record: ClusterRecord) async { await runtime.maintain(record) }
+
+    /// `leftovers` has reported any earlier cluster's PVC.
+    func predecessors(of cluster: EtcdCluster) async throws(OperatorError) -> [String]? {
+        nil
+    }
+
+    func initialize(uid: String) async throws(OperatorError) {}
+
+    func missingDisks(of spec: ClusterSpec) async -> [String] { [] }
+
+    /// Skips unreachable members; `maintain` catches up when they return.
+    func updateCopies(of record: ClusterRecord) async -> [OperatorError] {
+        runtime.record.withLock { $0 = record }
+        var errors: [OperatorError] = []
+        for name in record.members.map(\.name) {
+            let known = agents[name]
+            guard known.evidence.report?.volume.state == .intact, known.copy != record else {
+                continue
+            }
+            do throws(OperatorError) {
+                try await send(.updateCopy(record: record), to: name)
+                agents.update(name) { $0.copy = record }
+            } catch {
+                errors.append(error)
+            }
+        }
+        return errors
+    }
+
+    func purge(_ trash: String) async throws(OperatorError) {
+        try await runtime.trash.purge(trash, of: currentRecord())
+    }
+
+    /// A worker ends with its EtcdCluster, and `DataDeletion` takes over.
+    func discard(_ record: ClusterRecord) async throws(OperatorError) -> String {
+        throw OperatorError(.refused, "deleting a cluster's data is not supported on Kubernetes yet")
+    }
+}
