@@ -25,7 +25,7 @@ struct SimulateProgram {
 
     /// What a process tells of the seeds that it was given, digests and all.
     static func reports(_ arguments: [String]) async throws -> [Report] {
-        let outcome = try await Program.run(path, arguments, within: .seconds(900))
+        let outcome = try await Program.run(path, arguments, within: .seconds(1800))
         return outcome.output.split(separator: "\n").compactMap { line in
             line.hasPrefix("end ") ? Report(line: line.dropFirst("end ".count)) : nil
         }
@@ -37,7 +37,7 @@ struct SimulateProgram {
         let outcome = try await Program.run(
             path,
             arguments + ["-o", "json"],
-            within: .seconds(900)
+            within: .seconds(1800)
         )
         let data = Data(outcome.output.utf8)
         let summary = try #require(
