@@ -1,3 +1,4 @@
+import Adapters
 package import Backup
 package import ClusterAPI
 package import Controller
@@ -5,7 +6,6 @@ import DiskIO
 import EtcdProto
 package import Machine
 import Planning
-import StateFiles
 
 /// A cluster's keyspace at a past point in time, for inspection.
 package struct PastSnapshot {
@@ -197,6 +197,9 @@ package struct PastSnapshot {
 
     /// The auth revision of the users and roles in the snapshot.
     package var authRevision: UInt64? { users?.replacement?.authRevision ?? backup.authRevision }
+
+    /// Nil if the users and roles are the backup's own.
+    package var usersTime: Timestamp? { users?.time.map { max($0, backup.time) } }
 
     mutating func takeUsers(at point: UsersChoice.Point) throws(OperatorError) {
         users = try PastUsers(at: point, from: backup, in: contents, series, spec)

@@ -11,6 +11,9 @@ struct PastUsers {
     /// Why the backup's users and roles are used, although the delta log has others.
     private(set) var problem: String?
 
+    /// A time shortly before the users and roles became those of `replacement`.
+    var time: Timestamp? { replacement == nil ? nil : choice.object?.time }
+
     init(
         at point: UsersChoice.Point,
         from base: Backup,

@@ -1,11 +1,10 @@
+import Adapters
 import Backup
 package import ClusterAPI
 package import Controller
 import DiskIO
 package import Machine
 package import Planning
-import StateFiles
-import SystemClock
 
 /// Fetches and verifies the snapshot for a restore while the members keep serving.
 ///
@@ -210,7 +209,7 @@ package struct RestoreJob: Sendable {
         let backup = past.backup
         prepared.source = past.source
         prepared.backup = backup.name
-        prepared.asOf = backup.time
+        (prepared.asOf, prepared.usersAsOf) = (backup.time, past.usersTime)
         prepared.parent = past.point
         prepared.ancestors = past.contents.origins[past.point.timeline]?.ancestors
         do {

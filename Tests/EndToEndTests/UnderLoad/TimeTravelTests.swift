@@ -37,14 +37,6 @@ extension EndToEndTests {
                 try await eventually("all of them are saved", within: .seconds(60)) {
                     try loaded.savedRevision() > last
                 }
-                if loaded.kind != .ours {
-                    // No watch tells of roles: another full backup does (safety rule 25).
-                    _ = try await loaded.cluster.etcdctl("role", "add", "reader")
-                    try await eventually("a backup that has the role", within: .seconds(60)) {
-                        let backup = try loaded.status()["backup"] as? [String: Any]
-                        return backup?["last"] as? String != base
-                    }
-                }
                 // Nobody has to restore anything to look into the past.
                 let (first, second) = ("\(revisions[0])", "\(revisions[1])")
                 #expect(try await loaded.look("cat", first, "answer") == "0\n")

@@ -1,6 +1,6 @@
 package import ClusterAPI
+import Encoding
 package import EtcdProto
-import PlainText
 import SwiftProtobuf
 
 /// A copy of all users and roles in a timeline's delta log, which is made whenever they change:
@@ -17,7 +17,7 @@ package struct UsersObject: Hashable, Sendable {
     /// The cluster still had this auth revision at `revision` and `time`.
     private let earlierAuthRevision: UInt64
     private let revision: Int64
-    let time: Timestamp
+    package let time: Timestamp
     private let digest: UInt64
     fileprivate var size = 0
     let isSealed: Bool

@@ -1,3 +1,4 @@
+import Adapters
 import ArgumentParser
 import Backup
 import BackupJobs
@@ -8,7 +9,6 @@ import Libc
 import Machine
 import MachineOperator
 import Planning
-import StateFiles
 import Synchronization
 import Verbs
 
@@ -246,6 +246,10 @@ private struct RestoreRun {
                 lines.append(layout.pair("Restore to", found.source))
             } else if let target = found.target {
                 lines += explain(target, try target.written(found.series, found.spec), layout)
+                if !target.deltas.isEmpty {
+                    let since = found.usersTime ?? backup.time
+                    lines.append(layout.pair("Users, roles", "as of \(since)"))
+                }
             } else {
                 lines.append(layout.pair("Restore to", "\(backup.name), taken at \(time)"))
                 lines.append(layout.pair("Revision", "\(backup.revision)"))
@@ -300,7 +304,6 @@ private struct RestoreRun {
         let count = target.deltas.count
         let changes = count == 0 ? "" : " and \(counted(count, "delta log segment"))"
         lines.append(layout.pair("Source", "\(target.base.name)\(changes)"))
-        if count > 0 { lines.append(layout.pair("Users, roles", "as of \(target.base.time)")) }
         return lines
     }
 

@@ -11,7 +11,7 @@ package struct RestoreRecord: Hashable, Sendable, Codable {
     package var backup: String?
     /// The last revision of the restored data.
     package var revision: Int64
-    /// When the backup was taken, which also dates its users and roles; nil if unknown.
+    /// When the restored users and roles date from; nil if unknown.
     package var asOf: Timestamp?
     /// The data is in place, although the first member may not have started yet.
     package var isDone = false
@@ -62,6 +62,8 @@ package struct PreparedRestore: Hashable, Sendable, Codable {
     package var backup: String?
     /// When the backup was taken; nil if unknown.
     package var asOf: Timestamp?
+    /// Set if the users and roles are from the delta log, and so newer than the backup.
+    package var usersAsOf: Timestamp?
     /// Nil if the store has no earlier timelines, or was not checked.
     @Shared package var past: InheritedMetadata?
     /// Where the data is from, and that timeline's ancestors; nil for a file or URL.

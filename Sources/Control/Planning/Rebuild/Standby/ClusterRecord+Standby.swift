@@ -27,7 +27,7 @@ extension ClusterRecord {
             revision: point.revision
         )
         entry.asked = asked
-        entry.asOf = point.backupTime
+        entry.asOf = point.hasOldUsers || point.authRevision == nil ? point.backupTime : point.time
         advance(.beginPromotion)
         restores = nil
         if let inheritance { inherit(inheritance, at: now) }

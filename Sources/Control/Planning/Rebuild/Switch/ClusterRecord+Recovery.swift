@@ -188,7 +188,7 @@ extension RestoreRecord {
         )
         asked = prepared.tried
         request = prepared.request
-        asOf = prepared.asOf
+        asOf = prepared.usersAsOf ?? prepared.asOf
         backup = prepared.backup
     }
 }
