@@ -37,11 +37,10 @@ let programs: [Target] = [
     .executableTarget(
         name: "etcd-operator",
         dependencies: [
-            "Agent", "AgentProtocol", "AgentServer", "Backup", "BackupJobs", "BuildCommit",
-            "ClusterAPI", "Controller", "Credentials", "DiskIO", "EtcdAdmin", "KubectlPlugin",
-            "KubernetesAPI", "KubernetesHTTP", "KubernetesRuntime", "Libc", "Machine",
-            "MachineOperator", "MachinePorts", "OperatorMetrics", "Planning", "StateFiles",
-            "SystemClock", "Verbs", "YAML", logging, arguments,
+            "Adapters", "Agent", "AgentProtocol", "Backup", "BackupJobs", "BuildCommit",
+            "ClusterAPI", "Controller", "DiskIO", "KubectlPlugin", "KubernetesAPI",
+            "KubernetesRuntime", "Libc", "Machine", "MachineOperator", "MachinePorts",
+            "OperatorMetrics", "Planning", "Verbs", "YAML", logging, arguments,
         ]
     ),
     .executableTarget(name: "kubectl-etcd_operator", dependencies: ["KubectlPlugin"]),
@@ -57,18 +56,16 @@ let commandLine: [Target] = [
     .target(
         name: "KubectlPlugin",
         dependencies: [
-            "AdoptionPlan", "ClusterAPI", "Controller", "Credentials", "Cryptography", "DiskIO",
-            "Essentials", "EtcdAdmin", "EtcdClient", "KubernetesAPI", "KubernetesModel", "Libc",
-            "Planning", "StateFiles", "StatusPage", "SystemClock", "TLS", "Verbs", arguments,
-            nioPosix,
+            "Adapters", "AdoptionPlan", "ClusterAPI", "Controller", "Cryptography", "DiskIO",
+            "Essentials", "EtcdClient", "KubernetesAPI", "KubernetesModel", "Libc", "Planning",
+            "StatusPage", "TLS", "Verbs", arguments, nioPosix,
         ]
     ),
     .target(
         name: "Verbs",
         dependencies: [
-            "ClusterAPI", "Controller", "DiskIO", "Essentials", "EtcdAdmin", "EtcdClient",
-            "EtcdProto", "Libc", "PlainText", "Planning", "SystemClock", "YAML", arguments,
-            nioPosix,
+            "Adapters", "ClusterAPI", "Controller", "DiskIO", "Encoding", "Essentials",
+            "EtcdClient", "EtcdProto", "Libc", "Planning", "YAML", arguments, nioPosix,
         ]
     ),
 ]
@@ -77,72 +74,57 @@ let commandLine: [Target] = [
 let store: [Target] = [
     .target(
         name: "Keyspace",
-        dependencies: ["Checksum", "EtcdProto", "PlainText", "ProtobufWire", heaps, protobuf]
+        dependencies: ["Encoding", "EtcdProto", heaps, protobuf]
     ),
-    .target(name: "LMDBStore", dependencies: ["CLMDB", "CWriteback", "Keyspace", "Storage"]),
+    .target(name: "LMDBStore", dependencies: ["Keyspace"]),
     .target(
         name: "Member",
         dependencies: [
-            "Checksum", "Cryptography", "DiskIO", "EtcdProto", "Keyspace", "PlainText",
-            "ProtobufWire", "Raft", "Storage", heaps, protobuf, logging,
+            "Cryptography", "DiskIO", "Encoding", "EtcdProto", "Keyspace", "Raft", "Storage", heaps,
+            protobuf, logging,
         ]
     ),
     .target(
         name: "MemberCommands",
         dependencies: [
-            "Checksum", "DiskIO", "EtcdProto", "Keyspace", "LMDBStore", "Member", "PlainText",
-            "Raft", "Server", "Storage", nioCore, protobuf, logging,
+            "DiskIO", "Encoding", "EtcdProto", "Keyspace", "LMDBStore", "Member", "Raft", "Server",
+            "Storage", nioCore, protobuf, logging,
         ]
     ),
-    .target(name: "Raft", dependencies: ["ProtobufWire"]),
+    .target(name: "Raft", dependencies: ["Encoding"]),
     .target(
         name: "Server",
         dependencies: [
-            "CBcrypt", "CLinux", "CTLS", "Cryptography", "DiskIO", "EtcdProto", "GRPC", "Keyspace",
-            "LMDBStore", "Member", "PKI", "PlainText", "Prometheus", "ProtobufWire", "Raft",
-            "Storage", "TLS", "YAML", nioCore, nioPosix, nioHTTP1, protobuf, logging,
+            "CBcrypt", "CLinux", "CTLS", "Cryptography", "DiskIO", "Encoding", "EtcdProto", "GRPC",
+            "Keyspace", "LMDBStore", "Member", "PKI", "Prometheus", "Raft", "Storage", "TLS",
+            "YAML", nioCore, nioPosix, nioHTTP1, protobuf, logging,
         ]
     ),
     .target(
         name: "Storage",
-        dependencies: ["Checksum", "DiskIO", "PlainText", "ProtobufWire", "Raft"]
+        dependencies: ["DiskIO", "Encoding", "Raft"]
     ),
 ]
 
 /// The part of the operator that is the same on every runtime.
 let control: [Target] = [
-    .target(name: "ClusterAPI", dependencies: ["PlainText"]),
+    .target(
+        name: "Adapters",
+        dependencies: [
+            "ClusterAPI", "Controller", "Cryptography", "DiskIO", "Encoding", "Essentials",
+            "EtcdClient", "EtcdProto", "GRPC", "Libc", "PKI", "Planning", "TLS", nioCore, nioPosix,
+        ]
+    ),
+    .target(name: "ClusterAPI", dependencies: ["Encoding"]),
     .target(name: "Controller", dependencies: ["Planning", "ClusterAPI", logging]),
-    .target(
-        name: "Credentials",
-        dependencies: [
-            "ClusterAPI", "Controller", "Cryptography", "Essentials", "PKI", "PlainText",
-            "Planning",
-        ]
-    ),
-    .target(
-        name: "EtcdAdmin",
-        dependencies: [
-            "ClusterAPI", "Controller", "Essentials", "EtcdClient", "EtcdProto", "GRPC", "Libc",
-            "PlainText", "Planning", "TLS", nioCore, nioPosix,
-        ]
-    ),
     .target(
         name: "OperatorMetrics",
         dependencies: [
-            "ClusterAPI", "Controller", "Cryptography", "Planning", "Prometheus", "StatusPage",
-            "SystemClock", nioCore, nioPosix, nioHTTP1, logging,
+            "Adapters", "ClusterAPI", "Controller", "Cryptography", "Planning", "Prometheus",
+            "StatusPage", nioCore, nioPosix, nioHTTP1, logging,
         ]
     ),
     .target(name: "Planning", dependencies: ["ClusterAPI", "Cryptography"]),
-    .target(
-        name: "SystemClock",
-        dependencies: ["ClusterAPI", "Controller", "DiskIO", "Essentials", "Libc"]
-    ),
-    .target(
-        name: "StateFiles",
-        dependencies: ["Checksum", "Controller", "DiskIO", "Essentials", "Planning"]
-    ),
     .target(name: "StatusPage", dependencies: ["ClusterAPI"]),
 ]
 
@@ -151,46 +133,47 @@ let backups: [Target] = [
     .target(
         name: "Backup",
         dependencies: [
-            "CExpat", "CZlib", "CZstd", "ClusterAPI", "Cryptography", "DiskIO", "EtcdProto",
-            "HTTPClient", "PlainText", protobuf,
+            "ClusterAPI", "Cryptography", "DiskIO", "Encoding", "EtcdProto", "HTTPClient", protobuf,
         ]
     ),
     .target(
         name: "BackupJobs",
         dependencies: [
-            "Backup", "CLinux", "ClusterAPI", "Controller", "Cryptography", "DiskIO", "EtcdAdmin",
-            "EtcdClient", "EtcdProto", "Libc", "Machine", "PlainText", "Planning", "StateFiles",
-            "Storage", "SystemClock", nioCore, nioPosix, protobuf,
+            "Adapters", "Backup", "CLinux", "ClusterAPI", "Controller", "Cryptography", "DiskIO",
+            "Encoding", "EtcdClient", "EtcdProto", "Libc", "Machine", "Planning", "Storage",
+            nioCore, nioPosix, protobuf,
         ]
     ),
 ]
 
-/// Members as processes and directories of one machine.
-let local: [Target] = [
+/// Members as processes and directories, of a machine or of a Pod.
+let host: [Target] = [
     .target(
         name: "Machine",
         dependencies: [
-            "CLinux", "ClusterAPI", "Controller", "Credentials", "Cryptography", "DiskIO",
-            "EtcdAdmin", "EtcdClient", "Libc", "PKI", "PlainText", "Planning", "StateFiles",
-            "Storage", "SystemClock", "TLS", nioCore, nioPosix,
+            "Adapters", "CLinux", "ClusterAPI", "Controller", "Cryptography", "DiskIO", "Encoding",
+            "EtcdClient", "Libc", "PKI", "Planning", "Storage", "TLS", nioCore, nioPosix,
         ]
     ),
     .target(
         name: "MachinePorts",
         dependencies: [
-            "BackupJobs", "ClusterAPI", "Controller", "DiskIO", "Machine", "Planning", "StateFiles",
-            "Storage", "SystemClock", logging,
+            "Adapters", "BackupJobs", "ClusterAPI", "Controller", "DiskIO", "Machine", "Planning",
+            "Storage", logging,
         ]
     ),
+]
+
+/// The operator of one machine.
+let local: [Target] = [
     .target(
         name: "MachineOperator",
         dependencies: [
-            "BackupJobs", "CLinux", "Checksum", "ClusterAPI", "Controller", "Credentials", "DiskIO",
-            "EtcdAdmin", "EtcdClient", "Libc", "Machine", "MachinePorts", "OperatorMetrics",
-            "Planning", "StateFiles", "StatusPage", "SystemClock", "YAML", nioCore, nioPosix,
-            logging,
+            "Adapters", "BackupJobs", "CLinux", "ClusterAPI", "Controller", "DiskIO", "Encoding",
+            "EtcdClient", "Libc", "Machine", "MachinePorts", "OperatorMetrics", "Planning",
+            "StatusPage", "YAML", nioCore, nioPosix, logging,
         ]
-    ),
+    )
 ]
 
 /// Members as Pods and PVCs.
@@ -198,49 +181,45 @@ let kubernetes: [Target] = [
     .target(
         name: "Agent",
         dependencies: [
-            "AgentProtocol", "AgentServer", "BackupJobs", "ClusterAPI", "Controller", "Credentials",
-            "Cryptography", "DiskIO", "EtcdAdmin", "EtcdClient", "EtcdProto", "GRPC", "HTTPClient",
-            "Machine", "MachinePorts", "PlainText", "Planning", "StateFiles", "SystemClock", "TLS",
-            nioCore, nioPosix, logging,
+            "Adapters", "AgentProtocol", "BackupJobs", "ClusterAPI", "Controller", "Cryptography",
+            "DiskIO", "Encoding", "EtcdClient", "EtcdProto", "GRPC", "HTTPClient", "Machine",
+            "MachinePorts", "Planning", "TLS", nioCore, nioPosix, logging, nioHTTP1,
         ]
     ),
     .target(name: "KubernetesAPI", dependencies: ["ClusterAPI", "Essentials", logging]),
-    .target(name: "KubernetesHTTP", dependencies: ["HTTPClient", "KubernetesAPI", logging]),
     .target(
         name: "KubernetesModel",
-        dependencies: ["ClusterAPI", "Controller", "KubernetesAPI", "Planning", "StateFiles"]
+        dependencies: ["Adapters", "ClusterAPI", "Controller", "KubernetesAPI", "Planning"]
     ),
     .target(
         name: "KubernetesRuntime",
         dependencies: [
-            "AgentProtocol", "ClusterAPI", "Controller", "Credentials", "Cryptography", "EtcdAdmin",
-            "EtcdClient", "KubernetesAPI", "KubernetesHTTP", "KubernetesModel", "OperatorMetrics",
-            "PKI", "PlainText", "Planning", "StateFiles", "StatusPage", "SystemClock", "TLS",
-            nioPosix, logging,
+            "Adapters", "AgentProtocol", "ClusterAPI", "Controller", "Cryptography", "Encoding",
+            "EtcdClient", "HTTPClient", "KubernetesAPI", "KubernetesModel", "OperatorMetrics",
+            "PKI", "Planning", "StatusPage", "TLS", nioPosix, logging,
         ]
     ),
     .target(
         name: "AgentProtocol",
         dependencies: [
-            "ClusterAPI", "Controller", "Credentials", "Cryptography", "DiskIO", "HTTPClient",
-            "PlainText", "Planning", "StateFiles",
+            "Adapters", "ClusterAPI", "Controller", "Cryptography", "DiskIO", "Encoding",
+            "HTTPClient", "Planning",
         ]
     ),
     .target(
         name: "AdoptionPlan",
         dependencies: [
-            "CZlib", "ClusterAPI", "Controller", "Essentials", "KubernetesAPI", "KubernetesModel",
-            "PKI", "Planning", "YAML",
+            "ClusterAPI", "Controller", "Essentials", "KubernetesAPI", "KubernetesModel", "PKI",
+            "Planning", "YAML",
         ]
     ),
-    .target(name: "AgentServer", dependencies: ["TLS", nioCore, nioPosix, nioHTTP1]),
 ]
 
 /// General-purpose code that knows nothing of the operator or the member.
 let libraries: [Target] = [
-    .target(name: "Checksum", dependencies: ["CChecksum"]),
     .target(name: "Cryptography", dependencies: ["CCryptography"]),
     .target(name: "DiskIO", dependencies: ["CWriteback", "Libc"]),
+    .target(name: "Encoding", dependencies: []),
     .target(name: "Essentials"),
     .target(
         name: "EtcdClient",
@@ -249,18 +228,14 @@ let libraries: [Target] = [
     .target(name: "EtcdProto", dependencies: [protobuf], exclude: ["Protos"]),
     .target(
         name: "GRPC",
-        dependencies: [
-            "CNGHTTP2", "CZlib", "Essentials", "Libc", "Prometheus", "TLS", nioCore, nioPosix,
-        ]
+        dependencies: ["CNGHTTP2", "Essentials", "Libc", "Prometheus", "TLS", nioCore, nioPosix]
     ),
-    .target(name: "HTTPClient", dependencies: ["CLibCurl", "PlainText"]),
+    .target(name: "HTTPClient", dependencies: ["Encoding"]),
     .target(name: "Libc"),
-    .target(name: "PKI", dependencies: ["CTLS"]),
-    .target(name: "PlainText"),
+    .target(name: "PKI", dependencies: []),
     .target(name: "Prometheus"),
-    .target(name: "ProtobufWire"),
     .target(name: "TLS", dependencies: ["CTLS", "Libc", nioCore, atomics, deques]),
-    .target(name: "YAML", dependencies: ["CLibYAML"]),
+    .target(name: "YAML", dependencies: []),
 ]
 
 /// System libraries, and the C glue that Swift needs to call them.
@@ -299,18 +274,17 @@ let simulation: [Target] = [
     .target(
         name: "KubernetesSimulator",
         dependencies: [
-            "Agent", "AgentProtocol", "BackupJobs", "ClusterAPI", "Controller", "DiskIO",
-            "KubernetesAPI",
-            "KubernetesRuntime", "Machine", "OperatorSimulator", "Planning", "SeededRandom",
-            "SimulationKit", "StateFiles", "Storage", "StorageDoubles", logging,
+            "Adapters", "Agent", "AgentProtocol", "BackupJobs", "ClusterAPI", "Controller",
+            "DiskIO", "KubernetesAPI", "KubernetesRuntime", "Machine", "OperatorSimulator",
+            "Planning", "SeededRandom", "SimulationKit", "Storage", "StorageDoubles", logging,
         ]
     ),
     .target(
         name: "OperatorSimulator",
         dependencies: [
-            "Backup", "BackupJobs", "ClusterAPI", "Controller", "Credentials", "Cryptography",
+            "Adapters", "Backup", "BackupJobs", "ClusterAPI", "Controller", "Cryptography",
             "DiskIO", "EtcdProto", "Machine", "MachineOperator", "Planning", "Raft", "SeededRandom",
-            "SimulationKit", "StateFiles", "Storage", "StorageDoubles", protobuf, logging,
+            "SimulationKit", "Storage", "StorageDoubles", protobuf, logging,
         ]
     ),
     .target(name: "SimulationKit", dependencies: ["SeededRandom", "Raft"]),
@@ -353,7 +327,7 @@ let tests: [Target] = [
     ),
     .testTarget(
         name: "StorageTests",
-        dependencies: ["Checksum", "DiskIO", "Raft", "Storage", "StorageDoubles", "TestKit"]
+        dependencies: ["DiskIO", "Encoding", "Raft", "Storage", "StorageDoubles", "TestKit"]
     ),
     .testTarget(
         name: "GRPCTests",
@@ -373,9 +347,8 @@ let tests: [Target] = [
     .testTarget(
         name: "BackupTests",
         dependencies: [
-            "Backup", "ClusterAPI", "Cryptography", "DiskIO", "EtcdProto", "HTTPClient",
-            "PlainText", "Storage", "StorageDoubles", "TestKit", nioCore, nioPosix, nioHTTP1,
-            protobuf,
+            "Backup", "ClusterAPI", "Cryptography", "DiskIO", "Encoding", "EtcdProto", "HTTPClient",
+            "Storage", "StorageDoubles", "TestKit", nioCore, nioPosix, nioHTTP1, protobuf,
         ],
         exclude: ["Testdata"]
     ),
@@ -405,21 +378,19 @@ let tests: [Target] = [
     .testTarget(
         name: "OperatorTests",
         dependencies: [
-            "Backup", "BackupJobs", "CLinux", "Checksum", "ClusterAPI", "Controller", "Credentials",
-            "DiskIO", "EtcdAdmin", "EtcdClient", "EtcdProto", "GRPC", "Libc", "Machine",
-            "MachineOperator", "MachinePorts", "OperatorMetrics", "PKI", "Planning", "Raft",
-            "StateFiles", "StatusPage", "Storage", "StorageDoubles", "SystemClock", "TestKit",
-            "YAML", nioCore, nioPosix, protobuf, logging,
+            "Adapters", "Backup", "BackupJobs", "CLinux", "ClusterAPI", "Controller", "DiskIO",
+            "Encoding", "EtcdClient", "EtcdProto", "GRPC", "Libc", "Machine", "MachineOperator",
+            "MachinePorts", "OperatorMetrics", "PKI", "Planning", "Raft", "StatusPage", "Storage",
+            "StorageDoubles", "TestKit", "YAML", nioCore, nioPosix, protobuf, logging,
         ]
     ),
     .testTarget(
         name: "KubernetesTests",
         dependencies: [
-            "AdoptionPlan", "Agent", "AgentProtocol", "AgentServer", "ClusterAPI", "Controller",
-            "Credentials", "DiskIO", "EtcdAdmin", "EtcdClient", "EtcdProto", "GRPC", "HTTPClient",
-            "KubernetesAPI", "KubernetesHTTP", "KubernetesModel", "KubernetesRuntime", "Machine",
-            "OperatorMetrics", "PKI", "Planning", "StateFiles", "StorageDoubles", "SystemClock",
-            "TLS", "TestKit", nioCore, nioPosix, nioHTTP1, protobuf, logging,
+            "Adapters", "AdoptionPlan", "Agent", "AgentProtocol", "ClusterAPI", "Controller",
+            "DiskIO", "EtcdClient", "EtcdProto", "GRPC", "HTTPClient", "KubernetesAPI",
+            "KubernetesModel", "KubernetesRuntime", "Machine", "OperatorMetrics", "PKI", "Planning",
+            "StorageDoubles", "TLS", "TestKit", nioCore, nioPosix, nioHTTP1, protobuf, logging,
         ],
         exclude: ["Testdata"]
     ),
@@ -448,6 +419,7 @@ let folders: KeyValuePairs<String, [Target]> = [
     "Store": store,
     "Control": control,
     "Backups": backups,
+    "Host": host,
     "Local": local,
     "Kubernetes": kubernetes,
     "Libraries": libraries,
@@ -493,7 +465,7 @@ for target in package.targets where requestPath.contains(target.name) {
 }
 
 // The operator mostly waits, and its commands run once. Both compile much faster this way.
-for target in control + backups + local + kubernetes {
+for target in control + backups + host + local + kubernetes {
     target.swiftSettings = [.unsafeFlags(["-Osize"], .when(configuration: .release))]
 }
 let commands: Set = ["AdoptionPlan", "KubectlPlugin", "Verbs", "etcd-operator"]

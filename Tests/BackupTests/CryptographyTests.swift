@@ -1,5 +1,5 @@
 import Cryptography
-import PlainText
+import Encoding
 import Testing
 
 @Suite struct CryptographyTests {

@@ -1,7 +1,7 @@
+import Adapters
 import AgentProtocol
 import Controller
 import Planning
-import StateFiles
 import Testing
 
 @Suite struct AgentCodingTests {

@@ -1,6 +1,5 @@
 import Agent
 import AgentProtocol
-import AgentServer
 import ClusterAPI
 import Controller
 import DiskIO

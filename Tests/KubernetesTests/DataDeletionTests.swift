@@ -1,7 +1,6 @@
 import ClusterAPI
 import Controller
 import KubernetesAPI
-import KubernetesHTTP
 import KubernetesRuntime
 import Planning
 import Synchronization

@@ -1,6 +1,5 @@
 import ClusterAPI
 import KubernetesAPI
-import KubernetesHTTP
 import KubernetesRuntime
 import Logging
 import Planning

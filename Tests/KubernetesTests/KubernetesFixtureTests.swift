@@ -1,3 +1,4 @@
+import Adapters
 import AgentProtocol
 import ClusterAPI
 import Controller
@@ -6,7 +7,6 @@ import KubernetesModel
 import KubernetesRuntime
 import Logging
 import Planning
-import StateFiles
 import Synchronization
 import TestKit
 import Testing

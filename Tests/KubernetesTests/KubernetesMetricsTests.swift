@@ -1,7 +1,6 @@
 import ClusterAPI
 import HTTPClient
 import KubernetesAPI
-import KubernetesHTTP
 import KubernetesRuntime
 import Logging
 import OperatorMetrics

@@ -1,6 +1,6 @@
 import ClusterAPI
 import KubernetesAPI
-import KubernetesHTTP
+import KubernetesRuntime
 import Logging
 import Testing
 

@@ -29,7 +29,9 @@ extension LifecycleTests {
         #expect(expired.first?.isWorkVolume == true)
         try await runtime.volumes.storage.purge("PVC db-work-u1-1")
         #expect(firstWorkClaim == nil)
-        await #expect(throws: OperatorError.self) { try await runtime.volumes.storage.purge("PVC db-work-u1-2") }
+        await #expect(throws: OperatorError.self) {
+            try await runtime.volumes.storage.purge("PVC db-work-u1-2")
+        }
     }
 
     @Test func `a work PVC that may hold a safety backup never expires`() async throws {

@@ -293,9 +293,13 @@ final class LifecycleServer: APIServer {
         let early = await runtime.volumes.reader.expiredTrash(of: newRecord())
         #expect(early.isEmpty)
         server.state.withLock { $0.seconds = 86_400 }
-        let paths: [String] = await runtime.volumes.reader.expiredTrash(of: newRecord()).map { $0.path }
+        let paths: [String] = await runtime.volumes.reader.expiredTrash(of: newRecord()).map {
+            $0.path
+        }
         #expect(paths == ["PVC db-7-u1"])
-        await #expect(throws: OperatorError.self) { try await runtime.volumes.storage.purge("PVC db-0-u1") }
+        await #expect(throws: OperatorError.self) {
+            try await runtime.volumes.storage.purge("PVC db-0-u1")
+        }
         try await runtime.volumes.storage.purge("PVC db-7-u1")
         let left: [String] = server.all(.claims).map { $0.name }
         #expect(left == ["db-0-u1", "db-8-u1"])

@@ -1,4 +1,4 @@
-import AgentServer
+import Agent
 import HTTPClient
 import NIOCore
 import NIOPosix

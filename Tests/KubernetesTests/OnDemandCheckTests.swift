@@ -1,4 +1,4 @@
-import AgentServer
+import Agent
 import Controller
 import HTTPClient
 import Testing

@@ -1,5 +1,5 @@
 import KubernetesAPI
-import KubernetesHTTP
+import KubernetesRuntime
 import Synchronization
 import TestKit
 import Testing

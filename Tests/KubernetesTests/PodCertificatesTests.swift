@@ -1,10 +1,9 @@
+import Adapters
 import Agent
 import AgentProtocol
 import ClusterAPI
 import Controller
-import Credentials
 import DiskIO
-import EtcdAdmin
 import KubernetesAPI
 import KubernetesRuntime
 import PKI

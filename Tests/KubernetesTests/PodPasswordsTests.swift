@@ -1,6 +1,6 @@
+import Adapters
 import ClusterAPI
 import Controller
-import EtcdAdmin
 import EtcdClient
 import KubernetesAPI
 import KubernetesRuntime

@@ -1,6 +1,6 @@
 import FoundationEssentials
 import KubernetesAPI
-import KubernetesHTTP
+import KubernetesRuntime
 import NIOCore
 import NIOHTTP1
 import NIOPosix

@@ -1,3 +1,4 @@
+import Adapters
 import Agent
 import AgentProtocol
 import ClusterAPI
@@ -9,7 +10,6 @@ import Machine
 import Planning
 import StorageDoubles
 import Synchronization
-import SystemClock
 import Testing
 
 /// Jobs that fail once `mayEnd` is open.

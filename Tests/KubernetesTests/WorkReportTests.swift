@@ -1,8 +1,8 @@
+import Adapters
 import AgentProtocol
 import Controller
 import DiskIO
 import Planning
-import StateFiles
 import Testing
 
 @Suite struct WorkReportTests {

@@ -1,8 +1,8 @@
+import Adapters
 import ClusterAPI
 import Controller
 import Machine
 import Planning
-import StateFiles
 import StorageDoubles
 import TestKit
 import Testing

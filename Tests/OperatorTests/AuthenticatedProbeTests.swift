@@ -1,5 +1,5 @@
+import Adapters
 import Controller
-import EtcdAdmin
 import EtcdClient
 import EtcdProto
 import GRPC

@@ -91,7 +91,8 @@ import Testing
         }
 
         func manifestPath(of backup: Backup) -> String {
-            "\(store)/\(backup.namespace)/\(backup.cluster)/\(backup.timelineName)/\(backup.name).json"
+            "\(store)/\(backup.namespace)/\(backup.cluster)/\(backup.timelineName)/"
+                + "\(backup.name).json"
         }
 
         /// What it has written down of the store.

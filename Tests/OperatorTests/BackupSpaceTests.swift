@@ -1,3 +1,4 @@
+import Adapters
 import Backup
 import BackupJobs
 import ClusterAPI
@@ -7,11 +8,9 @@ import EtcdProto
 import FoundationEssentials
 import Machine
 import Planning
-import StateFiles
 import StorageDoubles
 import SwiftProtobuf
 import Synchronization
-import SystemClock
 import TestKit
 import Testing
 

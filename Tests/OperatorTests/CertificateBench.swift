@@ -1,6 +1,6 @@
+import Adapters
 import ClusterAPI
 import Controller
-import Credentials
 import DiskIO
 import Machine
 import PKI

@@ -1,4 +1,4 @@
-import EtcdAdmin
+import Adapters
 import EtcdClient
 import Machine
 import Testing

@@ -1,10 +1,10 @@
+import Adapters
 import ClusterAPI
 import Controller
 import Machine
 import MachineOperator
 import MachinePorts
 import Planning
-import SystemClock
 
 extension Executor {
     /// An executor on the local adapters, with binaries that need not exist.

@@ -1,6 +1,6 @@
+import Adapters
 import ClusterAPI
 import Controller
-import EtcdAdmin
 import MachineOperator
 import NIOCore
 import NIOPosix

@@ -1,7 +1,7 @@
+import Adapters
 import ClusterAPI
 import Controller
 import DiskIO
-import EtcdAdmin
 import Machine
 import Planning
 import StorageDoubles

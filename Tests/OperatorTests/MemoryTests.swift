@@ -1,10 +1,10 @@
+import Adapters
 import ClusterAPI
 import Controller
 import Glibc
 import Machine
 import MachineOperator
 import Planning
-import SystemClock
 import Testing
 
 /// What is known only because it was there all the time.

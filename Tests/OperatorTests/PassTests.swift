@@ -1,10 +1,10 @@
+import Adapters
 import ClusterAPI
 import Controller
 import DiskIO
 import Machine
 import MachineOperator
 import Planning
-import StateFiles
 import StorageDoubles
 import Synchronization
 import Testing

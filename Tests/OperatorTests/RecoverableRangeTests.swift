@@ -1,3 +1,4 @@
+import Adapters
 import Backup
 import BackupJobs
 import ClusterAPI
@@ -6,7 +7,6 @@ import DiskIO
 import EtcdProto
 import Machine
 import Planning
-import StateFiles
 import StorageDoubles
 import SwiftProtobuf
 import Testing

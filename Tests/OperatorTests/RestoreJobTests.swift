@@ -1,3 +1,4 @@
+import Adapters
 import Backup
 import BackupJobs
 import ClusterAPI
@@ -8,10 +9,8 @@ import Machine
 import MachineOperator
 import MachinePorts
 import Planning
-import StateFiles
 import StorageDoubles
 import SwiftProtobuf
-import SystemClock
 import TestKit
 import Testing
 

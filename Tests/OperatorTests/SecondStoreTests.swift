@@ -1,3 +1,4 @@
+import Adapters
 import Backup
 import BackupJobs
 import ClusterAPI
@@ -9,7 +10,6 @@ import Glibc
 import Machine
 import Planning
 import StorageDoubles
-import SystemClock
 import Testing
 
 @Suite struct SecondStoreTests {

@@ -1,9 +1,9 @@
+import Adapters
 import ClusterAPI
 import Controller
 import DiskIO
 import Machine
 import MachineOperator
-import StateFiles
 import StorageDoubles
 import TestKit
 import Testing

@@ -1,10 +1,10 @@
+import Adapters
 import ClusterAPI
 import DiskIO
 import Machine
 import MachineOperator
 import Planning
 import StorageDoubles
-import SystemClock
 import TestKit
 import Testing
 

@@ -1,9 +1,9 @@
+import Adapters
 import Backup
 import BackupJobs
 import ClusterAPI
 import DiskIO
 import Planning
-import StateFiles
 import Testing
 
 /// What a standby makes of its source's heartbeats, and what that costs.

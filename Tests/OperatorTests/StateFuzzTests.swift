@@ -1,10 +1,10 @@
-import Checksum
+import Adapters
 import ClusterAPI
 import Controller
 import DiskIO
+import Encoding
 import Machine
 import Planning
-import StateFiles
 import StorageDoubles
 import TestKit
 import Testing

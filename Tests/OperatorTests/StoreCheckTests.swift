@@ -1,10 +1,10 @@
+import Adapters
 import Backup
 import BackupJobs
 import ClusterAPI
 import DiskIO
 import Machine
 import Planning
-import StateFiles
 import StorageDoubles
 import Testing
 

@@ -1,6 +1,6 @@
+import Adapters
 import Controller
 import Planning
-import StateFiles
 import TestKit
 import Testing
 

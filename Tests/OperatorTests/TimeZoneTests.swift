@@ -1,9 +1,9 @@
+import Adapters
 import BackupJobs
 import ClusterAPI
 import DiskIO
 import Machine
 import StorageDoubles
-import SystemClock
 import TestKit
 import Testing
 

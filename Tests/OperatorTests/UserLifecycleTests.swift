@@ -1,8 +1,8 @@
+import Adapters
 import ClusterAPI
 import Controller
 import Machine
 import Planning
-import StateFiles
 import Synchronization
 import Testing
 

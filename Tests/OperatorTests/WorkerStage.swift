@@ -1,3 +1,4 @@
+import Adapters
 import Backup
 import BackupJobs
 import ClusterAPI
@@ -7,7 +8,6 @@ import Logging
 import Machine
 import MachineOperator
 import Planning
-import StateFiles
 import StorageDoubles
 import Synchronization
 import Testing

@@ -1,4 +1,4 @@
-import Checksum
+import Encoding
 import TestKit
 import Testing
 

@@ -9,28 +9,29 @@ import Testing
         "Store": ["Libraries", "C"],
         "Control": ["Libraries"],
         "Backups": ["Control", "Libraries", "C", "Machine", "Storage"],
-        "Local": ["Control", "Backups", "Libraries", "C", "Storage"],
-        "Kubernetes": ["Control", "Libraries", "C", "BackupJobs", "Machine", "MachinePorts"],
-        "Simulation": ["Store", "Control", "Backups", "Local", "Kubernetes", "Libraries"],
+        "Host": ["Control", "Backups", "Libraries", "C", "Storage"],
+        "Local": ["Control", "Backups", "Host", "Libraries", "C"],
+        "Kubernetes": ["Control", "Host", "Libraries", "C", "BackupJobs"],
+        "Simulation": ["Store", "Control", "Backups", "Host", "Local", "Kubernetes", "Libraries"],
         "CommandLine": ["Control", "Kubernetes", "Libraries"],
         "Programs": [
-            "CommandLine", "Store", "Control", "Backups", "Local", "Kubernetes", "Libraries",
-            "Simulation",
+            "CommandLine", "Store", "Control", "Backups", "Host", "Local", "Kubernetes",
+            "Libraries", "Simulation",
         ],
     ]
 
     /// Folders and targets that a target must not reach, even indirectly.
     static let unreachable: [(target: String, names: Set<String>)] = [
-        ("etcd-member", ["Control", "Backups", "Local", "Kubernetes", "Simulation"]),
+        ("etcd-member", ["Control", "Backups", "Host", "Local", "Kubernetes", "Simulation"]),
         ("etcd-operator", ["Member", "Server", "Keyspace", "Simulation"]),
         (
             "kubectl-etcd_operator",
-            ["Backups", "Local", "Store", "KubernetesRuntime", "HTTPClient"]
+            ["Backups", "Host", "Local", "Store", "KubernetesRuntime", "HTTPClient"]
         ),
-        ("KubernetesRuntime", ["Agent", "Local", "Store"]),
-        ("Agent", ["MachineOperator", "KubernetesRuntime", "KubernetesAPI"]),
-        ("Backup", ["Local", "Store"]),
-        ("Controller", ["DiskIO", "SystemClock", "EtcdClient"]),
+        ("KubernetesRuntime", ["Agent", "Host", "Local", "Store"]),
+        ("Agent", ["Local", "KubernetesRuntime", "KubernetesAPI"]),
+        ("Backup", ["Host", "Store"]),
+        ("Controller", ["DiskIO", "Adapters", "EtcdClient"]),
     ]
 
     private let manifest: PackageManifest

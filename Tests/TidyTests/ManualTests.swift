@@ -33,8 +33,8 @@ import Testing
             "Unavailable", "Unknown", "Unreadable",
         ]
         let targets = [
-            "Planning", "Controller", "EtcdAdmin", "Machine", "BackupJobs", "MachineOperator",
-            "MachinePorts", "OperatorMetrics", "StateFiles", "SystemClock",
+            "Planning", "Controller", "Adapters", "Machine", "BackupJobs", "MachineOperator",
+            "MachinePorts", "OperatorMetrics",
         ]
         let files = try targets.flatMap(SourceTree.swift(of:))
         // These have the kinds of steps, which are no reasons.

@@ -1,5 +1,5 @@
 package import ClusterAPI
-import PlainText
+import Encoding
 
 /// A backup's manifest. It is stored last, and data without a manifest does not count as a backup
 /// (safety rule 27).

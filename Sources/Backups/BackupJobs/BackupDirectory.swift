@@ -1,12 +1,11 @@
+import Adapters
 package import Backup
 package import ClusterAPI
 package import Controller
 import DiskIO
 package import Machine
 package import Planning
-import StateFiles
 import Storage
-import SystemClock
 
 /// A cluster's local backup state, in `backup/` below the cluster's directory:
 ///

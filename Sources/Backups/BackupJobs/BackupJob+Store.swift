@@ -1,10 +1,10 @@
+import Adapters
 import Backup
 import ClusterAPI
 package import Controller
 import DiskIO
 import Machine
 import Planning
-import StateFiles
 
 /// Checking the stores, and claiming the timeline in them.
 extension BackupJob {

@@ -1,10 +1,10 @@
+import Adapters
 package import Backup
 import ClusterAPI
 package import Controller
 import DiskIO
 package import Machine
 import Planning
-import StateFiles
 
 /// Takes one backup of a running cluster: copies a member's database, inspects it, uploads it,
 /// reads it back, and prunes old backups.

@@ -1,12 +1,12 @@
+import Adapters
 import Backup
 import ClusterAPI
 import Controller
 import Cryptography
 import DiskIO
+import Encoding
 import Machine
-import PlainText
 import Planning
-import StateFiles
 
 /// The member that a backup is taken from.
 struct BackupSource: Sendable {

@@ -1,7 +1,7 @@
 import Backup
 import Cryptography
 import DiskIO
-import PlainText
+import Encoding
 
 extension DiskFile {
     func sha256(ofFirst count: Int64) throws(DiskError) -> [UInt8] {

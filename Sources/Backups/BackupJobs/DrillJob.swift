@@ -1,3 +1,4 @@
+import Adapters
 import Backup
 import CLinux
 package import ClusterAPI
@@ -5,8 +6,6 @@ package import Controller
 import DiskIO
 package import Machine
 package import Planning
-import StateFiles
-import SystemClock
 
 /// Tests whether a cluster can be restored, and records the result for its status.
 ///

@@ -1,8 +1,8 @@
+import Adapters
 import Backup
 import Controller
 import DiskIO
 import Machine
-import StateFiles
 
 /// A directory that one process at a time works in, and where others can read its progress:
 ///

@@ -1,9 +1,9 @@
+import Adapters
 import ClusterAPI
 package import Controller
 import DiskIO
 package import Machine
 package import Planning
-import StateFiles
 
 /// A safety backup that has yet to be made from the trash, stored as
 /// `backup/safety/<restore>.pending`.

@@ -1,9 +1,8 @@
+import Adapters
 package import Controller
 package import DiskIO
 import Libc
 package import Machine
-import StateFiles
-import SystemClock
 
 /// A snapshot that `restore` reads from a pipe. The operator cannot read that pipe and may start
 /// much later, so a copy stays in the cluster's directory until the restore has finished.

@@ -1,3 +1,4 @@
+import Adapters
 import Backup
 package import ClusterAPI
 package import Controller
@@ -5,7 +6,6 @@ import DiskIO
 import EtcdProto
 import FoundationEssentials
 package import Machine
-import StateFiles
 
 /// Restores key ranges to an earlier point in time through new writes to the running cluster.
 package struct PrefixRestore {

@@ -1,8 +1,8 @@
+import Adapters
 package import Controller
 import DiskIO
 package import Machine
 import Planning
-import StateFiles
 
 /// A cluster's current keyspace, read from the least loaded member.
 package struct PresentSnapshot {

@@ -1,8 +1,8 @@
+import Adapters
 import Backup
 package import ClusterAPI
 package import Controller
 import DiskIO
-import EtcdAdmin
 import EtcdClient
 import EtcdProto
 import FoundationEssentials
@@ -10,9 +10,7 @@ import Machine
 import NIOCore
 import NIOPosix
 package import Planning
-import StateFiles
 import Synchronization
-import SystemClock
 
 /// Restores a cluster's past data into an isolated temporary member, and checks that the member has
 /// all of the data and accepts writes.

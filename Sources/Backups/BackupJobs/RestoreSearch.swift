@@ -1,10 +1,10 @@
+import Adapters
 import Backup
 import ClusterAPI
 import Controller
 import DiskIO
 import Machine
 import Planning
-import StateFiles
 
 /// The data that a restore starts from.
 enum RestoreSource {

@@ -1,10 +1,10 @@
+import Adapters
 import Backup
 import ClusterAPI
 package import Controller
 import DiskIO
 package import Machine
 package import Planning
-import StateFiles
 
 /// Restores the keys of one declared user to an earlier point in time, and records the result for
 /// the operator.

@@ -1,7 +1,7 @@
+import Adapters
 import Backup
 package import Controller
 import DiskIO
-import StateFiles
 
 /// A snapshot file that a user supplied, which may be compressed, damaged or no snapshot at all.
 struct SnapshotInput {

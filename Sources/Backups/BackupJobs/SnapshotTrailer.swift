@@ -1,6 +1,6 @@
+import Adapters
 import Controller
 import DiskIO
-import StateFiles
 
 /// The SHA-256 at the end of an etcd snapshot file, which covers everything before it.
 enum SnapshotTrailer {

@@ -1,9 +1,9 @@
+import Adapters
 import Backup
 import ClusterAPI
 import Controller
 import Libc
 import Machine
-import SystemClock
 
 extension ClusterSpec.Backup.Store {
     /// The location, which also identifies the store in state files; nil if there is no store.

@@ -1,10 +1,10 @@
+import Adapters
 import Backup
 import Controller
 import DiskIO
 import Glibc
 import Planning
 import Synchronization
-import SystemClock
 
 /// Holds this process to a `CPUBudget`.
 final class Throttle: Sendable {

@@ -1,7 +1,7 @@
+import Adapters
 import ClusterAPI
 import KubernetesAPI
 import Planning
-import SystemClock
 
 extension KubernetesCluster {
     func restart(dryRun: Bool, shownAs label: String? = nil) throws {

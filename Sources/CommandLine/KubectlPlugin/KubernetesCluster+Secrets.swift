@@ -1,7 +1,6 @@
+import Adapters
 import ClusterAPI
-import Credentials
 import Essentials
-import EtcdAdmin
 import EtcdClient
 import KubernetesAPI
 import KubernetesModel

@@ -1,5 +1,5 @@
+package import Adapters
 package import ClusterAPI
-package import EtcdAdmin
 package import Planning
 
 /// A backend for the commands that act on one cluster and have the same arguments on both backends.

@@ -1,3 +1,4 @@
+import Adapters
 package import ClusterAPI
 package import Controller
 import Cryptography
@@ -5,7 +6,6 @@ import FoundationEssentials
 import NIOHTTP1
 package import StatusPage
 import Synchronization
-import SystemClock
 
 /// Collects what the status page shows. A request reads only memory, so it causes no I/O and gets
 /// a response even while a disk hangs.

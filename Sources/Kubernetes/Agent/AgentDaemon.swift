@@ -1,12 +1,11 @@
+import Adapters
 package import AgentProtocol
-import AgentServer
 import Controller
 import DiskIO
 package import Logging
 import Machine
 import Planning
 import Synchronization
-import SystemClock
 
 /// The first process of a member's container: a `MemberAgent` with its servers and periodic work.
 package final class AgentDaemon: Sendable {

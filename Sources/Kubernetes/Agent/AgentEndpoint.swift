@@ -1,9 +1,8 @@
+import Adapters
 import AgentProtocol
-import AgentServer
 import Controller
 import DiskIO
 import Logging
-import StateFiles
 import Synchronization
 
 /// Serves a member's or a work Pod's agent to the operator and the kubelet.

@@ -1,9 +1,8 @@
+import Adapters
 import AgentProtocol
 import Controller
-import Credentials
 import DiskIO
 import Machine
-import StateFiles
 
 /// The certificates are on the volume rather than in memory, so that the agent can restart its
 /// member without an operator even after the node has rebooted.

@@ -1,9 +1,9 @@
+import Adapters
 import AgentProtocol
 import Controller
 import DiskIO
 import Logging
 import Machine
-import StateFiles
 
 /// The commands that an agent must remember across restarts of its container.
 ///

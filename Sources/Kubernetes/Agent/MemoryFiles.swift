@@ -1,9 +1,8 @@
+import Adapters
 import AgentProtocol
 import Controller
-import Credentials
 import DiskIO
 import Machine
-import StateFiles
 
 /// Keys and passwords in a Pod's shared memory, which outlives a container and reaches no volume.
 struct MemoryFiles: Sendable {

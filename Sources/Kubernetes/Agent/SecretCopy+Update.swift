@@ -1,9 +1,9 @@
+import Adapters
 import AgentProtocol
 import ClusterAPI
 import Controller
 import DiskIO
 import Machine
-import StateFiles
 
 extension SecretCopy {
     /// Writes the copy if the Secret has changed, and deletes it if the key is gone.

@@ -1,11 +1,10 @@
+import Adapters
 import AgentProtocol
-import AgentServer
 import Controller
 import Cryptography
 import DiskIO
+import Encoding
 import HTTPClient
-import PlainText
-import StateFiles
 import Synchronization
 
 /// Executes an agent's `TransferCommand`s. Its methods block.

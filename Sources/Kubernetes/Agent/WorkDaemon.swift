@@ -1,10 +1,10 @@
+import Adapters
 import AgentProtocol
 import Controller
 import DiskIO
 package import Logging
 import Machine
 import MachinePorts
-import SystemClock
 
 /// The first process of a work Pod: a `WorkAgent` with its servers and periodic work.
 package final class WorkDaemon: Sendable {

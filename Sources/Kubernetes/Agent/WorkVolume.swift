@@ -1,3 +1,4 @@
+import Adapters
 import AgentProtocol
 import BackupJobs
 import ClusterAPI
@@ -5,7 +6,6 @@ import Controller
 import DiskIO
 import Machine
 import Planning
-import StateFiles
 
 /// A work Pod's volume, laid out as a state directory with one cluster and no member.
 struct WorkVolume: Sendable {

@@ -1,10 +1,10 @@
+import Adapters
 package import ClusterAPI
 package import Controller
 import Cryptography
 import DiskIO
-import PlainText
+import Encoding
 package import Planning
-import StateFiles
 
 extension AgentClient: WorkConnection {
     /// Identifies the Kubernetes cluster by its CA, which needs no permission to read. Without it,

@@ -1,6 +1,6 @@
-package import Credentials
+package import Adapters
 import Cryptography
-import PlainText
+import Encoding
 
 extension AgentReport {
     /// The member's certificate files.

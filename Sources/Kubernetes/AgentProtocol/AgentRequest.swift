@@ -1,7 +1,7 @@
 package import Planning
 
-/// The bodies of POST /v1/observe and /v1/order. The response is an `AgentReport` or `AgentCommandResult`
-/// with status 200, or an `OperatorError` with `failureStatus`.
+/// The bodies of POST /v1/observe and /v1/order. The response is an `AgentReport` or
+/// `AgentCommandResult` with status 200, or an `OperatorError` with `failureStatus`.
 package enum AgentRequest {
     package static let observePath = "/v1/observe"
     package static let orderPath = "/v1/order"

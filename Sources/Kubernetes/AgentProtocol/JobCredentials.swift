@@ -1,4 +1,4 @@
-import Credentials
+import Adapters
 
 /// The content of a file with a key or a password.
 package struct SecretText: Hashable, Sendable, Codable, Redacted {

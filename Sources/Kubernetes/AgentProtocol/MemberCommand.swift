@@ -1,5 +1,5 @@
+package import Adapters
 package import Controller
-package import Credentials
 import FoundationEssentials
 package import Planning
 

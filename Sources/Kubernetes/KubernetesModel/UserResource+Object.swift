@@ -1,6 +1,6 @@
+import Adapters
 package import ClusterAPI
 package import KubernetesAPI
-import StateFiles
 
 extension UserResource {
     /// An invalid object has a `rejection`.

@@ -1,11 +1,10 @@
+import Adapters
 package import ClusterAPI
 package import Controller
 package import KubernetesAPI
-import KubernetesHTTP
 import KubernetesModel
 package import Logging
 import Planning
-import StateFiles
 import Synchronization
 
 extension MetadataKey {

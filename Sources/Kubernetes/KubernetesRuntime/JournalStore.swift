@@ -1,8 +1,8 @@
+import Adapters
 import ClusterAPI
 import Controller
 import KubernetesAPI
 import KubernetesModel
-import StateFiles
 import Synchronization
 
 /// Keeps the end of a cluster's journal in the ConfigMap `<cluster>-journal`, as JSON lines.

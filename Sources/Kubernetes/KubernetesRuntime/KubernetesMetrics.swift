@@ -1,8 +1,8 @@
+import Adapters
 package import ClusterAPI
 package import KubernetesAPI
 import KubernetesModel
 import OperatorMetrics
-import StateFiles
 
 /// The metrics of one operator replica.
 package enum KubernetesMetrics {

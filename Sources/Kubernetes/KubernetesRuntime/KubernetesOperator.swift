@@ -1,11 +1,10 @@
+import Adapters
 package import Controller
 package import KubernetesAPI
-package import KubernetesHTTP
 package import Logging
 import NIOPosix
 package import OperatorMetrics
 import StatusPage
-import SystemClock
 
 /// The operator on Kubernetes. It reconciles EtcdClusters while it holds a Lease.
 package struct KubernetesOperator: Sendable {

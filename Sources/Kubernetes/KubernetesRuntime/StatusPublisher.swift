@@ -1,10 +1,10 @@
+import Adapters
 import ClusterAPI
 import Controller
 import KubernetesAPI
 import KubernetesModel
 import Logging
 import Planning
-import StateFiles
 import Synchronization
 
 /// Writes an EtcdCluster's status subresource and its Events.

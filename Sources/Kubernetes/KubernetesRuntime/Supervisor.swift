@@ -1,15 +1,13 @@
+import Adapters
 import AgentProtocol
 import ClusterAPI
 import Controller
-import EtcdAdmin
 import KubernetesAPI
-import KubernetesHTTP
 import KubernetesModel
 import Logging
 import NIOPosix
 import Planning
 import Synchronization
-import SystemClock
 
 /// Runs one worker for each EtcdCluster, and triggers it when the cluster's objects change.
 final class Supervisor: Sendable {

@@ -1,4 +1,4 @@
-import PlainText
+import Encoding
 
 package struct HTTPRequest: Sendable {
     package enum Method: String, Sendable {

@@ -1,8 +1,8 @@
+import Adapters
 import BackupJobs
 import ClusterAPI
 package import Controller
 import DiskIO
-import EtcdAdmin
 import EtcdClient
 import Libc
 package import Logging
@@ -13,7 +13,6 @@ import NIOPosix
 import OperatorMetrics
 import Planning
 import Synchronization
-import SystemClock
 
 /// The operator on one machine. It keeps the clusters that the spec files declare running. When it
 /// exits, the members keep serving unless `stopOnExit` is set.

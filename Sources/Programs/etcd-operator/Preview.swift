@@ -1,9 +1,9 @@
+import Adapters
 import ClusterAPI
 import Controller
 import Machine
 import MachineOperator
 import Planning
-import SystemClock
 
 /// Predicts the effect of spec edits on the clusters of a state directory, using the operator's own
 /// checks.

@@ -17,7 +17,6 @@ final class WorkerProcess {
     private(set) var hasEnded = false
     /// The seeds left, this one included.
     private(set) var left: UInt64
-    private var isBetween = true
     private(set) var story: [String] = []
 
     init(first: UInt64, count: UInt64, _ overrides: Overrides, tellsStory: Bool = false) throws {
@@ -66,12 +65,10 @@ final class WorkerProcess {
     private func take(_ line: String) -> Report? {
         if line.hasPrefix("begin ") {
             seed = UInt64(line.dropFirst(6)) ?? seed
-            isBetween = false
         } else if line.hasPrefix("story ") {
             story.append(String(line.dropFirst(6)))
         } else if line.hasPrefix("end "), let report = Report(line: line.dropFirst(4)) {
             left -= 1
-            isBetween = true
             return report
         }
         return nil

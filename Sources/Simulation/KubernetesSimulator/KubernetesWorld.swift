@@ -1,3 +1,4 @@
+import Adapters
 import ClusterAPI
 import Controller
 import KubernetesAPI
@@ -7,7 +8,6 @@ import OperatorSimulator
 import Planning
 import SeededRandom
 import SimulationKit
-import StateFiles
 
 /// A Kubernetes cluster with one EtcdCluster. The operator and the agents are real; the control
 /// plane, the kubelets and the members are models. Times are in microseconds.

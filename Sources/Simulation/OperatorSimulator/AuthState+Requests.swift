@@ -1,11 +1,10 @@
+import Adapters
 import ClusterAPI
 package import Controller
-import Credentials
 package import DiskIO
 package import Machine
 package import Planning
 package import SimulationKit
-import StateFiles
 
 /// Numbers the random passwords, so that a seed always writes the same bytes.
 package final class PasswordAliases {

@@ -1,4 +1,4 @@
-import StateFiles
+import Adapters
 
 /// The command in an entry of a simulated member's log.
 package enum Command: Hashable {

@@ -1,6 +1,6 @@
+import Adapters
 import ClusterAPI
 package import Controller
-import Credentials
 import Machine
 import Planning
 import SimulationKit

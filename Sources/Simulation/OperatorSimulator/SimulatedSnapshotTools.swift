@@ -1,9 +1,9 @@
+import Adapters
 import Controller
 import DiskIO
 import FoundationEssentials
 import Machine
 import SimulationKit
-import StateFiles
 
 /// The commands of `etcd-member` that read snapshot files.
 struct SimulatedSnapshotTools: SnapshotTools {

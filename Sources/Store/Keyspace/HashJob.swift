@@ -1,4 +1,4 @@
-import Checksum
+import Encoding
 
 /// The second phase of a hash, after the index walk: reads and hashes all rows. It may run on any
 /// thread, with its own backend view.

@@ -1,4 +1,4 @@
-import PlainText
+import Encoding
 
 /// Why a keyspace cannot be opened on a backend.
 package enum KeyspaceError: Error, Hashable, Sendable, CustomStringConvertible {

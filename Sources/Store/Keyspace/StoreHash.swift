@@ -1,4 +1,4 @@
-import Checksum
+import Encoding
 
 /// The checksum returned by `Maintenance.Hash`. It covers each bucket in name order: the name, then
 /// the rows in key order. It skips rows that may differ between consistent members: the consistent

@@ -1,5 +1,5 @@
+import Encoding
 import EtcdProto
-import ProtobufWire
 import SwiftProtobuf
 
 /// The decoded payload of a normal Raft entry.

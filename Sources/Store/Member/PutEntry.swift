@@ -1,6 +1,6 @@
+import Encoding
 package import EtcdProto
 import FoundationEssentials
-import ProtobufWire
 import SwiftProtobuf
 
 /// Encodes and decodes the log entry of a put directly. SwiftProtobuf visits all 33 fields of an

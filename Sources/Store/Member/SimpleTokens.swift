@@ -1,7 +1,7 @@
 import Cryptography
+import Encoding
 import EtcdProto
 import Keyspace
-import PlainText
 
 /// The simple tokens that this member accepts. Each comes from an Authenticate entry or from a
 /// `LoginTable`, and is valid until it has been unused for its TTL.

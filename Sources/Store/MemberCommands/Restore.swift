@@ -1,10 +1,10 @@
 import DiskIO
+import Encoding
 import EtcdProto
 import Keyspace
 import LMDBStore
 import Member
 import NIOCore
-import PlainText
 import Server
 import Storage
 

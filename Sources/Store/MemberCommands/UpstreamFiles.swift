@@ -1,10 +1,9 @@
-import Checksum
 import DiskIO
+import Encoding
 import EtcdProto
 import FoundationEssentials
 import Keyspace
 import Member
-import PlainText
 import Raft
 import Server
 import SwiftProtobuf

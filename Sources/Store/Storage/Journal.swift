@@ -1,6 +1,5 @@
-import Checksum
 package import DiskIO
-import PlainText
+import Encoding
 import Raft
 
 /// An append-only file of lines, each durable before `append` returns.

@@ -1,7 +1,7 @@
 package import ClusterAPI
 import Cryptography
+import Encoding
 package import EtcdProto
-import PlainText
 import SwiftProtobuf
 
 /// A delta log segment, as described by its object name:

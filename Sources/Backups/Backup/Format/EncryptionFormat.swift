@@ -1,5 +1,5 @@
 import Cryptography
-import PlainText
+import Encoding
 
 /// The format of encrypted objects (AES-256-GCM):
 ///

@@ -1,7 +1,7 @@
 import Cryptography
 package import DiskIO
+import Encoding
 import FoundationEssentials
-import PlainText
 
 /// The encryption keys for backups, read from a file with one key per line: 32 random bytes in
 /// Base64, as `openssl rand -base64 32` prints them. The first key encrypts and all keys decrypt,

@@ -1,6 +1,6 @@
 import Cryptography
 package import DiskIO
-import PlainText
+import Encoding
 
 /// Encodes a snapshot file for a store, and decodes it. The file is compressed, then encrypted if
 /// there is a key.

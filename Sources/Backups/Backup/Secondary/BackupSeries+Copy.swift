@@ -1,6 +1,6 @@
 import Cryptography
 package import DiskIO
-import PlainText
+import Encoding
 
 extension BackupSeries {
     /// Copies a backup from another store byte for byte, the manifest last (safety rule 27). It

@@ -1,4 +1,4 @@
-import PlainText
+import Encoding
 
 /// The settings of one profile, merged from files such as `~/.aws/config` and `~/.aws/credentials`.
 struct AWSProfile {

@@ -1,7 +1,7 @@
 import ClusterAPI
 import DiskIO
+import Encoding
 import HTTPClient
-import PlainText
 
 /// Finds and renews the credentials for Azure Blob Storage: those in the spec's file if it names
 /// one, or else those in the environment, or else a workload identity.

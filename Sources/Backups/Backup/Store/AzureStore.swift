@@ -1,8 +1,8 @@
 package import ClusterAPI
 package import DiskIO
+import Encoding
 import FoundationEssentials
 import HTTPClient
-import PlainText
 
 /// Stores backups as block blobs in a container of Azure Blob Storage.
 ///

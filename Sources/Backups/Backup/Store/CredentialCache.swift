@@ -1,6 +1,6 @@
 import ClusterAPI
 import DiskIO
-import PlainText
+import Encoding
 
 /// Keeps a store's credentials until shortly before they expire, or until the store rejects them.
 final class CredentialCache<Value> {

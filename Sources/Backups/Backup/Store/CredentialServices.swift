@@ -1,7 +1,7 @@
 import ClusterAPI
+import Encoding
 import FoundationEssentials
 import HTTPClient
-import PlainText
 
 /// Fetches temporary credentials from STS, a container's agent or the instance metadata service.
 struct CredentialServices {

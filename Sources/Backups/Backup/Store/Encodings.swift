@@ -1,7 +1,7 @@
+import Encoding
 import FoundationEssentials
 import Glibc
 import HTTPClient
-import PlainText
 
 /// Percent-encodes everything but letters, digits and `-._~` (RFC 3986, 2.3), as AWS signatures
 /// require.

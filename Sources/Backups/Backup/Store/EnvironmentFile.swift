@@ -1,4 +1,4 @@
-import PlainText
+import Encoding
 
 /// Reads lines of `NAME=VALUE`, with optional `export`, quotes and comments. Nothing is expanded,
 /// and other lines are skipped.

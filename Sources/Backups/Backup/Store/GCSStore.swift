@@ -1,9 +1,9 @@
 package import ClusterAPI
 import Cryptography
 package import DiskIO
+import Encoding
 import FoundationEssentials
 import HTTPClient
-import PlainText
 
 /// Stores backups in a bucket of Google Cloud Storage, through its JSON API.
 ///

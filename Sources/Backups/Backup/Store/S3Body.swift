@@ -1,7 +1,7 @@
 import Cryptography
 import DiskIO
+import Encoding
 import HTTPClient
-import PlainText
 
 /// The body of an S3 request, with its checksums.
 struct S3Body {

@@ -1,8 +1,8 @@
 import ClusterAPI
 import Cryptography
 import DiskIO
+import Encoding
 import FoundationEssentials
-import PlainText
 
 /// Passes temporary credentials from one job to the next, in files that only the owner can read.
 /// A file that cannot be read or written only costs a request, so that is no error.

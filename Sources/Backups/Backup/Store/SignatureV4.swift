@@ -1,8 +1,8 @@
 package import ClusterAPI
 import Cryptography
+import Encoding
 import FoundationEssentials
 package import HTTPClient
-import PlainText
 
 /// Signs S3 requests with AWS Signature Version 4.
 ///

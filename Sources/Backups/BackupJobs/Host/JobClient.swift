@@ -1,6 +1,6 @@
+package import Adapters
 import ClusterAPI
 package import Controller
-package import EtcdAdmin
 import EtcdClient
 package import EtcdProto
 import FoundationEssentials

@@ -1,12 +1,11 @@
+import Adapters
 package import Backup
 package import ClusterAPI
 package import Controller
 package import DiskIO
 import Dispatch
-import EtcdAdmin
 package import Machine
 import NIOPosix
-import SystemClock
 
 /// A backup job's access to clocks, disks, stores and members. Each job is a separate process, so
 /// this is not passed around; the simulator binds a different one for each job's task.

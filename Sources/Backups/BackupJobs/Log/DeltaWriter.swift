@@ -1,3 +1,4 @@
+import Adapters
 import Backup
 import ClusterAPI
 import Controller
@@ -5,7 +6,6 @@ import DiskIO
 import EtcdProto
 import Machine
 import Planning
-import StateFiles
 import SwiftProtobuf
 import Synchronization
 

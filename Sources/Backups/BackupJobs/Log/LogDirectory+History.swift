@@ -1,7 +1,7 @@
+import Adapters
 import Backup
 import DiskIO
 import EtcdProto
-import StateFiles
 
 /// Files that detect a reverted cluster while its store is unreachable. Both may be lost without
 /// harm:

@@ -1,13 +1,13 @@
+import Adapters
 import Backup
 import ClusterAPI
 package import Controller
 import Cryptography
 import DiskIO
+import Encoding
 import EtcdProto
 import Machine
-import PlainText
 import Planning
-import StateFiles
 import SwiftProtobuf
 
 extension LogDirectory {

@@ -1,9 +1,9 @@
+import Adapters
 import Backup
 package import ClusterAPI
 import DiskIO
 package import Machine
 import Planning
-import StateFiles
 
 /// A cluster's local delta log state, in `backup/log/` below the cluster's directory:
 ///

@@ -1,8 +1,8 @@
+import Adapters
 import Backup
 import ClusterAPI
 import Controller
 import DiskIO
-import StateFiles
 import Synchronization
 
 /// Keeps queued segments out of a store that has other changes for their revisions. A machine that

@@ -1,10 +1,10 @@
+import Adapters
 import Backup
 import ClusterAPI
 import Controller
 import DiskIO
 import EtcdProto
 import Machine
-import StateFiles
 import SwiftProtobuf
 
 /// Applies delta log segments to a snapshot file, which it replaces.

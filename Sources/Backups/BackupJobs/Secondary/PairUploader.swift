@@ -1,9 +1,9 @@
+import Adapters
 import Backup
 import ClusterAPI
 import Controller
 import DiskIO
 import Planning
-import StateFiles
 import Synchronization
 
 /// Uploads spooled segments to two stores. Each store has its own thread and backoff, so that one

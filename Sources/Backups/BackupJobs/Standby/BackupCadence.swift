@@ -1,7 +1,7 @@
+import Adapters
 import Backup
 import ClusterAPI
 import Planning
-import SystemClock
 
 /// When a source that writes no regular heartbeats last saved anything, and how often it should.
 struct BackupCadence: Codable {

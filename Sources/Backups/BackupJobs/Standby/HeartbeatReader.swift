@@ -2,7 +2,8 @@ package import Backup
 package import ClusterAPI
 package import Planning
 
-/// Follows the heartbeats of a standby's source in one store. Times are `StandbyFetchRequest.uptime`.
+/// Follows the heartbeats of a standby's source in one store. Times are
+/// `StandbyFetchRequest.uptime`.
 package struct HeartbeatReader: Codable {
     /// How long after it is due a heartbeat may arrive.
     private static let grace: Int64 = 30_000

@@ -1,3 +1,4 @@
+import Adapters
 import Backup
 import ClusterAPI
 package import Controller
@@ -5,7 +6,6 @@ import DiskIO
 import EtcdProto
 import Machine
 package import Planning
-import StateFiles
 import SwiftProtobuf
 
 /// Fetches what a standby lacks: a full backup, or the next delta log segments as one file. It

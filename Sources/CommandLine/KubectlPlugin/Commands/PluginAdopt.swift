@@ -1,9 +1,9 @@
+import Adapters
 import AdoptionPlan
 import ArgumentParser
 import ClusterAPI
 import Controller
 import KubernetesAPI
-import SystemClock
 import Verbs
 
 struct PluginAdopt: AsyncParsableCommand {

@@ -1,9 +1,9 @@
+import Adapters
 import ArgumentParser
 import ClusterAPI
 import DiskIO
 import KubernetesAPI
 import Libc
-import SystemClock
 import Verbs
 
 struct PluginReport: AsyncParsableCommand {

@@ -1,7 +1,7 @@
+import Adapters
 import AdoptionPlan
 import ClusterAPI
 import Controller
-import EtcdAdmin
 import NIOPosix
 import Planning
 import TLS

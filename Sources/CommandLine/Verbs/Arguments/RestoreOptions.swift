@@ -1,7 +1,7 @@
+import Adapters
 package import ArgumentParser
 package import ClusterAPI
 package import Controller
-import SystemClock
 
 /// The options that select what `restore` restores.
 package struct RestoreOptions: ParsableArguments {

@@ -1,6 +1,6 @@
+import Adapters
 package import ArgumentParser
 package import ClusterAPI
-import SystemClock
 
 /// `--since`, for commands that show log lines or events.
 package struct SinceOption: ParsableArguments {

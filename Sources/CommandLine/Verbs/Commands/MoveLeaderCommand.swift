@@ -1,7 +1,7 @@
+import Adapters
 package import ArgumentParser
 import ClusterAPI
 import Controller
-import EtcdAdmin
 import NIOPosix
 import Planning
 

@@ -1,6 +1,6 @@
+import Adapters
 package import ArgumentParser
 import ClusterAPI
-import EtcdAdmin
 import EtcdClient
 import EtcdProto
 import NIOPosix

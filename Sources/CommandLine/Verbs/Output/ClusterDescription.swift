@@ -1,5 +1,5 @@
 package import ClusterAPI
-import PlainText
+import Encoding
 import Planning
 
 /// The text that `describe` prints for one cluster.

@@ -1,4 +1,4 @@
-import PlainText
+import Encoding
 
 /// Suggests the closest known word for a "did you mean" hint.
 package struct Suggestion {

@@ -1,4 +1,4 @@
-import PlainText
+import Encoding
 
 /// Other spellings of versions and URLs.
 extension TextRule {

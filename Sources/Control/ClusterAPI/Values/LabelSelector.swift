@@ -1,4 +1,4 @@
-import PlainText
+import Encoding
 
 /// A Kubernetes label selector, such as `tier=gold,env in (test,staging),!legacy`.
 package struct LabelSelector: Hashable, Sendable {

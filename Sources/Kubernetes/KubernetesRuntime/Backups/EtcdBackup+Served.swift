@@ -1,9 +1,8 @@
+import Adapters
 package import ClusterAPI
 import Controller
 package import KubernetesAPI
-import KubernetesHTTP
 import Logging
-import SystemClock
 
 extension APIResource {
     static let etcdBackups = APIResource(of: EtcdBackup.self)

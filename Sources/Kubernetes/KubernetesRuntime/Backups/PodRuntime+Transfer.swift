@@ -1,18 +1,18 @@
+import Adapters
 import AgentProtocol
 import ClusterAPI
 import Controller
-import Credentials
 import PKI
 import Planning
 
+/// Where a snapshot is read or written.
+enum SnapshotHolder {
+    case member(String)
+    case work
+}
+
 /// Copies a snapshot from one Pod's volume to others'.
 extension PodRuntime {
-    /// Where a snapshot is read or written.
-    enum SnapshotHolder {
-        case member(String)
-        case work
-    }
-
     /// Returns the snapshot's SHA-256, which the command that uses a copy checks.
     func copySnapshot(
         _ path: String,

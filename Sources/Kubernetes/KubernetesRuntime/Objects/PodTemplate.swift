@@ -1,8 +1,8 @@
 package import ClusterAPI
 import Cryptography
+import Encoding
 import KubernetesAPI
 package import KubernetesModel
-import PlainText
 package import Planning
 
 /// The part of a member's configuration that only a new Pod can change.

@@ -71,7 +71,10 @@ struct PodMemberData: MemberData, PodPort {
         to target: String,
         in record: ClusterRecord
     ) async throws(OperatorError) -> Bool {
-        throw OperatorError(.refused, "moving data between volumes is not supported on Kubernetes yet")
+        throw OperatorError(
+            .refused,
+            "moving data between volumes is not supported on Kubernetes yet"
+        )
     }
 
     func exportChanges(

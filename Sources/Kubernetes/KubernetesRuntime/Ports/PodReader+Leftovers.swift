@@ -41,7 +41,7 @@ extension PodReader {
             throw obstacle("the PVCs differ in the label \(MetadataKey.uid)")
         }
         guard let draft = try await draftRecord(uid: uid) else { return nil }
-        try await shared.ensureSecret(draft)
+        try await runtime.shared.ensureSecret(draft)
         let pods = try await startAgents(on: claims, draft)
         let responses = await agents.readTraces(from: pods)
 
@@ -86,7 +86,12 @@ extension PodReader {
     /// A placeholder record for building the Pods and the Secret. Nil if the cluster is paused.
     private func draftRecord(uid: String) async throws(OperatorError) -> ClusterRecord? {
         let name = context.name
-        guard let object = try await runtime.reader.read(.etcdClusters, name.name, namespace: namespace),
+        guard
+            let object = try await runtime.reader.read(
+                .etcdClusters,
+                name.name,
+                namespace: runtime.namespace
+            ),
             let cluster = EtcdCluster.decode(served: object.tree).resource
         else { throw OperatorError(.state, "the EtcdCluster is deleted or invalid") }
         if cluster.spec.paused { return nil }

@@ -28,7 +28,13 @@ struct PodReader: VolumeReader, PodPort {
         var disks: [DiskSpace] = []
         for name in record.members.map(\.name) {
             guard let free = agents[name].evidence.report?.freeBytes else { continue }
-            disks.append(DiskSpace(free: free, folder: runtime.volumes.memberData.location(of: name), members: [name]))
+            disks.append(
+                DiskSpace(
+                    free: free,
+                    folder: runtime.volumes.memberData.location(of: name),
+                    members: [name]
+                )
+            )
         }
         return (nil, disks)
     }

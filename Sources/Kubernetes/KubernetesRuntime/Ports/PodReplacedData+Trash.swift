@@ -10,7 +10,9 @@ extension PodReplacedData {
     private static let patientAttempts = 3
 
     func unsavedData() async -> UnsavedData? {
-        guard let restore = runtime.record.withLock({ $0?.replaced?.first?.restore }) else { return nil }
+        guard let restore = runtime.record.withLock({ $0?.replaced?.first?.restore }) else {
+            return nil
+        }
         return runtime.saves.withLock { $0[restore] } ?? UnsavedData(restore: restore)
     }
 
@@ -81,7 +83,11 @@ extension PodReplacedData {
         }
         try await checkSpaceToSalvage(member)
         let snapshot = try await salvage(member, etcd: nil)
-        let digest = try await runtime.copySnapshot(snapshot.snapshot, from: .member(member), to: [.work])
+        let digest = try await runtime.copySnapshot(
+            snapshot.snapshot,
+            from: .member(member),
+            to: [.work]
+        )
         var retiring = old.retirement(in: record)
         retiring.updateRecovery {
             $0.salvaged = snapshot

@@ -66,7 +66,11 @@ struct PodReplacedData: ReplacedData, PodPort {
             let message = "restore \(restore.id) has no safety backup: \(survivor) lost its data"
             return await runtime.records.publisher.warn(.salvageSkipped, message)
         }
-        let digest = try await runtime.copySnapshot(salvaged.snapshot, from: .member(survivor), to: [.work])
+        let digest = try await runtime.copySnapshot(
+            salvaged.snapshot,
+            from: .member(survivor),
+            to: [.work]
+        )
         try await runtime.work.send(.keepSafetyBackup(record: next, sha256: digest))
     }
 

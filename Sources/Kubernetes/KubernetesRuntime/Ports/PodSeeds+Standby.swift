@@ -13,7 +13,11 @@ extension PodSeeds {
     ) async throws(OperatorError) -> StandbyPoint? {
         var digest: String?
         if let fetched {
-            digest = try await runtime.copySnapshot(fetched.snapshot, from: .work, to: [.member(member)])
+            digest = try await runtime.copySnapshot(
+                fetched.snapshot,
+                from: .work,
+                to: [.member(member)]
+            )
         }
         let order = MemberCommand.stageStandby(fetched: fetched, sha256: digest, record: record)
         return try await send(order, to: member).standby

@@ -98,10 +98,11 @@ struct PodSeeds: SeedBuilder, PodPort {
             return true
         }
         if known.absence.isTransient { return false }
+        let claim = runtime.volumes.memberData.location(of: member)
         throw OperatorError(
             .control,
             "cannot reach \(member), a member of the new cluster: \(known.absence.message)",
-            remedy: "fix that, or delete \(runtime.volumes.memberData.location(of: member)), which holds only a copy"
+            remedy: "fix that, or delete \(claim), which holds only a copy"
         )
     }
 

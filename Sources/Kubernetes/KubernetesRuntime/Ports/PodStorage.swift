@@ -50,6 +50,9 @@ struct PodStorage: ClusterStorage, PodPort {
 
     /// A worker ends with its EtcdCluster, and `DataDeletion` takes over.
     func discard(_ record: ClusterRecord) async throws(OperatorError) -> String {
-        throw OperatorError(.refused, "deleting a cluster's data is not supported on Kubernetes yet")
+        throw OperatorError(
+            .refused,
+            "deleting a cluster's data is not supported on Kubernetes yet"
+        )
     }
 }

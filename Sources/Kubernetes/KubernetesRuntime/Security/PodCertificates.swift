@@ -1,7 +1,7 @@
+import Adapters
 import AgentProtocol
 package import ClusterAPI
 package import Controller
-import Credentials
 import KubernetesAPI
 import KubernetesModel
 package import Planning

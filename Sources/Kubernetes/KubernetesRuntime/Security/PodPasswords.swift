@@ -1,7 +1,6 @@
+import Adapters
 package import ClusterAPI
 package import Controller
-import Credentials
-import EtcdAdmin
 import EtcdClient
 import KubernetesAPI
 import KubernetesModel

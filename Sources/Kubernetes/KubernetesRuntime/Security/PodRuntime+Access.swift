@@ -1,8 +1,7 @@
+package import Adapters
 import AgentProtocol
 import ClusterAPI
 import Controller
-import Credentials
-package import EtcdAdmin
 import EtcdClient
 import Planning
 import Synchronization

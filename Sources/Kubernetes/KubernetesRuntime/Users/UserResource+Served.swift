@@ -1,11 +1,10 @@
+import Adapters
 package import ClusterAPI
 import Controller
 package import KubernetesAPI
-package import KubernetesHTTP
 import KubernetesModel
 import Logging
 package import Planning
-import SystemClock
 
 extension APIResource {
     package static let etcdUsers = APIResource(of: UserResource.self)

@@ -1,11 +1,10 @@
+import Adapters
 package import ClusterAPI
 package import Controller
 import DiskIO
 import Glibc
 package import Machine
 import Planning
-import StateFiles
-import SystemClock
 
 /// Injects faults into one cluster, and measures how its operator recovers from them.
 ///

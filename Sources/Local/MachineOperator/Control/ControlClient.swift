@@ -1,3 +1,4 @@
+import Adapters
 package import ClusterAPI
 package import Controller
 import DiskIO
@@ -6,8 +7,6 @@ package import Machine
 import NIOCore
 import NIOPosix
 package import Planning
-import StateFiles
-import SystemClock
 
 /// Sends commands to the operator of a state directory. If none is running, takes the lock and
 /// performs the commands that need no operator.

@@ -1,3 +1,4 @@
+import Adapters
 import CLinux
 import ClusterAPI
 import Controller
@@ -7,7 +8,6 @@ import Machine
 import NIOCore
 import NIOPosix
 import OperatorMetrics
-import StateFiles
 
 /// Accepts commands from this user and from root on a Unix socket.
 struct ControlServer {

@@ -1,9 +1,9 @@
+import Adapters
 package import ClusterAPI
 import DiskIO
 package import Machine
 import NIOCore
 import NIOPosix
-import StateFiles
 
 /// The result of asking an operator for its report.
 package enum ReportResponse: Hashable, Sendable {

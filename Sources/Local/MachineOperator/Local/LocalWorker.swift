@@ -1,11 +1,10 @@
+import Adapters
 import ClusterAPI
 package import Controller
-import Credentials
 package import Logging
 package import Machine
 import MachinePorts
 package import Planning
-import SystemClock
 
 /// A `ClusterWorker` wired to the spec files, state directory and processes of one machine.
 package struct LocalWorker: Sendable {

@@ -1,9 +1,9 @@
+import Adapters
 import ClusterAPI
 import Controller
 import Logging
 import Machine
 import OperatorMetrics
-import SystemClock
 
 extension StateDirectory {
     /// The metrics of a running operator.

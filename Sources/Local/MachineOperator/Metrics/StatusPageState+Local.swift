@@ -1,10 +1,10 @@
+import Adapters
 import ClusterAPI
 import Controller
 import Logging
 import Machine
 import OperatorMetrics
 import StatusPage
-import SystemClock
 
 extension StatusPageState {
     /// Samples the clusters of a state directory, and follows their stored events. It may block.

@@ -1,10 +1,10 @@
+import Adapters
 import BackupJobs
 package import ClusterAPI
 import Controller
 import DiskIO
 import Libc
 import Machine
-import SystemClock
 
 /// Only warnings, because a spec may be meant for another machine than the one that checks it.
 extension Declaration {

@@ -1,10 +1,10 @@
+import Adapters
 package import ClusterAPI
 package import Controller
 import DiskIO
 import Libc
 package import Machine
 import Planning
-import SystemClock
 import YAML
 
 /// Edits of the files that an operator watches. Nothing is written before `commit`.

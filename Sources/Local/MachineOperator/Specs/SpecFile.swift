@@ -1,9 +1,9 @@
+import Adapters
 package import ClusterAPI
 import DiskIO
 import Libc
 import Machine
 package import Planning
-import SystemClock
 import YAML
 
 /// The content of one spec file: its clusters, backups and users, or its errors.

@@ -1,9 +1,9 @@
-import Checksum
+import Adapters
 package import ClusterAPI
 package import Controller
 import DiskIO
+import Encoding
 package import Machine
-import StateFiles
 
 /// A spec file that the operator has not accepted. A file with several clusters has one rejection
 /// for each.

@@ -1,3 +1,4 @@
+import Adapters
 import ClusterAPI
 package import Controller
 package import DiskIO
@@ -5,7 +6,6 @@ import Libc
 package import Machine
 import Planning
 import Synchronization
-import SystemClock
 
 /// Keeps the catalog of specs up to date with files and directories.
 package final class SpecWatcher: Sendable {

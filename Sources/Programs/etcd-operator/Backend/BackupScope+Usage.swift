@@ -1,8 +1,8 @@
+import Adapters
 import BackupJobs
 import ClusterAPI
 import DiskIO
 import FoundationEssentials
-import StateFiles
 import Verbs
 
 extension BackupScope: UsageSource {

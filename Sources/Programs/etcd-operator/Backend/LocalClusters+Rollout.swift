@@ -1,3 +1,4 @@
+import Adapters
 import ArgumentParser
 import BackupJobs
 import ClusterAPI
@@ -5,7 +6,6 @@ import DiskIO
 import Machine
 import MachineOperator
 import Planning
-import SystemClock
 import Verbs
 
 extension SpecFileEdit: LocalBackend, RestartTarget {

@@ -1,8 +1,7 @@
+import Adapters
 import ArgumentParser
 import ClusterAPI
 import Controller
-import Credentials
-import EtcdAdmin
 import Libc
 import Machine
 import MachineOperator

@@ -1,10 +1,10 @@
+import Adapters
 import ArgumentParser
 import BackupJobs
 import ClusterAPI
 import Machine
 import MachinePorts
 import Planning
-import StateFiles
 
 // The subcommands of `backup` that the operator runs as jobs.
 

@@ -1,8 +1,7 @@
-import AgentServer
+import Agent
 import ArgumentParser
 import ClusterAPI
 import KubernetesAPI
-import KubernetesHTTP
 import KubernetesRuntime
 import Libc
 import Logging

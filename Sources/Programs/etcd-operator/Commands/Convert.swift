@@ -1,9 +1,9 @@
+import Adapters
 import ArgumentParser
 import ClusterAPI
 import DiskIO
 import Libc
 import MachineOperator
-import StateFiles
 import Verbs
 import YAML
 

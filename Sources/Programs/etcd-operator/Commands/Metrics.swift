@@ -1,8 +1,8 @@
+import Adapters
 import ArgumentParser
 import ClusterAPI
 import MachineOperator
 import OperatorMetrics
-import SystemClock
 import Verbs
 
 struct Metrics: ParsableCommand {

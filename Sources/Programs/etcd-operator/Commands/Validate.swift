@@ -1,10 +1,10 @@
+import Adapters
 import ArgumentParser
 import ClusterAPI
 import Controller
 import Machine
 import MachineOperator
 import Planning
-import StateFiles
 import Verbs
 
 struct Validate: AsyncParsableCommand {

@@ -43,8 +43,8 @@ final class Container: ProcessHost, @unchecked Sendable {  // because one thread
     /// agent.
     var isOriginal: Bool { world.statefulSet?.podNames.contains(volume.member) == true }
 
-    /// Whether the agent lacks `MemberCommand.leaveService`, as in earlier releases. The Pod is then still
-    /// ready when the member stops, and only the raised PDB blocks evictions.
+    /// Whether the agent lacks `MemberCommand.leaveService`, as in earlier releases. The Pod is
+    /// then still ready when the member stops, and only the raised PDB blocks evictions.
     var hasOldAgent: Bool {
         volume.member.hasSuffix("1") || world.options.bug == .skipsEvictionHold
     }

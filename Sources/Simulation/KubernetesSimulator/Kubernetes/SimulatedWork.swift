@@ -1,3 +1,4 @@
+import Adapters
 import Agent
 import AgentProtocol
 import BackupJobs
@@ -8,7 +9,6 @@ import Machine
 import OperatorSimulator
 import Planning
 import SimulationKit
-import StateFiles
 
 /// The real agent of a work Pod. Its only job, a fetch, is modeled, because the agent would run it
 /// on a separate thread.

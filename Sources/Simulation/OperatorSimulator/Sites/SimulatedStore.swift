@@ -1,8 +1,8 @@
+import Adapters
 import Backup
 import ClusterAPI
 import DiskIO
 import SimulationKit
-import StateFiles
 
 /// A simulated backup store, shared by all sites.
 final class Bucket {

@@ -5,8 +5,8 @@ import Raft
 import SeededRandom
 import SimulationKit
 
-// Simulates `LeaseForwarder` and `LeaseEndpoints`: grants and revocations go through the log, and the
-// member that receives a renewal or TimeToLive request forwards it to the leader.
+// Simulates `LeaseForwarder` and `LeaseEndpoints`: grants and revocations go through the log, and
+// the member that receives a renewal or TimeToLive request forwards it to the leader.
 
 /// A lease request that only the leader can serve.
 struct SimulatedLeaseRequest {

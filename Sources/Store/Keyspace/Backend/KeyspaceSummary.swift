@@ -1,4 +1,4 @@
-import Checksum
+import Encoding
 
 /// The hash and key count of a backend view, computed without building a key index. It scans the
 /// rows several times and uses nearly constant memory.

@@ -1,4 +1,4 @@
-import PlainText
+import Encoding
 
 /// A lease ID. Clients may choose any value except 0, which means "no lease".
 package struct LeaseID: Hashable, Comparable, Sendable, CustomStringConvertible {

@@ -1,9 +1,7 @@
-import Checksum
 import DiskIO
+import Encoding
 import EtcdProto
 import Keyspace
-import PlainText
-import ProtobufWire
 import Raft
 import Storage
 

@@ -1,4 +1,4 @@
-import ProtobufWire
+import Encoding
 
 // Fields of raftpb.ConfChange: 1 id, 2 type, 3 node_id, 4 context.
 extension ConfChange: WireCodable {

@@ -1,4 +1,4 @@
-import ProtobufWire
+import Encoding
 
 // Fields of raftpb.Entry: 1 type, 2 term, 3 index, 4 data.
 extension Entry: WireCodable {

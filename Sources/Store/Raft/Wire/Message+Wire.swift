@@ -1,4 +1,4 @@
-import ProtobufWire
+import Encoding
 
 // Fields of raftpb.Message: 1 type, 2 to, 3 from, 4 term, 5 logTerm, 6 index, 7 entries, 8 commit,
 // 9 snapshot, 10 reject, 11 rejectHint, 12 context, 13 vote, 14 responses.

@@ -1,4 +1,4 @@
-import ProtobufWire
+import Encoding
 
 // Fields of raftpb.Snapshot: 1 data, 2 metadata.
 extension Snapshot: WireCodable {

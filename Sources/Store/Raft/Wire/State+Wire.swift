@@ -1,4 +1,4 @@
-import ProtobufWire
+import Encoding
 
 // Fields of raftpb.HardState: 1 term, 2 vote, 3 commit.
 extension HardState: WireCodable {

@@ -1,4 +1,4 @@
-import ProtobufWire
+import Encoding
 
 extension [UInt8] {
     mutating func appendField(_ number: UInt8, message: some WireCodable) {

@@ -1,4 +1,4 @@
-import PlainText
+import Encoding
 
 /// Every flag of etcd 3.4 to 3.7, plus our own.
 package enum FlagTable {

@@ -1,4 +1,4 @@
-import ProtobufWire
+import Encoding
 
 /// Turns the JSON values of a body into binary requests, by the rules of etcd's Go libraries.
 /// SwiftProtobuf's rules differ from both dialects for most types, and have no options for that.

@@ -1,4 +1,4 @@
-import PlainText
+import Encoding
 
 package enum KeyText {
     /// A key as text from which its bytes can be recovered. Printable UTF-8 stays, a backslash is

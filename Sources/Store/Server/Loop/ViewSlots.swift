@@ -12,8 +12,6 @@ final class ViewSlots {
         self.longestLine = longestLine
     }
 
-    var hasFreeSlot: Bool { free > 0 }
-
     /// Runs `job` now or later; the job must call `release`. Returns false if the queue is full.
     func take(_ job: @escaping () -> Void) -> Bool {
         guard free == 0 else {

@@ -1,7 +1,7 @@
+import Encoding
 import GRPC
 import NIOCore
 import Prometheus
-import ProtobufWire
 
 /// Times unary calls from their arrival to their response, and logs the slow ones.
 final class RequestTimings {

@@ -1,7 +1,7 @@
+import Encoding
 import EtcdProto
 import GRPC
 import NIOCore
-import ProtobufWire
 
 /// Assembles the `TxnResponse` of a read-only transaction from its encoded range responses.
 final class TxnEncoder {

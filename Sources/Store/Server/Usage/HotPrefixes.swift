@@ -1,5 +1,5 @@
+import Encoding
 import NIOCore
-import ProtobufWire
 
 /// The prefixes that a client uses most, by the Misra-Gries algorithm: one with over a fifth of the
 /// weight is always among them.

@@ -1,5 +1,5 @@
 package import DiskIO
-import ProtobufWire
+import Encoding
 import Raft
 
 /// The WAL state of a stopped member, read from an etcd-member or etcd data directory. Used to

@@ -1,4 +1,4 @@
-import Checksum
+import Encoding
 import Raft
 
 /// Turns records into frames, collected in one buffer that is used again for every write.

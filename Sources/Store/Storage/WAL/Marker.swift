@@ -1,4 +1,4 @@
-import ProtobufWire
+import Encoding
 package import Raft
 
 extension WAL {

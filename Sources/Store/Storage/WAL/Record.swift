@@ -1,4 +1,4 @@
-import ProtobufWire
+import Encoding
 
 /// One record of the log (`walpb.Record`): 1 type, 2 crc, 3 data. The checksum rolls over the data
 /// of all records so far, not over the type.

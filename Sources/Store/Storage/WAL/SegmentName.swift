@@ -1,4 +1,4 @@
-import PlainText
+import Encoding
 import Raft
 
 /// The name of a segment file, `<sequence>-<first index>.wal`, both in 16 hexadecimal digits. The

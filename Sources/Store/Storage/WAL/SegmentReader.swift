@@ -1,4 +1,4 @@
-import Checksum
+import Encoding
 import Raft
 
 /// Reads the frames of one segment and classifies its end as clean, torn or corrupt.

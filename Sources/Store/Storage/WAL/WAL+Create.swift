@@ -1,5 +1,5 @@
-import Checksum
 package import DiskIO
+import Encoding
 import Raft
 
 extension WAL {

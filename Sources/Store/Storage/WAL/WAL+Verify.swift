@@ -1,6 +1,5 @@
-import Checksum
 package import DiskIO
-import ProtobufWire
+import Encoding
 import Raft
 
 extension WAL {

@@ -1,5 +1,5 @@
-import Checksum
 package import DiskIO
+import Encoding
 package import Raft
 
 /// The write-ahead log, in etcd's file format.

@@ -1,5 +1,5 @@
-import Checksum
 import DiskIO
+import Encoding
 import Raft
 
 /// The result of reading a WAL's segments in order.

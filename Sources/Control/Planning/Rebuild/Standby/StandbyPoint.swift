@@ -82,7 +82,8 @@ package struct SourceState: Hashable, Sendable, Codable {
     package init() {}
 }
 
-/// What was fetched for a `StandbyFetchRequest`. It is part of a `PreparedRestore`, which names the file.
+/// What was fetched for a `StandbyFetchRequest`. It is part of a `PreparedRestore`, which names the
+/// file.
 package struct StandbyUpdate: Hashable, Sendable, Codable {
     package var order: StandbyFetchRequest
     /// The standby's data with the file applied; nil if nothing was fetched.

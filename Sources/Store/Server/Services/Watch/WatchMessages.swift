@@ -1,8 +1,8 @@
+import Encoding
 package import EtcdProto
 package import GRPC
 package import Keyspace
 import NIOCore
-import ProtobufWire
 
 /// Encodes replies as `WatchResponse` messages by hand. Stored records are already encoded
 /// `mvccpb.KeyValue` messages, so events are assembled without decoding them.

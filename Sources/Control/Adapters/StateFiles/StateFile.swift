@@ -1,0 +1,146 @@
+package import Controller
+package import DiskIO
+import Encoding
+import Planning
+
+/// The envelope of every state file, a JSON object with a format number and a checksum:
+/// `{"format":3,"crc32c":"0a1b2c3d","body":{ ... }}`.
+///
+/// The prefix has a fixed layout, so the checksum covers exact bytes and needs no canonical JSON.
+/// An unknown format is rejected, never guessed at.
+package enum StateFile {
+    package static let format = 3
+    /// For a record that uses TLS or managed authentication. An operator that knows only `format`
+    /// would drop those settings, and then replace members that it cannot reach.
+    package static let securedFormat = 4
+    /// A record holds up to four copies of the spec. A spec file may be 1 MiB, which JSON can
+    /// double.
+    private static let maxSize = 32 << 20
+
+    /// Why a file that exists cannot be used.
+    package struct Unusable: Error, Hashable {
+        package let reason: String
+    }
+
+    package static func encode(_ value: some Encodable) -> [UInt8] {
+        let body = JSON.encode(value, pretty: true)
+        let isSecured = (value as? ClusterRecord)?.usesSecurityFeatures == true
+        let number = isSecured ? securedFormat : format
+        return Array("{\"format\":\(number),\"crc32c\":\"\(checksum(body[...]))\",\"body\":".utf8)
+            + body + Array("}\n".utf8)
+    }
+
+    package static func decode<Value: Decodable>(
+        _ type: Value.Type,
+        from bytes: [UInt8]
+    ) throws(Unusable) -> Value {
+        var rest = bytes[...]
+        guard take("{\"format\":", from: &rest) else {
+            throw Unusable(reason: "not a state file")
+        }
+        let digits = rest.prefix { (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) }
+        rest = rest.dropFirst(digits.count)
+        guard let found = Int(String(decoding: digits, as: UTF8.self)) else {
+            throw Unusable(reason: "not a state file")
+        }
+        guard (format...securedFormat).contains(found) else {
+            let (age, limit) = found > format ? ("newer", securedFormat) : ("older", format)
+            let reason = "format \(found) is \(age) than the supported format \(limit)"
+            throw Unusable(reason: reason)
+        }
+        guard take(",\"crc32c\":\"", from: &rest) else {
+            throw Unusable(reason: "the file is corrupt")
+        }
+        let sum = String(decoding: rest.prefix(8), as: UTF8.self)
+        rest = rest.dropFirst(8)
+        guard take("\",\"body\":", from: &rest), rest.suffix(2).elementsEqual("}\n".utf8) else {
+            throw Unusable(reason: "the file is corrupt")
+        }
+        let body = rest.dropLast(2)
+        guard checksum(body) == sum else {
+            throw Unusable(reason: "checksum mismatch")
+        }
+        do {
+            return try JSON.decode(type, from: body)
+        } catch {
+            throw Unusable(reason: "cannot decode the content: \(error)")
+        }
+    }
+
+    /// Nil if the file does not exist.
+    package static func load<Value: Decodable>(
+        _ type: Value.Type,
+        at path: String,
+        on disk: any Disk
+    ) throws(OperatorError) -> Value? {
+        try read(path, on: disk).map { bytes throws(OperatorError) in
+            try decode(type, from: bytes, at: path)
+        }
+    }
+
+    /// The file's content; nil if it does not exist.
+    package static func read(_ path: String, on disk: any Disk) throws(OperatorError) -> [UInt8]? {
+        do throws(DiskError) {
+            return try disk.read(path, maxSize: maxSize)
+        } catch {
+            if error.kind == .notFound { return nil }
+            throw OperatorError(state: error)
+        }
+    }
+
+    /// - Parameter path: The file's path, for error messages.
+    package static func decode<Value: Decodable>(
+        _ type: Value.Type,
+        from bytes: [UInt8],
+        at path: String
+    ) throws(OperatorError) -> Value {
+        do throws(Unusable) {
+            return try decode(type, from: bytes)
+        } catch {
+            throw OperatorError(
+                .state,
+                "cannot load the state file: \(error.reason)",
+                at: path,
+                remedy: "restore it from a copy if you have one "
+                    + "(\(path).previous is the previous version)"
+            )
+        }
+    }
+
+    /// Replaces the file atomically and durably. The old content, if readable, is kept as
+    /// `<path>.previous`.
+    package static func save(
+        _ value: some Encodable,
+        at path: String,
+        on disk: any Disk
+    ) throws(OperatorError) {
+        try save(bytes: encode(value), at: path, on: disk)
+    }
+
+    /// Like `save(_:at:on:)`, for bytes that are already encoded.
+    package static func save(
+        bytes: [UInt8],
+        at path: String,
+        on disk: any Disk
+    ) throws(OperatorError) {
+        try onDisk { () throws(DiskError) in
+            if let before = try? disk.read(path, maxSize: maxSize) {
+                try disk.replace(path + ".previous", with: before)
+            }
+            try disk.replace(path, with: bytes)
+        }
+    }
+
+    private static func checksum(_ bytes: ArraySlice<UInt8>) -> String {
+        var sum = CRC32C()
+        sum.update(Array(bytes))
+        let digits = String(sum.value, radix: 16)
+        return String(repeating: "0", count: 8 - digits.count) + digits
+    }
+
+    private static func take(_ text: String, from rest: inout ArraySlice<UInt8>) -> Bool {
+        guard rest.starts(with: text.utf8) else { return false }
+        rest = rest.dropFirst(text.utf8.count)
+        return true
+    }
+}
