@@ -2,7 +2,7 @@ package import SimulationKit
 
 /// A deterministic task executor. It runs a world's async jobs in FIFO order on the thread that
 /// drives the simulation.
-package final class DeterministicExecutor: TaskExecutor, @unchecked Sendable {  // one thread runs it
+package final class DeterministicExecutor: TaskExecutor, @unchecked Sendable {  // single-threaded
     private var jobs: [UnownedJob] = []
     /// The sleeping tasks, by the order in which they began to sleep.
     private var sleeping: [Int: CheckedContinuation<Void, Never>] = [:]
