@@ -76,7 +76,7 @@ let store: [Target] = [
         name: "Keyspace",
         dependencies: ["Encoding", "EtcdProto", heaps, protobuf]
     ),
-    .target(name: "LMDBStore", dependencies: ["Keyspace"]),
+    .target(name: "LMDBStore", dependencies: ["CLMDB", "CWriteback", "Keyspace", "Storage"]),
     .target(
         name: "Member",
         dependencies: [
@@ -133,7 +133,8 @@ let backups: [Target] = [
     .target(
         name: "Backup",
         dependencies: [
-            "ClusterAPI", "Cryptography", "DiskIO", "Encoding", "EtcdProto", "HTTPClient", protobuf,
+            "CExpat", "CZlib", "CZstd", "ClusterAPI", "Cryptography", "DiskIO", "Encoding",
+            "EtcdProto", "HTTPClient", protobuf,
         ]
     ),
     .target(
@@ -209,8 +210,8 @@ let kubernetes: [Target] = [
     .target(
         name: "AdoptionPlan",
         dependencies: [
-            "ClusterAPI", "Controller", "Essentials", "KubernetesAPI", "KubernetesModel", "PKI",
-            "Planning", "YAML",
+            "CZlib", "ClusterAPI", "Controller", "Essentials", "KubernetesAPI", "KubernetesModel",
+            "PKI", "Planning", "YAML",
         ]
     ),
 ]
@@ -219,7 +220,7 @@ let kubernetes: [Target] = [
 let libraries: [Target] = [
     .target(name: "Cryptography", dependencies: ["CCryptography"]),
     .target(name: "DiskIO", dependencies: ["CWriteback", "Libc"]),
-    .target(name: "Encoding", dependencies: []),
+    .target(name: "Encoding", dependencies: ["CChecksum"]),
     .target(name: "Essentials"),
     .target(
         name: "EtcdClient",
@@ -228,14 +229,16 @@ let libraries: [Target] = [
     .target(name: "EtcdProto", dependencies: [protobuf], exclude: ["Protos"]),
     .target(
         name: "GRPC",
-        dependencies: ["CNGHTTP2", "Essentials", "Libc", "Prometheus", "TLS", nioCore, nioPosix]
+        dependencies: [
+            "CNGHTTP2", "CZlib", "Essentials", "Libc", "Prometheus", "TLS", nioCore, nioPosix,
+        ]
     ),
-    .target(name: "HTTPClient", dependencies: ["Encoding"]),
+    .target(name: "HTTPClient", dependencies: ["CLibCurl", "Encoding"]),
     .target(name: "Libc"),
-    .target(name: "PKI", dependencies: []),
+    .target(name: "PKI", dependencies: ["CTLS"]),
     .target(name: "Prometheus"),
     .target(name: "TLS", dependencies: ["CTLS", "Libc", nioCore, atomics, deques]),
-    .target(name: "YAML", dependencies: []),
+    .target(name: "YAML", dependencies: ["CLibYAML"]),
 ]
 
 /// System libraries, and the C glue that Swift needs to call them.
