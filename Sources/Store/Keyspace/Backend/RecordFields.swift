@@ -1,4 +1,4 @@
-internal import ProtobufWire
+internal import Encoding
 
 /// The fields of an encoded `mvccpb.KeyValue`. Key and value are ranges within its bytes.
 struct RecordFields: Hashable, Sendable {
