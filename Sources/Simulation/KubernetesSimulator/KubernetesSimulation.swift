@@ -38,20 +38,18 @@ package final class KubernetesSimulation {
     package func run() -> Report {
         user.applySpec()
         world.start()
-        world.repeatEvery(60_000_000) { [unowned self] in user.attend() }
+        world.stage.repeatEvery(60_000_000) { [unowned self] in user.attend() }
         scheduleWrite()
         injector.start()
         world.note(.phase, "--- faults for \(options.duration)ms")
-        world.run(atMost: options.duration * 1_000) { isViolated }
-        if !isViolated { checkConvergence() }
+        world.run(atMost: options.duration * 1_000) { world.stage.isViolated }
+        if !world.stage.isViolated { checkConvergence() }
         // Report first, because the shutdown order must not affect the digest.
         let report = Report(world.stage, operations: writes)
         world.stage.trace = Trace()
         world.close()
         return report
     }
-
-    private var isViolated: Bool { !world.stage.violations.isEmpty }
 
     // MARK: - The writer
 
@@ -81,7 +79,8 @@ package final class KubernetesSimulation {
         world.note(.phase, "--- faults stop; the clock jumps by 1h every minute")
         injector.stop()
         // Waiting for the limit of one replacement an hour would take most of the run time.
-        world.repeatEvery(60_000_000) { [unowned self] in world.wallOffset += .seconds(3_600) }
+        world.stage.repeatEvery(60_000_000) { [unowned world] in world.wallOffset += .seconds(3_600)
+        }
         let isIgnored = options.ignored.contains(KubernetesChecker.convergence)
         let deadline = world.stage.now + (isIgnored ? Self.blockedPeriod : Self.convergenceLimit)
         var lastProcessID = world.lastProcessID
@@ -89,7 +88,7 @@ package final class KubernetesSimulation {
         var blockedSince = world.stage.now
         var difference = "members keep being started"
         while world.stage.now < deadline {
-            if world.run(atMost: 5_000_000, until: { isViolated }) { return }
+            if world.run(atMost: 5_000_000, until: { world.stage.isViolated }) { return }
             let now = world.stage.now
             if world.lastProcessID != lastProcessID { quietSince = now }
             lastProcessID = world.lastProcessID

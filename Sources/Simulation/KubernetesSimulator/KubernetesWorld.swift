@@ -74,19 +74,6 @@ final class KubernetesWorld: @unchecked Sendable {  // because one thread drives
 
     // MARK: - Time
 
-    var wallNow: Timestamp {
-        Timestamp(seconds: 1_800_000_000).advanced(by: .microseconds(stage.now) + wallOffset)
-    }
-
-    func monotonic(_ time: Int) -> Duration { .seconds(1_000) + .microseconds(time) }
-
-    var clocks: Clocks {
-        Clocks(
-            monotonicNow: { [unowned self] in monotonic(stage.now) },
-            wallNow: { [unowned self] in wallNow }
-        )
-    }
-
     func isActive(_ fault: Fault) -> Bool { stage.now < (faultEnds[fault] ?? 0) }
 
     /// Whether an active fault affects the current request.
@@ -94,33 +81,15 @@ final class KubernetesWorld: @unchecked Sendable {  // because one thread drives
 
     func latency() -> Int { stage.generator.within(500...options.slowest) }
 
-    func sleep(_ micros: Int) async { await taskExecutor.sleep(micros, on: stage) }
-
-    func repeatEvery(_ interval: Int, _ action: @escaping () -> Void) {
-        stage.plan(in: interval) { [unowned self] in
-            action()
-            repeatEvery(interval, action)
-        }
-    }
-
     func spawnTask(_ body: @escaping @Sendable () async -> Void) {
         _ = Task(executorPreference: taskExecutor) { await body() }
-    }
-
-    /// Runs until the condition holds; returns false on timeout.
-    @discardableResult
-    func run(atMost micros: Int, until condition: () -> Bool) -> Bool {
-        stage.run(atMost: micros) {
-            taskExecutor.drain()
-            return condition()
-        }
     }
 
     // MARK: - Starting and ending
 
     func start() {
-        repeatEvery(500_000) { [unowned self] in tickMembers() }
-        repeatEvery(1_000_000) { [unowned self] in
+        stage.repeatEvery(500_000) { [unowned self] in tickMembers() }
+        stage.repeatEvery(1_000_000) { [unowned self] in
             runKubelets()
             statefulSet?.reconcile()
             runControlPlane()

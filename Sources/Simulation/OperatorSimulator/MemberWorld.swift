@@ -1,9 +1,14 @@
+package import ClusterAPI
+package import Controller
 package import Planning
 package import SimulationKit
 
 /// A world with modeled members. Its extensions implement their consensus and their API.
-package protocol MemberWorld: AnyObject {
+package protocol MemberWorld: AnyObject, Sendable {
     var stage: SimulationScheduler { get }
+    var taskExecutor: DeterministicExecutor { get }
+    /// How far the wall clock is ahead of the true time.
+    var wallOffset: Duration { get }
     var processes: [SimulatedProcess] { get }
     /// The share of rounds in which a follower accepts no entries.
     var lag: Double { get }
@@ -26,6 +31,46 @@ extension MemberWorld {
     package func note(_ kind: Trace.Kind, _ text: String) {
         stage.note(kind, -1, fingerprint(text)) { tracePrefix + text }
     }
+
+    package func monotonic(_ micros: Int) -> Duration { .seconds(1_000) + .microseconds(micros) }
+
+    package var wallNow: Timestamp {
+        Timestamp.simulationStart.advanced(by: .microseconds(stage.now) + wallOffset)
+    }
+
+    package var clocks: Clocks {
+        Clocks(
+            monotonicNow: { [unowned self] in monotonic(stage.now) },
+            wallNow: { [unowned self] in wallNow }
+        )
+    }
+
+    package func sleep(_ micros: Int) async { await taskExecutor.sleep(micros, on: stage) }
+
+    /// Advances time until the condition holds; returns false on timeout.
+    @discardableResult
+    package func run(atMost micros: Int, until condition: () -> Bool) -> Bool {
+        stage.run(atMost: micros) {
+            taskExecutor.drain()
+            return condition()
+        }
+    }
+}
+
+extension SimulationScheduler {
+    package var isViolated: Bool { !violations.isEmpty }
+
+    /// Runs `action` after each interval, for the rest of the simulation.
+    package func repeatEvery(_ interval: Int, _ action: @escaping () -> Void) {
+        plan(in: interval) { [unowned self] in
+            action()
+            repeatEvery(interval, action)
+        }
+    }
+}
+
+extension Timestamp {
+    static let simulationStart = Timestamp(seconds: 1_800_000_000)
 }
 
 /// The FNV-1a hash of `text`, for the digest.

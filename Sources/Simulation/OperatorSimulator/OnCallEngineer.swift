@@ -20,7 +20,7 @@ final class OnCallEngineer {
     ///
     /// - Parameter declare: Rewrites the spec.
     func approveRecoveries(by declare: @escaping () -> Void) {
-        world.stage.plan(in: 60_000_000) { [unowned self] in
+        world.stage.repeatEvery(60_000_000) { [unowned self] in
             if let status = world.status, let id = status.clusterID, id != consent,
                 status.plan?.reason.contains("To recover the cluster") == true
             {
@@ -30,14 +30,13 @@ final class OnCallEngineer {
                 world.checker.agreedRecoveries.insert(id)
                 declare()
             }
-            approveRecoveries(by: declare)
         }
     }
 
     /// Restores lost files as the runbook's "Operator files are lost" describes, if the cluster is
     /// not ready. The long delay forces the operator to repair what it can by itself.
     func restoreMarkerFiles() {
-        world.stage.plan(in: 600_000_000) { [unowned self] in
+        world.stage.repeatEvery(600_000_000) { [unowned self] in
             if world.status?.condition(.ready)?.status != .true {
                 do throws(DiskError) {
                     try putBack()
@@ -45,7 +44,6 @@ final class OnCallEngineer {
                     world.note(.answer, "the user cannot restore the lost files: \(error)")
                 }
             }
-            restoreMarkerFiles()
         }
     }
 

@@ -44,13 +44,11 @@ package final class OperatorSimulation {
         write()
         mischief.start()
         phase("faults for \(options.duration)ms")
-        world.run(atMost: options.duration * 1_000) { isViolated }
-        if !isViolated { checkConvergence() }
+        world.run(atMost: options.duration * 1_000) { world.stage.isViolated }
+        if !world.stage.isViolated { checkConvergence() }
         world.close()
         return Report(world.stage, operations: writes)
     }
-
-    private var isViolated: Bool { !world.stage.violations.isEmpty }
 
     private func phase(_ text: String) {
         world.stage.note(.phase, -1) { "--- \(text)" }
@@ -88,7 +86,7 @@ package final class OperatorSimulation {
         var since = world.stage.now
         let matters = !options.ignored.contains(OperatorChecker.convergence)
         let hasSettled = world.run(atMost: matters ? Self.patience : Self.impatience) {
-            if isViolated { return true }
+            if world.stage.isViolated { return true }
             guard world.stage.now >= next else { return false }
             next = world.stage.now + 5_000_000
             // A cluster that keeps being repaired has not converged.
@@ -97,7 +95,7 @@ package final class OperatorSimulation {
             let isQuiet = !matters || world.stage.now - since >= Self.quiet
             return isQuiet && unsettled == nil || isOver
         }
-        if isViolated { return }
+        if world.stage.isViolated { return }
         if isOver {
             if let record = world.record { world.checker.checkLogs(record) }
             return

@@ -21,10 +21,9 @@ extension OperatorWorld: MemberWorld {
 
     /// Ticks the members every 500 ms for the rest of the simulation.
     func startTicking() {
-        stage.plan(in: 500_000) { [unowned self] in
+        stage.repeatEvery(500_000) { [unowned self] in
             tickMembers()
             checker.notices()
-            startTicking()
         }
     }
 

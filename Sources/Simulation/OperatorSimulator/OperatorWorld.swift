@@ -110,36 +110,11 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
 
     // MARK: - Time
 
-    func monotonic(_ micros: Int) -> Duration { .seconds(1_000) + .microseconds(micros) }
-
-    var clocks: Clocks {
-        Clocks(
-            monotonicNow: { [unowned self] in monotonic(stage.now) },
-            wallNow: { [unowned self] in
-                let start = Timestamp(seconds: 1_800_000_000)
-                return start.advanced(by: .microseconds(stage.now) + wallOffset)
-            }
-        )
-    }
-
     func delay() async {
         await sleep(responseDelay())
     }
 
     func responseDelay() -> Int { stage.generator.within(delays) }
-
-    func sleep(_ micros: Int) async {
-        await taskExecutor.sleep(micros, on: stage)
-    }
-
-    /// Advances time until the condition holds; returns false on timeout.
-    @discardableResult
-    func run(atMost micros: Int, until condition: () -> Bool = { false }) -> Bool {
-        stage.run(atMost: micros) {
-            taskExecutor.drain()
-            return condition()
-        }
-    }
 
     // MARK: - The operator
 

@@ -61,7 +61,7 @@ final class KubernetesChecker: @unchecked Sendable {  // because one thread driv
     /// Reports a violation, tracing the state of the world before the first one.
     func report(_ checker: String, _ text: String) {
         let stage = world.stage
-        guard stage.violations.isEmpty, !stage.ignored.contains(checker) else { return }
+        guard !stage.isViolated, !stage.ignored.contains(checker) else { return }
         for line in world.stateSummary() { world.note(.phase, line) }
         stage.report(checker, text)
     }

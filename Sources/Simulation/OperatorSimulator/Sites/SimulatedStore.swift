@@ -45,7 +45,9 @@ final class Bucket {
         let folder = name.split(separator: "/").dropFirst(2).first
         if folder == "heartbeats", site.bug == .dropsLastHeartbeat, site.spec.isStopped { return }
         remove(name)
-        let stamp = SiteWorld.wallTime(now).advanced(by: wallOffset)
+        let stamp = Timestamp.simulationStart.advanced(by: .microseconds(now)).advanced(
+            by: wallOffset
+        )
         objects[name] = Object(bytes: bytes, storedAt: now, stamp: stamp, writer: site)
         world.stage.note(folder == "timelines" ? .answer : .write, -1) {
             let shown = folder == "heartbeats" || folder == "timelines" ? bytes : []

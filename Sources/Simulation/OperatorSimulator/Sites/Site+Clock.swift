@@ -12,7 +12,7 @@ extension Site {
     /// The simulation time at which this site's clock first showed `time`; 0 if it never did.
     func trueTime(of time: Timestamp) -> Int {
         let ends: [Int] = clockSteps.dropFirst().map(\.at) + [stage.now]
-        let shown: Duration = time.since(SiteWorld.wallTime(0))
+        let shown: Duration = time.since(.simulationStart)
         for (step, end) in zip(clockSteps, ends) {
             let micros = Int((shown - step.offset) / Duration.microseconds(1))
             // A stored timestamp may be rounded down.

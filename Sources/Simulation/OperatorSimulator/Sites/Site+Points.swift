@@ -84,7 +84,7 @@ extension Site {
     }
 
     private func checkFutureRestore(_ wait: Wait) {
-        guard spec.isContinuous, stage.violations.isEmpty else { return }
+        guard spec.isContinuous, !stage.isViolated else { return }
         var plain = spec
         plain.restore = nil
         let time = machine.clocks.wallNow().advanced(by: .seconds(30))
@@ -120,6 +120,6 @@ extension Site {
 
     /// Reports a failure unless an earlier violation cut the wait short.
     private func expect(_ isMet: Bool, _ text: String) {
-        if !isMet, stage.violations.isEmpty { report(SiteChecker.points, text) }
+        if !isMet, !stage.isViolated { report(SiteChecker.points, text) }
     }
 }

@@ -60,7 +60,7 @@ package final class SiteSimulation {
         schedule.stop()
         for site in world.living { site.machine.run?.changesLeft = nil }
         checkConvergence()
-        for site in world.living where !hasEnded && site.unsettled == nil {
+        for site in world.living where !stage.isViolated && site.unsettled == nil {
             site.checkPoints { seconds, condition in run(for: seconds, until: condition) }
         }
         let report = Report(stage, operations: world.writes)
@@ -69,14 +69,12 @@ package final class SiteSimulation {
         return report
     }
 
-    private var hasEnded: Bool { !stage.violations.isEmpty }
-
     /// Runs until the condition holds, which is tested every five seconds.
     private func run(for seconds: Int, until condition: () -> Bool = { false }) {
         var next = 0
         _ = stage.run(atMost: seconds * 1_000_000) {
             world.taskExecutor.drain()
-            if hasEnded || stage.now < next { return hasEnded }
+            if stage.isViolated || stage.now < next { return stage.isViolated }
             next = stage.now + 5_000_000
             return condition()
         }
@@ -92,7 +90,7 @@ package final class SiteSimulation {
 
     /// Runs the checkers, and does what a supervisor and an SRE would.
     private func supervise() {
-        stage.plan(in: 5_000_000) { [unowned self] in
+        stage.repeatEvery(5_000_000) { [unowned self] in
             for site in world.living {
                 for replica in site.machine.processes.compactMap(\.active) {
                     world.history.observe(replica)
@@ -112,7 +110,6 @@ package final class SiteSimulation {
             if options.sites.hasStandby, world.standby == nil, world.primary.timeline != nil {
                 world.addStandby()
             }
-            supervise()
         }
     }
 
@@ -128,7 +125,7 @@ package final class SiteSimulation {
         {
             return
         }
-        for site in world.living where !hasEnded {
+        for site in world.living where !stage.isViolated {
             guard let why = site.unsettled else { continue }
             let status = site.machine.status
             let ready = "\(status?.condition(.ready)?.message ?? ""); \(status?.plan?.reason ?? "")"
@@ -143,7 +140,7 @@ package final class SiteSimulation {
             difference = site.leader.map { site.accessDifference(in: $0.story.auth) } ?? "no leader"
             return difference == nil
         }
-        guard !hasEnded, let difference else { return }
+        guard !stage.isViolated, let difference else { return }
         site.report(
             SiteChecker.access,
             "\(Self.timeToFixAccess)s after the cluster settled, \(difference)"

@@ -1,4 +1,3 @@
-import ClusterAPI
 import SeededRandom
 import SimulationKit
 
@@ -39,10 +38,6 @@ final class SiteWorld: @unchecked Sendable {  // because one thread drives the w
         let bucket = buckets[path] ?? Bucket(path, in: self)
         buckets[path] = bucket
         return bucket
-    }
-
-    static func wallTime(_ micros: Int) -> Timestamp {
-        Timestamp(seconds: 1_800_000_000).advanced(by: .microseconds(micros))
     }
 
     /// A random clock skew for a new site or store.
