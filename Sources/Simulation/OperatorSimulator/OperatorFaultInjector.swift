@@ -77,7 +77,7 @@ final class OperatorFaultInjector {
     /// Repeats the `up` command every minute, in case the operator was not running or had just
     /// received another command.
     private func orderUp() {
-        if let file = restore?.file, (try? world.disk.status(file)) ?? nil == nil {
+        if let file = restore?.file, !world.exists(file) {
             // The snapshot was deleted along with its cluster, which the operator reports.
             restore = nil
             declare()
@@ -92,16 +92,15 @@ final class OperatorFaultInjector {
         _ generator: inout Generator,
         _ heal: @escaping () -> Void
     ) -> Bool {
-        let time = generator.within(seconds) * 1_000_000
-        world.stage.plan(in: time) { [unowned self] in
+        world.stage.plan(in: generator.seconds(seconds)) { [unowned self] in
             if !isStopped { heal() }
         }
         return true
     }
 
-    private func member(_ generator: inout Generator) -> SimulatedProcess? {
-        let all = world.processes.filter { $0.parent > 0 }.sorted { $0.data < $1.data }
-        return all.isEmpty ? nil : generator.pick(all)
+    /// The processes that an operator started.
+    private var members: [SimulatedProcess] {
+        world.processes.filter { $0.parent > 0 }.sorted { $0.data < $1.data }
     }
 
     private func inject(_ fault: Fault, _ generator: inout Generator) -> Bool {
@@ -112,10 +111,12 @@ final class OperatorFaultInjector {
         case .operatorKill, .operatorCrash, .machinePowerLoss, .secondOperator, .lostFiles:
             return disturbOperator(fault, &generator)
         case .memberKill:
-            guard let victim = member(&generator) else { return false }
+            guard let victim = generator.pickIfAny(members) else { return false }
             world.end(victim, .signal(9))
         case .memberStop:
-            guard let victim = member(&generator), victim.replica != nil else { return false }
+            guard let victim = generator.pickIfAny(members), victim.replica != nil else {
+                return false
+            }
             victim.isStopped = true
             if generator.chance(0.25) {
                 victim.isOnHungDisk = true
@@ -128,7 +129,7 @@ final class OperatorFaultInjector {
         case .lostStamp: return loseMarkerFile(&generator)
         case .lostDatabase:
             // If several members lose their backend, the operator only reports it.
-            guard let victim = member(&generator), victim.replica != nil,
+            guard let victim = generator.pickIfAny(members), victim.replica != nil,
                 world.withoutDatabase.isEmpty
             else { return false }
             return (try? world.disk.remove(victim.data + SimulatedProcess.database)) != nil
@@ -136,7 +137,7 @@ final class OperatorFaultInjector {
             world.hiddenFolder = world.membersFolder
             return forWhile(1...200, &generator) { world.hiddenFolder = nil }
         case .unreadable:
-            let victim = member(&generator)
+            let victim = generator.pickIfAny(members)
             if let victim, generator.chance(0.5) {
                 world.end(victim, .code(74), "input/output error")
             }
@@ -154,11 +155,11 @@ final class OperatorFaultInjector {
             world.deaf.formUnion(victims)
             return forWhile(1...400, &generator) { world.deaf = [] }
         case .memberCutOff:
-            guard let victim = member(&generator) else { return false }
+            guard let victim = generator.pickIfAny(members) else { return false }
             world.cutOff.insert(victim.data)
             return forWhile(1...200, &generator) { world.cutOff = [] }
         case .wrongHealth:
-            guard let victim = member(&generator) else { return false }
+            guard let victim = generator.pickIfAny(members) else { return false }
             world.lies.insert(victim.data)
             return forWhile(1...100, &generator) { world.lies = [] }
         case .lostAnswer:
@@ -173,7 +174,7 @@ final class OperatorFaultInjector {
             world.wallOffset += .seconds(generator.within(-7_200...7_200))
         case .ghost: return startStrayMember(&generator)
         case .strangerPort:
-            guard let victim = member(&generator),
+            guard let victim = generator.pickIfAny(members),
                 let port = victim.peerURL.split(separator: ":").last.flatMap({ Int($0) })
             else { return false }
             world.end(victim, .signal(9))
@@ -192,14 +193,14 @@ final class OperatorFaultInjector {
         case .lostSeed: world.doomedSeeds = generator.within(1...2)
         case .replacement:
             let ids: [EtcdMemberID] = (world.record?.members ?? []).compactMap { $0.id }
-            return !ids.isEmpty && world.requestReplacement(of: generator.pick(ids))
+            return generator.pickIfAny(ids).map(world.requestReplacement) ?? false
         case .swap: return swap(&generator)
         case .deletion: return delete(&generator)
         case .restore: return restore(&generator)
         case .corruptAlarm: return raiseCorrupt(&generator)
         case .fullStore:
             // A store can only fill up after a write.
-            guard let victim = member(&generator), let replica = victim.replica,
+            guard let victim = generator.pickIfAny(members), let replica = victim.replica,
                 world.alarms.isEmpty, let leader = world.leader(of: replica),
                 world.propose(.put(key: "full\(world.stage.now)", value: "1"), to: leader)
             else { return false }
@@ -217,8 +218,7 @@ final class OperatorFaultInjector {
         case .operatorKill: world.operatorDies("by SIGKILL")
         case .operatorCrash:
             world.run?.changesLeft = generator.below(30)
-            let pause = generator.within(20...120) * 1_000_000
-            world.stage.plan(in: pause) { if !self.isStopped { world.startOperator() } }
+            _ = forWhile(20...120, &generator) { world.startOperator() }
             return world.run != nil
         case .machinePowerLoss: world.losePower()
         case .secondOperator: return world.tryAnotherOperator()
@@ -231,14 +231,12 @@ final class OperatorFaultInjector {
             if world.hasNoRecord { world.checker.forgetsOrders() }
         default: return false
         }
-        let pause = generator.within(1...60) * 1_000_000
-        world.stage.plan(in: pause) { if !self.isStopped { world.startOperator() } }
-        return true
+        return forWhile(1...60, &generator) { world.startOperator() }
     }
 
     /// Destroys one member's data, but never more than the operator can repair.
     private func destroy(_ fault: Fault, _ generator: inout Generator) -> Bool {
-        guard let victim = member(&generator), victim.replica != nil,
+        guard let victim = generator.pickIfAny(members), victim.replica != nil,
             world.record?.activity.hasBootstrapped == true, world.isAsRecorded
         else { return false }
         // The operator cannot notice the loss of a WAL it never saw: a learner may just retry.
@@ -314,8 +312,8 @@ final class OperatorFaultInjector {
     /// Raises a CORRUPT alarm for an arbitrary ID: a diverged leader blames correct members, and
     /// some etcd versions report ID 0.
     private func raiseCorrupt(_ generator: inout Generator) -> Bool {
-        guard let leader = world.processes.compactMap(\.active).first(where: \.isLeader),
-            world.confirms(leader), !world.alarms.contains(where: { $0.kind == .corrupt })
+        guard let leader = world.confirmedLeader,
+            !world.alarms.contains(where: { $0.kind == .corrupt })
         else { return false }
         if generator.chance(0.3) { _ = destroy(.rot, &generator) }
         let id = generator.pick([0] + leader.roster.voters.map(\.id))
@@ -342,7 +340,7 @@ final class OperatorFaultInjector {
         let data = place + "/data"
         guard let arguments = world.launches["world-\(ordinal)"],
             !world.processes.contains(where: { $0.data == data }),
-            (try? world.disk.status(Replica.folder(data))) ?? nil != nil
+            world.exists(Replica.folder(data))
         else { return false }
         world.spawn(data, arguments, parent: 0, isHidden: isHidden)
         return true
@@ -350,7 +348,7 @@ final class OperatorFaultInjector {
 
     /// Swaps two members' directories, like a user who mixes up copied disks.
     private func swap(_ generator: inout Generator) -> Bool {
-        let all = world.processes.filter { $0.parent > 0 }.sorted { $0.data < $1.data }
+        let all = members
         guard all.count > 1, world.record?.activity.hasBootstrapped == true else { return false }
         let first = generator.below(all.count)
         let second = (first + 1 + generator.below(all.count - 1)) % all.count
@@ -360,10 +358,7 @@ final class OperatorFaultInjector {
             isWhole ? String(process.data.dropLast("/data".count)) : process.data
         }
         // A member that has just started may have no data directory yet.
-        let areThere = places.allSatisfy { place in
-            ((try? world.disk.status(place)) ?? nil) != nil
-        }
-        guard areThere else { return false }
+        guard places.allSatisfy(world.exists) else { return false }
         for process in [all[first], all[second]] { world.end(process, .signal(9)) }
         do {
             let between = world.membersFolder + "/between"
@@ -386,10 +381,9 @@ final class OperatorFaultInjector {
     private func removeByHand(_ generator: inout Generator) -> Bool {
         // A user does not remove the member named as the endpoint of a pending adoption.
         if !world.guests.isEmpty, world.record == nil { return false }
-        let leader = world.processes.compactMap(\.active).first(where: \.isLeader)
         // With two voters, the remaining one may lose power before it persists the removal's commit
         // index, which the operator cannot repair.
-        guard let leader, leader.roster.voters.count > 2, world.confirms(leader),
+        guard let leader = world.confirmedLeader, leader.roster.voters.count > 2,
             world.rottenCount == 0
         else { return false }
         let others = leader.roster.voters.filter { $0.id != leader.id }
@@ -409,11 +403,9 @@ final class OperatorFaultInjector {
 
     /// Simulates a user running `etcdctl member add`, which requires all voters to be healthy.
     private func addByHand(_ generator: inout Generator) -> Bool {
-        let leader = world.processes.compactMap(\.active).first(where: \.isLeader)
-        guard let leader, world.guests.isEmpty, world.visitors.count < 2,
+        guard let leader = world.confirmedLeader, world.guests.isEmpty, world.visitors.count < 2,
             world.record?.activity.hasBootstrapped == true,
             world.record?.activity.isAdopting == false,
-            world.confirms(leader),
             leader.roster.voters.allSatisfy({ !$0.name.isEmpty && world.answers($0, to: leader) }),
             (try? world.mayReconfigure(leader)) != nil
         else { return false }
@@ -507,8 +499,7 @@ final class OperatorFaultInjector {
 
     /// A snapshot of an earlier state, or of another cluster if this one is not yet bootstrapped.
     private func earlierSnapshot(_ generator: inout Generator) -> SimulatedSnapshot? {
-        let leader = world.processes.compactMap(\.active).first(where: \.isLeader)
-        if let leader, world.confirms(leader), leader.applied > 0 {
+        if let leader = world.confirmedLeader, leader.applied > 0 {
             let end = generator.within(1...leader.applied)
             return SimulatedSnapshot(leader.log[..<end].map { Command($0.data) })
         }

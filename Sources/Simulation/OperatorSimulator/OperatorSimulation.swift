@@ -121,9 +121,7 @@ package final class OperatorSimulation {
         guard replicas.count == mischief.replicas else {
             return "\(replicas.count) members are running"
         }
-        guard let leader = replicas.first(where: \.isLeader), world.confirms(leader) else {
-            return "no leader"
-        }
+        guard let leader = world.confirmedLeader else { return "no leader" }
         guard let record = world.record, record.activity.hasBootstrapped,
             record.activity.recovery == nil,
             world.status?.phase == "Running"

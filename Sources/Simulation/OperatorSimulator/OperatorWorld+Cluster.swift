@@ -20,6 +20,11 @@ extension OperatorWorld {
         } ?? []
     }
 
+    /// The first running leader, if a quorum confirms it.
+    var confirmedLeader: Replica? {
+        processes.compactMap(\.active).first(where: \.isLeader).flatMap { confirms($0) ? $0 : nil }
+    }
+
     /// Whether the voters match the cluster record.
     var isAsRecorded: Bool {
         let own = processes.filter { $0.parent > 0 }.compactMap(\.replica)
@@ -67,10 +72,7 @@ extension OperatorWorld {
 
     var rottenCount: Int {
         let names = (try? disk.list(membersFolder)) ?? []
-        return names.count { name in
-            let mark = "\(membersFolder)/\(name)/data/member/rot"
-            return (try? disk.status(mark)) ?? nil != nil
-        }
+        return names.count { exists("\(membersFolder)/\($0)/data/member/rot") }
     }
 
     /// Resets the world's state after the cluster was deleted.

@@ -1,5 +1,4 @@
 import Controller
-import DiskIO
 import Machine
 import Planning
 import SeededRandom
@@ -25,13 +24,7 @@ extension OperatorWorld {
             else { return }
             note(.fault, "\(seed.name) is lost before it runs")
             stage.count(.seedLost)
-            do throws(DiskError) {
-                guard try disk.status(seed.data) != nil else { return }
-                try disk.removeAll(seed.data)
-                try disk.syncDirectory(Path.parent(of: seed.data))
-            } catch {
-                fatalError("cannot wipe a simulated directory: \(error)")
-            }
+            disk.wipe(seed.data)
         }
     }
 }

@@ -67,8 +67,7 @@ extension OperatorWorld {
     /// Removes the started unmanaged voters one at a time, as their owner would.
     func removeAddedVoters() {
         if let visitor = visitors.first(where: { $0.data != nil }),
-            let leader = processes.compactMap(\.active).first(where: \.isLeader), confirms(leader),
-            (try? mayReconfigure(leader)) != nil
+            let leader = confirmedLeader, (try? mayReconfigure(leader)) != nil
         {
             if leader.roster.member(visitor.id) == nil {
                 forget(visitor)

@@ -427,8 +427,7 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
         operatorDies("by a power loss")
         for helper in helpers { helper.die() }
         for process in processes { end(process, .signal(9)) }
-        let tear = stage.generator.pick([MemoryDisk.TornWriteMode.nothing, .sectors, .bytes])
-        disk = disk.afterPowerLoss(seed: stage.generator.next(), tear: tear)
+        disk = disk.afterPowerLoss(&stage.generator)
     }
 
     /// Cuts the power and replaces the disk with an earlier copy.

@@ -42,8 +42,8 @@ extension FaultInjector {
         world.note(.fault, "\(node.name) is cordoned and drained")
         node.isCordoned = true
         world.publish(node)
-        evictPods(on: node, after: seconds(0...5, &generator))
-        world.stage.plan(in: seconds(10...90, &generator)) { [unowned self] in uncordon(node) }
+        evictPods(on: node, after: generator.seconds(0...5))
+        world.stage.plan(in: generator.seconds(10...90)) { [unowned self] in uncordon(node) }
         return true
     }
 
@@ -76,7 +76,7 @@ extension FaultInjector {
     func fail(_ node: SimulatedNode, _ generator: inout Generator) {
         let local = world.volumes.filter { $0.node === node }
         let isPermanent = generator.chance(0.4) && mayDestroy(local)
-        let delay = seconds(5...150, &generator)
+        let delay = generator.seconds(5...150)
         disconnect(node, as: isPermanent ? .destroyed : .down)
         world.cutPower(of: node)
         guard isPermanent else { return reconnect([node], after: delay) }
@@ -103,7 +103,7 @@ extension FaultInjector {
         }
         let victims = Array(busy.prefix(generator.chance(0.6) ? busy.count / 2 + 1 : 1))
         for node in victims { disconnect(node, as: .partitioned) }
-        reconnect(victims, after: seconds(10...150, &generator))
+        reconnect(victims, after: generator.seconds(10...150))
         return true
     }
 

@@ -33,8 +33,7 @@ extension FaultInjector {
 
     private func loseImage(_ generator: inout Generator) -> Bool {
         let pods = world.store.all(.pods).filter { $0.name != KubernetesWorld.workPodName }
-        guard !pods.isEmpty else { return false }
-        let pod = generator.pick(pods)
+        guard let pod = generator.pickIfAny(pods) else { return false }
         guard world.lostImages.insert(pod.image).inserted else { return false }
         world.note(.fault, "image \(pod.image) is lost, and the user deletes Pod \(pod.name)")
         world.store.delete(.pods, pod.name)
@@ -56,8 +55,8 @@ extension FaultInjector {
 
     private func hangDisk(_ generator: inout Generator) -> Bool {
         let running = world.containers.filter { $0.memberProcess != nil && !$0.isHung }
-        if running.isEmpty { return false }
-        let (victim, length) = (generator.pick(running), seconds(20...400, &generator))
+        guard let victim = generator.pickIfAny(running) else { return false }
+        let length = generator.seconds(20...400)
         world.note(.fault, "the disk of \(victim.volume.member) hangs for \(length / 1_000_000)s")
         world.checker.excuseDisruptions(for: 5_000_000)
         victim.isHung = true

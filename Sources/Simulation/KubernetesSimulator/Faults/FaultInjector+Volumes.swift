@@ -1,5 +1,4 @@
 import ClusterAPI
-import DiskIO
 import KubernetesAPI
 import OperatorSimulator
 import Planning
@@ -76,8 +75,7 @@ extension FaultInjector {
             guard container.node.state == .up, container.volume.isSound else { return false }
             return record.member(container.volume.member)?.hasLog == true
         }
-        if candidates.isEmpty { return false }
-        let victim = generator.pick(candidates)
+        guard let victim = generator.pickIfAny(candidates) else { return false }
         let volume = victim.volume
         guard mayDestroy([volume]) else { return false }
         let isBlank = generator.chance(0.5)
@@ -87,15 +85,8 @@ extension FaultInjector {
         volume.isWiped = true
         if isBlank {
             volume.disk = SimulatedVolume.blankDisk()
-            return true
-        }
-        do throws(DiskError) {
-            // The record can claim a log that the volume no longer has.
-            guard try volume.disk.status(volume.data) != nil else { return true }
-            try volume.disk.removeAll(volume.data)
-            try volume.disk.syncDirectory(Path.parent(of: volume.data))
-        } catch {
-            fatalError("cannot wipe a simulated volume: \(error)")
+        } else {
+            volume.disk.wipe(volume.data)
         }
         return true
     }

@@ -37,10 +37,6 @@ final class FaultInjector {
         }
     }
 
-    func seconds(_ range: ClosedRange<Int>, _ generator: inout Generator) -> Int {
-        generator.within(range) * 1_000_000
-    }
-
     private func inject(_ fault: Fault, _ generator: inout Generator) -> Bool {
         switch fault {
         case .operatorKill, .operatorCrash, .deposedLeader, .staleCache:
@@ -77,18 +73,16 @@ final class FaultInjector {
         case .podQuota:
             world.podQuota = world.store.all(.pods).count
             world.note(.fault, "a quota allows \(world.podQuota) Pods")
-            world.faultEnds[fault] = world.stage.now + seconds(30...200, &generator)
+            world.faultEnds[fault] = world.stage.now + generator.seconds(30...200)
         case .lateNode, .lateVolume:
             // Back-to-back delays would add up to more than the operator's timeout.
             let last = max(world.faultEnds[.lateNode] ?? 0, world.faultEnds[.lateVolume] ?? 0)
             guard last == 0 || world.stage.now > last + 60_000_000 else { return false }
-            let length = seconds(30...120, &generator)
-            world.note(.fault, "\(fault.rawValue) for \(length / 1_000_000)s")
-            world.faultEnds[fault] = world.stage.now + length
+            begin(fault, lasting: 30...120, &generator)
         case .replacement:
             let ids: [EtcdMemberID] = (world.record?.members ?? []).compactMap { $0.id }
-            if ids.isEmpty { return false }
-            user.requestReplacement(of: generator.pick(ids))
+            guard let id = generator.pickIfAny(ids) else { return false }
+            user.requestReplacement(of: id)
         case .restore:
             if user.restore != nil, generator.chance(0.25) { return user.withdrawRestore() }
             return user.requestRestore(&generator)
@@ -98,8 +92,12 @@ final class FaultInjector {
     }
 
     /// Starts a fault that lasts for a while.
-    private func begin(_ fault: Fault, _ generator: inout Generator) {
-        let length = seconds(2...30, &generator)
+    private func begin(
+        _ fault: Fault,
+        lasting seconds: ClosedRange<Int> = 2...30,
+        _ generator: inout Generator
+    ) {
+        let length = generator.seconds(seconds)
         world.note(.fault, "\(fault.rawValue) for \(length / 1_000_000)s")
         world.faultEnds[fault] = world.stage.now + length
     }
@@ -112,10 +110,10 @@ final class FaultInjector {
         case .operatorKill:
             process.kill("on SIGKILL")
             // Agents restart their members only after 30 s without an operator.
-            world.leaseFreeAt += seconds(0...40, &generator)
+            world.leaseFreeAt += generator.seconds(0...40)
         case .staleCache:
             let resource = generator.pick(world.watchedResources)
-            let length = seconds(2...60, &generator)
+            let length = generator.seconds(2...60)
             world.note(.fault, "the watch of \(resource.plural) stalls for \(length / 1_000_000)s")
             process.cache.stall(resource, until: world.stage.now + length)
         default:
@@ -139,9 +137,8 @@ final class FaultInjector {
 
     /// Reverts the record to an earlier version, as restoring a backup of the namespace would.
     private func rollBackRecord(_ generator: inout Generator) -> Bool {
-        guard let current = world.record, !world.recordHistory.isEmpty else { return false }
-        let object = generator.pick(world.recordHistory)
-        guard !object.isMarkedRolledBack, let old = object.clusterRecord,
+        guard let current = world.record, let object = generator.pickIfAny(world.recordHistory),
+            !object.isMarkedRolledBack, let old = object.clusterRecord,
             old.activity.hasBootstrapped, old != current, !old.activity.isAdopting
         else { return false }
         let names = old.members.map { $0.name }.joined(separator: ", ")
@@ -158,8 +155,7 @@ final class FaultInjector {
 
     private func killMember(_ generator: inout Generator) -> Bool {
         let running = world.containers.filter { $0.memberProcess != nil }
-        if running.isEmpty { return false }
-        let victim = generator.pick(running)
+        guard let victim = generator.pickIfAny(running) else { return false }
         let isWholeContainer = generator.chance(0.3) && victim.node.state == .up
         let what = isWholeContainer ? "container" : "process"
         world.note(.fault, "the \(what) of \(victim.volume.member) is killed")
@@ -171,9 +167,7 @@ final class FaultInjector {
     }
 
     private func deletePod(_ generator: inout Generator) -> Bool {
-        let pods = world.store.all(.pods)
-        if pods.isEmpty { return false }
-        let name = generator.pick(pods).name
+        guard let name = generator.pickIfAny(world.store.all(.pods))?.name else { return false }
         world.note(.fault, "the user deletes Pod \(name)")
         world.store.delete(.pods, name)
         return true

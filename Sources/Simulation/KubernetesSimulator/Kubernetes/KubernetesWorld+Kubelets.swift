@@ -43,9 +43,7 @@ extension KubernetesWorld {
     func cutPower(of node: SimulatedNode) {
         for container in containers where container.node === node {
             stop(container)
-            let volume = container.volume
-            let tear = stage.generator.pick([MemoryDisk.TornWriteMode.nothing, .sectors, .bytes])
-            volume.disk = volume.disk.afterPowerLoss(seed: stage.generator.next(), tear: tear)
+            container.volume.disk = container.volume.disk.afterPowerLoss(&stage.generator)
         }
     }
 

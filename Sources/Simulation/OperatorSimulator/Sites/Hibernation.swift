@@ -76,7 +76,7 @@ extension SiteWorld {
             standby.expectsCleanStop = stop.isUndisturbed
             standby.promote(crashingAfter: nil, losingPowerIn: nil)
             site.isRival = true
-            let delay = stop.generator.within(5...40) * 1_000_000
+            let delay = stop.generator.seconds(5...40)
             retire(site, in: delay, &stop.generator)
             stop.phase = .promoting
         case .promoting:

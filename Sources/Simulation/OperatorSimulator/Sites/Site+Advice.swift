@@ -83,7 +83,7 @@ extension Site {
             actsAt = nil
             return
         }
-        let due = actsAt ?? stage.now + stage.generator.within(10...70) * 1_000_000
+        let due = actsAt ?? stage.now + stage.generator.seconds(10...70)
         actsAt = due
         guard stage.now >= due, leader != nil, !buckets.contains(where: \.isDown) else { return }
         actsAt = Int.max

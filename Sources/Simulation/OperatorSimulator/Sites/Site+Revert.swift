@@ -20,7 +20,7 @@ extension Site {
             spec.restore = request
         }
         awaitsRevert = true
-        stage.plan(in: generator.within(15...90) * 1_000_000) { [self] in
+        stage.plan(in: generator.seconds(15...90)) { [self] in
             awaitsRevert = false
             // The spec files are reverted too, which must not undo changes that other sites rely
             // on.

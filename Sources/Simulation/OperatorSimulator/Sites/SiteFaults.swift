@@ -20,8 +20,8 @@ extension SiteWorld {
         case .operatorCrash: machine.run?.changesLeft = generator.below(20)
         case .machinePowerLoss: machine.losePower()
         case .memberKill:
-            if machine.processes.isEmpty { return false }
-            machine.end(generator.pick(machine.processes), .signal(9))
+            guard let victim = generator.pickIfAny(machine.processes) else { return false }
+            machine.end(victim, .signal(9))
         case .lostAnswer: machine.lostAnswers += 1
         case .wipe: return primary.loseData(ofAll: false, &generator)
         case .totalLoss: return primary.loseData(ofAll: true, &generator)
@@ -29,7 +29,7 @@ extension SiteWorld {
             let bucket = generator.pick(primary.buckets)
             bucket.downUntil = max(
                 bucket.downUntil,
-                stage.now + generator.within(5...200) * 1_000_000
+                stage.now + generator.seconds(5...200)
             )
             machine.note(.fault, "\(bucket.path) is down until \(bucket.downUntil / 1_000_000)s")
         case .failover, .splitBrain, .recreation: return failOver(fault, &generator)
@@ -39,7 +39,7 @@ extension SiteWorld {
         case .userDrift: return primary.changeUserByHand(&generator)
         case .brokenUser: return primary.breakUserFile(&generator)
         case .credentialsOutage:
-            let end = stage.now + generator.within(5...200) * 1_000_000
+            let end = stage.now + generator.seconds(5...200)
             site.credentialsFailUntil = max(site.credentialsFailUntil, end)
             machine.note(.fault, "no credentials can be saved until \(end / 1_000_000)s")
         case .clockJump: site.stepClock(by: Self.drawStep(from: machine.wallOffset, &generator))
@@ -84,7 +84,7 @@ extension SiteWorld {
         }
         old.revive()
         if generator.chance(0.6) { _ = old.loseData(ofAll: true, &generator) }
-        retire(old, in: generator.within(40...300) * 1_000_000, &generator)
+        retire(old, in: generator.seconds(40...300), &generator)
         return true
     }
 
@@ -104,7 +104,7 @@ extension SiteWorld {
         let crash = generator.chance(0.5) ? generator.below(30) : nil
         let outage = generator.chance(0.2) ? generator.below(8_000_000) : nil
         let promote = { standby.promote(crashingAfter: crash, losingPowerIn: outage) }
-        let delay = generator.within(20...200) * 1_000_000
+        let delay = generator.seconds(20...200)
         switch fault {
         case .splitBrain:
             // A concurrent take-over would be a second decision, unordered with this one.
@@ -260,7 +260,7 @@ extension Site {
         let broken = generator.pick(typos)
         machine.note(.fault, "the file of user \(name) breaks")
         machine.declare(user: name, broken)
-        stage.plan(in: broken == nil ? 500_000 : generator.within(2...150) * 1_000_000) { [self] in
+        stage.plan(in: broken == nil ? 500_000 : generator.seconds(2...150)) { [self] in
             guard brokenUsers.remove(name) != nil else { return }
             mendedAt = stage.now
             machine.declare(user: name, spec.users[name]?.text(name: name))
