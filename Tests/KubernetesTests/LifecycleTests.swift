@@ -155,7 +155,7 @@ final class LifecycleServer: APIServer {
     @Test func `without a record, untrashed PVCs get agents, and all must respond`() async {
         server.put(.claims, claim(of: "db-0", isTrashed: true))
         server.put(.claims, claim(of: "db-3"))
-        let leftovers = await makeRuntime(makeRecords()).leftovers()
+        let leftovers = await makeRuntime(makeRecords()).volumes.reader.leftovers()
         let pods: [String] = server.all(.pods).map { $0.name }
         #expect(pods == ["db-3"])
         #expect(leftovers.rebuilt == nil)
@@ -179,14 +179,14 @@ final class LifecycleServer: APIServer {
     }
 
     @Test func `a status that shows a cluster forbids a bootstrap`() async throws {
-        let fresh = await makeRuntime(makeRecords()).leftovers()
+        let fresh = await makeRuntime(makeRecords()).volumes.reader.leftovers()
         #expect(fresh.descriptions.isEmpty)
         let records = makeRecords()
         try await records.saveStatus(
             edited(ClusterStatus()) { $0.clusterID = "c1" },
             creating: true
         )
-        let leftovers = await makeRuntime(records).leftovers()
+        let leftovers = await makeRuntime(records).volumes.reader.leftovers()
         #expect(leftovers.descriptions.count == 1)
     }
 

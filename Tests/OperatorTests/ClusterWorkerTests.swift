@@ -400,7 +400,7 @@ final class Workshop: Sendable {
         let shop = try Workshop()
         try await shop.bringUp()
         let data = shop.cluster.member("orders-0").data
-        #expect(try shop.cluster.record()?.phase == .started)
+        #expect(try shop.cluster.record()?.activity == .bootstrapping)
         try shop.disk.removeAll(data)
         shop.members.end(data, .code(1))
         let starts = shop.members.commands.count

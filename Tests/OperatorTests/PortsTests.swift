@@ -83,7 +83,7 @@ import Testing
         let started = try #require(record)
         #expect(planned.slots[0].clientPort == 23_790)
         #expect(started.slots[0].clientPort == 23_810)
-        #expect(started.phase == .started)
+        #expect(started.activity == .bootstrapping)
         // The ids of members follow from their URLs.
         #expect(started.clusterID != planned.clusterID)
         #expect(

@@ -109,7 +109,7 @@ import Testing
         for _ in 0..<2 {
             await #expect(throws: OperatorError.self) { try await fixture.run(.rebuild(.salvage)) }
         }
-        let failed = try #require(try fixture.directory.record()?.recovery)
+        let failed = try #require(try fixture.directory.record()?.activity.recovery)
         #expect(failed.source?.survivor == "orders-1" && failed.failedSalvages == 2)
         #expect(failed.lastFailure?.message == "killed")
         try await fixture.run(

@@ -79,7 +79,7 @@ import Testing
             switch state {
             case .new:
                 hold(observed.directory == .empty || observed.directory == .gone)
-                hold(record.phase == .started || plan.steps.first == .begin)
+                hold(record.activity == .bootstrapping || plan.steps.first == .begin)
                 hold(!record.activity.hasStarted || !member.launched)
             case .existing where !member.isVoter && !member.launched:
                 hold(member.id != nil && observed.directory != .damaged(""))
@@ -89,7 +89,7 @@ import Testing
         case .begin:
             hold(!record.activity.hasStarted)
         case .markBootstrapped:
-            hold(record.phase == .started)
+            hold(record.activity == .bootstrapping)
             let missing = seen.members.filter { $0.directory != .intact }
             let isLost =
                 ClusterView(record, seen).hasLostQuorum && missing.count < seen.members.count
@@ -99,7 +99,8 @@ import Testing
             }
         case .resetFailedStart(let name):
             let observed = seen.members.first { $0.name == name }
-            let isUnwritten = record.phase == .started && seen.members.allSatisfy(\.hasLostData)
+            let isUnwritten =
+                record.activity == .bootstrapping && seen.members.allSatisfy(\.hasLostData)
             hold(observed?.directory == .empty)
             hold(observed?.exits.last?.witnessed == true || isUnwritten)
         case .stop where record.activity.recovery != nil && record.desired != .deleted:
@@ -188,7 +189,7 @@ import Testing
         default:
             // One that hangs may keep a cluster from ever serving.
             let mayBeNew = if case .restart = step { true } else { false }
-            hold(record.activity.hasBootstrapped || mayBeNew && record.phase == .started)
+            hold(record.activity.hasBootstrapped || mayBeNew && record.activity == .bootstrapping)
             hold(record.desired == .up)
             checkMembership(step, record, seen)
         }

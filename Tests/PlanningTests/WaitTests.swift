@@ -4,7 +4,7 @@ import Testing
 
 extension Orders {
     /// Three members in Pods.
-    static func pods(_ phase: Activity = .serving) -> Observation {
+    static func pods(_ activity: Activity = .serving) -> Observation {
         var record = ClusterRecord(
             cluster: EtcdCluster(metadata: Metadata(name: "orders")),
             uid: "u1",

@@ -261,7 +261,7 @@ extension Cluster {
 
     private func compact(_ replica: Replica) {
         let log = replica.log
-        guard replica.applied > log.snapshot.index, 
+        guard replica.applied > log.snapshot.index,
             replica.hasOnDisk(history[Int(replica.applied.rawValue - base) - 1])
         else { return }
         do throws(LogError) {
