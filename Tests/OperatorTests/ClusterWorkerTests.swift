@@ -201,6 +201,7 @@ final class Workshop: Sendable {
             peerURL: "http://127.0.0.1:2380"
         )
         let theirs = MemberList.Entry(id: "e1", name: "infra", isLearner: false)
+        record.advance(.serve)
         record.adopt(MemberList(clusterID: "c1", entries: [theirs]), at: [address])
         try shop.cluster.save(record)
         let next = try Workshop(disk: shop.disk)

@@ -54,6 +54,7 @@ import Testing
                 token: "orders-next"
             )
             recovery.retiring = [survivor]
+            record?.advance(.serve)
             record?.advance(.beginSwitch(recovery))
         }
     }
