@@ -37,8 +37,10 @@ package struct Findings {
     }
 
     /// Reports the cluster as degraded, and proposes to do nothing until a user acts.
-    mutating func refuse(_ reason: Reason, _ message: String) -> Proposal {
-        note(.degraded, reason, message)
+    mutating func refuse(_ reason: Reason, _ message: String, remedy: Remedy? = nil) -> Proposal {
+        var note = Note(.degraded, reason, message)
+        note.remedy = remedy
+        add(note)
         return .refuse(reason, because: message)
     }
 

@@ -44,7 +44,8 @@ extension ClusterView {
         }
         if let unknown = memberWithUnknownData {
             let why = "\(what), and the state of \(unknown.name)'s data is unknown"
-            return [findings.refuse(.quorumUnknown, why)]
+            // An edit may be what lets its Pod run again.
+            return repairConfiguration(findings) + [refuse(forUnknown: unknown, why, &findings)]
         }
         // A recovery would begin by stopping the only process that holds the data.
         if let last = members.first(where: \.runsOnDeletedFiles)
@@ -60,6 +61,16 @@ extension ClusterView {
         return [
             survivors.isEmpty ? handleTotalLoss(what, &findings) : beginRecovery(what, &findings)
         ]
+    }
+
+    /// Stops until the member's data can be seen, and says what keeps its Pod from running.
+    func refuse(forUnknown member: MemberView, _ why: String, _ findings: inout Findings)
+        -> Proposal
+    {
+        guard let absence = member.absence, let remedy = absence.remedyForPod else {
+            return findings.refuse(.quorumUnknown, why)
+        }
+        return findings.refuse(.quorumUnknown, "\(why): \(absence.message)", remedy: remedy)
     }
 
     private func handleTotalLoss(_ what: String, _ findings: inout Findings) -> Proposal {

@@ -79,8 +79,9 @@ extension ClusterView {
             return MemberRemoval(.dataLost, why, at: now)
         }
         if member.absence?.cause == .outOfMemory { return nil }
-        // A planned member is left alone: its replacement would be no easier to place.
-        if member.lifecycle != .planned, isUnreachable(member, for: absenceLimit(of: member)) {
+        // A planned member's replacement is no easier to place, unless its volume is the obstacle.
+        let mayReplace = member.lifecycle != .planned || member.absence?.isTiedToVolume == true
+        if mayReplace, isUnreachable(member, for: absenceLimit(of: member)) {
             let duration = seconds(since: member.observed.unservedSince)
             let why =
                 "\(name) has been unreachable for \(duration): \(member.absence?.message ?? "")"

@@ -91,7 +91,8 @@ extension Plan {
         let others = notes.filter { !$0.isForUser }
         var all: [Wait] = notes.filter(\.isForUser).map(converted)
         if let blockedBy, blockedBy != .paused {
-            all.append(wait(blockedBy, reason, limits.deadline(ofRefusal: blockedBy), .asStated))
+            let remedy = notes.first { $0.message == reason }?.remedy ?? .asStated
+            all.append(wait(blockedBy, reason, limits.deadline(ofRefusal: blockedBy), remedy))
         }
         all += others.filter { $0.weight == .degraded }.map(converted)
         if let failure { all.append(wait(.stepFailed, failure, limits.healing, .investigate)) }
@@ -100,14 +101,14 @@ extension Plan {
         all += (underway.filter { $0.member != "" } + underway.filter { $0.member == "" })
             .map(converted)
         let what = waitingFor.map { "waiting for \($0): \(reason)" } ?? reason
-        let remedy = seen.seedAbsence?.remedyForSeed ?? .investigate
+        let remedy = seen.seedAbsence?.remedyForPod ?? .investigate
         return all + [wait(.noProgress, what, limits.healing, remedy, isUnderway: true)]
     }
 }
 
 extension UnavailableReason {
-    /// Nil unless this keeps a seed from running, for a known cause.
-    var remedyForSeed: Remedy? {
+    /// Nil unless this keeps a Pod from running, for a known cause.
+    var remedyForPod: Remedy? {
         if isTransient { return nil }
         if awaits == .node || cause == .noRoom { return .addCapacity }
         return cause == .podCannotRun ? .correctSpec("spec.image or spec.pod") : nil

@@ -88,6 +88,7 @@ final class AccessChecker {
         guard let password = state.password(of: name) else {
             // A user that has never been created has no login to lose.
             if allowed.contains(where: { $0 == nil }) || passwords[name] == nil { return }
+            if world.isActive(.credentialsOutage) { return world.stage.count(.userLockedOut) }
             return report("a rebuilt cluster lacks the account of \(name)")
         }
         guard allowed.contains(where: { $0?.prefixes(of: name) == state.prefixes(of: name) }) else {

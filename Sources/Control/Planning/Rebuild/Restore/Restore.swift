@@ -16,6 +16,7 @@ extension ClusterView {
         // With the members stopped, any of these would leave the restore unable to finish.
         if let why = dataInUse ?? unreadableDirectory ?? denial ?? unmanagedVoterBlocker {
             var note = Note(.unmet, .restoreFailed, "cannot start restore \(wanted.id): \(why)")
+            note.remedy = members.lazy.compactMap { $0.absence?.remedyForPod }.first
             // With a quorum, the member is replaced if it does not return.
             if voters.hasQuorum, let away = members.first(where: { $0.health == .unreachable }),
                 let absence = away.absence, absence.needsUser != true
@@ -58,6 +59,7 @@ extension ClusterView {
     /// A restore is wanted, and nothing shows that it cannot run.
     private var isRestoreInEarnest: Bool {
         guard let wanted = wantedRestore, seen.backupsBlocker == nil else { return false }
+        if seen.seedAbsence?.cause == .podCannotRun { return false }
         guard let prepared = seen.fetched(for: wanted) else { return true }
         return prepared.failure == nil && seen.seedBuildFailure(from: prepared) == nil
     }
@@ -67,7 +69,7 @@ extension ClusterView {
             let message = "cannot start restore \(restore) without \(absence.message)"
             var note = Note(.unmet, .restoreFailed, message)
             // The message of a lack of room has its own advice.
-            if absence.cause == .podCannotRun { note.remedy = absence.remedyForSeed }
+            if absence.cause == .podCannotRun { note.remedy = absence.remedyForPod }
             return findings.add(note)
         }
         let message = "restore \(restore) is waiting for \(absence.message)"

@@ -61,6 +61,7 @@ extension ClusterView {
         }
         // A new cluster that starts from a backup has nothing to return to.
         if recovery.restore != nil, !record.activity.hasBootstrapped { return nil }
+        if let why = oldPodFailure(in: recovery) { return why }
         if let restore = recovery.restore, restore.origin != .dataLoss {
             if spec.restore?.id != restore.id {
                 return "restore \(restore.id) was removed from spec.restore"
@@ -82,6 +83,19 @@ extension ClusterView {
         return recovery.phase != .stopping && record.activity.hasBootstrapped ? dataInUse : nil
     }
 
+    /// The switch needs an old member whose Pod cannot run. Only outside a switch can a corrected
+    /// spec reach that Pod, and the switch does not begin again before it runs.
+    private func oldPodFailure(in recovery: Recovery) -> String? {
+        let survivor = recovery.restore == nil ? recovery.source?.survivor : nil
+        for member in members where recovery.phase == .stopping || member.name == survivor {
+            guard let absence = member.absence, absence.cause == .podCannotRun,
+                isUnreachable(member, for: spec.healing.unhealthyAfter)
+            else { continue }
+            return "\(member.name) is needed, but \(absence.message)"
+        }
+        return nil
+    }
+
     private func selectSurvivor(_ recovery: Recovery, _ findings: inout Findings) -> [Proposal] {
         if var stop = stopAll(because: recovery.why, .recovering, refusedPhase: .refused) {
             // Clients are waiting, and an agent reports an exit only when it is asked.
@@ -94,7 +108,7 @@ extension ClusterView {
             let why =
                 "cannot select a surviving member: the state of \(unknown.name)'s data is unknown, "
                 + "and it may be the most up to date"
-            return [findings.refuse(.quorumUnknown, why)]
+            return [refuse(forUnknown: unknown, why, &findings)]
         }
         let intact = members.filter { $0.directory == .intact }
         let candidates = intact.compactMap(Candidate.init)
