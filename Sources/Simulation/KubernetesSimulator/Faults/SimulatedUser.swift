@@ -155,6 +155,11 @@ final class SimulatedUser {
         guard let stall = world.status?.condition(.stalled), stall.status == .true,
             let wait = world.waits.first(where: { $0.cause.reason.rawValue == stall.reason })
         else { return }
+        for claim in world.store.all(.claims)
+        where wait.message.contains("or delete PVC \(claim.name),") {
+            world.note(.ask, "the user deletes PVC \(claim.name), which holds only a copy")
+            return world.store.delete(.claims, claim.name)
+        }
         switch wait.remedy {
         case .correctSpec:
             world.stage.count(.specCorrected)

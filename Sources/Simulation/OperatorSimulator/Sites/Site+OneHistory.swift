@@ -14,6 +14,8 @@ extension Site {
             return
         }
         checkAuthor(String(timeline.clusterID, radix: 16), of: segment.timelineName, in: store)
+        // Once a restore has ended the timeline, two stores exchange what each has of it.
+        if spec.stores.count > 1, timeline.timelineName != timelines.last?.timelineName { return }
         guard let revert = timeline.revert, segment.last > revert.revision,
             world.abandonedObjects.contains(where: { name in
                 guard store.objects[name] != nil, let old = DeltaObject(name: name, size: 0),
