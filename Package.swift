@@ -125,6 +125,7 @@ let control: [Target] = [
         ]
     ),
     .target(name: "Planning", dependencies: ["ClusterAPI", "Cryptography"]),
+    .target(name: "Rules", dependencies: ["ClusterAPI", "Planning"]),
     .target(name: "StatusPage", dependencies: ["ClusterAPI"]),
 ]
 

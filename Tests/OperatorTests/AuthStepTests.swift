@@ -4,6 +4,7 @@ import Controller
 import DiskIO
 import Machine
 import Planning
+import Rules
 import StorageDoubles
 import Synchronization
 import Testing

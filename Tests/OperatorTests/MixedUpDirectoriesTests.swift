@@ -4,6 +4,7 @@ import DiskIO
 import Machine
 import MachineOperator
 import Planning
+import Rules
 import StorageDoubles
 import Testing
 

@@ -6,6 +6,7 @@ import Machine
 import MachineOperator
 import Planning
 import Raft
+import Rules
 import Storage
 import StorageDoubles
 import Synchronization

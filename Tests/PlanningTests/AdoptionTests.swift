@@ -1,5 +1,6 @@
 import ClusterAPI
 import Planning
+import Rules
 import Testing
 
 /// Members that somebody else has started are changed for ours, as in any surge.

@@ -1,5 +1,6 @@
 import ClusterAPI
 import Planning
+import Rules
 import Testing
 
 /// An edit or a restore gets through, whatever has gone wrong before.

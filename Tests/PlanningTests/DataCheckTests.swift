@@ -1,5 +1,6 @@
 import ClusterAPI
 import Planning
+import Rules
 import Testing
 
 /// Corrupt data is not copied to a new voter, and sound data is not removed in its favor.

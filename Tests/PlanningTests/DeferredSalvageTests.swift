@@ -1,5 +1,6 @@
 import ClusterAPI
 import Planning
+import Rules
 import Testing
 
 /// A restore that saves the old data from the trash (safety rules 7, 8 and 28).

@@ -1,5 +1,6 @@
 import ClusterAPI
 import Planning
+import Rules
 import Testing
 
 /// When backups are restored only to see whether they can be, and what is said of that.

@@ -1,5 +1,6 @@
 import ClusterAPI
 import Planning
+import Rules
 
 /// Test helpers for driving a dry run.
 extension DryRun {

@@ -1,5 +1,6 @@
 import ClusterAPI
 import Planning
+import Rules
 import Testing
 
 /// The alarm NOSPACE: what gives a full store room again, and what is left to the user.

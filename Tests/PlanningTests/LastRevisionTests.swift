@@ -1,5 +1,6 @@
 import ClusterAPI
 import Planning
+import Rules
 import Testing
 
 /// After all data is lost, only the status knows which revisions clients have seen.

@@ -1,5 +1,6 @@
 import ClusterAPI
 import Planning
+import Rules
 import Testing
 
 /// A restore builds its first member before it stops the old ones.

@@ -1,5 +1,6 @@
 import ClusterAPI
 import Planning
+import Rules
 import TestKit
 import Testing
 

@@ -1,5 +1,6 @@
 import ClusterAPI
 import Planning
+import Rules
 import Testing
 
 /// The data of a majority is lost: when a cluster is built anew from its survivor, and when not.

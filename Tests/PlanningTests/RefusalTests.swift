@@ -1,5 +1,6 @@
 import ClusterAPI
 import Planning
+import Rules
 import Testing
 
 /// What the operator leaves undone, and the reason that it gives for it.

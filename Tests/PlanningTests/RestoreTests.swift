@@ -1,5 +1,6 @@
 import ClusterAPI
 import Planning
+import Rules
 import Testing
 
 /// What a cluster goes back to, when, and how often (safety rules 1 and 2).

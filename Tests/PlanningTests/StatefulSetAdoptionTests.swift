@@ -1,5 +1,6 @@
 import ClusterAPI
 import Planning
+import Rules
 import Testing
 
 /// Single decisions. The Kubernetes simulator runs whole adoptions.

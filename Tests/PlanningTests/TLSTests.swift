@@ -1,5 +1,6 @@
 import ClusterAPI
 import Planning
+import Rules
 import Testing
 
 /// Flags, bootstrap, healing and status of a cluster that uses TLS.

@@ -1,5 +1,6 @@
 import ClusterAPI
 import Planning
+import Rules
 import Testing
 
 /// A member that is out of reach has not lost its data, and may still be running.

@@ -26,12 +26,12 @@ import Testing
         ("etcd-operator", ["Member", "Server", "Keyspace", "Simulation"]),
         (
             "kubectl-etcd_operator",
-            ["Backups", "Host", "Local", "Store", "KubernetesRuntime", "HTTPClient"]
+            ["Backups", "Host", "Local", "Store", "KubernetesRuntime", "HTTPClient", "Rules"]
         ),
         ("KubernetesRuntime", ["Agent", "Host", "Local", "Store"]),
-        ("Agent", ["Local", "KubernetesRuntime", "KubernetesAPI"]),
+        ("Agent", ["Local", "KubernetesRuntime", "KubernetesAPI", "Rules"]),
         ("Backup", ["Host", "Store"]),
-        ("Controller", ["DiskIO", "Adapters", "EtcdClient"]),
+        ("Controller", ["DiskIO", "Adapters", "EtcdClient", "Rules"]),
     ]
 
     private let manifest: PackageManifest

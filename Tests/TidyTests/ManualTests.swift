@@ -33,7 +33,8 @@ import Testing
             "Unavailable", "Unknown", "Unreadable",
         ]
         let targets = [
-            "Planning", "Controller", "Adapters", "Machine", "BackupJobs", "MachineOperator",
+            "Planning", "Rules", "Controller", "Adapters", "Machine", "BackupJobs",
+            "MachineOperator",
             "MachinePorts", "OperatorMetrics",
         ]
         let files = try targets.flatMap(SourceTree.swift(of:))

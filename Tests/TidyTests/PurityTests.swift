@@ -3,7 +3,7 @@ import Testing
 /// Decision logic and simulated worlds are deterministic.
 @Suite struct PurityTests {
     static let pure = [
-        "Raft", "Keyspace", "Planning", "YAML", "ClusterAPI", "Encoding", "StorageDoubles",
+        "Raft", "Keyspace", "Planning", "Rules", "YAML", "ClusterAPI", "Encoding", "StorageDoubles",
         "KeyspaceDoubles", "Prometheus", "StatusPage",
     ]
     /// What must run the same every time: it has a port for logs, but nothing else from outside.

@@ -82,11 +82,11 @@ package struct Note: Hashable, Sendable {
     /// Empty if the note is about the cluster as a whole.
     package var member: String
     /// The problem needs a user's action, so the cluster is `Stalled`, as with any `unmet` note.
-    var needsUser = false
+    package var needsUser = false
     /// Although the note is `unmet`, healing or the platform may still resolve it.
-    var mayPass = false
+    package var mayPass = false
     /// Nil for the reason's default remedy.
-    var remedy: Remedy?
+    package var remedy: Remedy?
 
     package init(_ weight: Weight, _ reason: Reason, _ message: String, member: String = "") {
         self.weight = weight

@@ -7,6 +7,7 @@ import KubernetesModel
 import Logging
 import NIOPosix
 import Planning
+import Rules
 import Synchronization
 
 /// Runs one worker for each EtcdCluster, and triggers it when the cluster's objects change.

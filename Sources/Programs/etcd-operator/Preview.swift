@@ -4,6 +4,7 @@ import Controller
 import Machine
 import MachineOperator
 import Planning
+import Rules
 
 /// Predicts the effect of spec edits on the clusters of a state directory, using the operator's own
 /// checks.

@@ -6,6 +6,7 @@ import Logging
 import Machine
 import MachineOperator
 import Planning
+import Rules
 import SeededRandom
 import SimulationKit
 import StorageDoubles

@@ -137,7 +137,7 @@ extension BackupObservation {
     }
 
     /// Why the delta log needs a new full backup; nil if it does not.
-    var logNeeds: String? {
+    package var logNeeds: String? {
         guard let log, log.incarnation == last?.incarnation else { return nil }
         return (log.need == answered ? nil : log.needsFull) ?? logLoss
     }

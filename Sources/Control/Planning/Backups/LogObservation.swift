@@ -93,3 +93,19 @@ package struct LogObservation: Hashable, Sendable, Codable {
         return gap
     }
 }
+
+extension ClusterView {
+    /// The delta log has no writer, and has a full backup or the timeline's origin to start from.
+    package var isDeltaLogDue: Bool {
+        guard let backups = seen.backups, spec.backup.continuous.isEnabled, !backups.isFollowed,
+            permits(.backups)
+        else { return false }
+        let hasOrigin = record.origin?.isRebuild == true && backups.claimed == record.timelineName
+        guard hasOrigin || backups.last?.incarnation == record.incarnation else { return false }
+        // Once a diverged cluster reached the log's revision, two histories would look like one.
+        if let log = backups.log, log.incarnation == record.incarnation, log.isAstray == true {
+            return false
+        }
+        return backups.logNeeds == nil && voters.hasQuorum
+    }
+}

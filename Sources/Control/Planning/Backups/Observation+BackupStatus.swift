@@ -26,7 +26,7 @@ extension Observation {
     }
 
     /// Why no backup job can run, unless that will pass by itself.
-    var backupsBlocker: String? {
+    package var backupsBlocker: String? {
         guard let absence = backupsAbsence, !absence.isTransient else { return nil }
         return absence.message
     }

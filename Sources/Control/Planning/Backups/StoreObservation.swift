@@ -67,7 +67,7 @@ extension BackupObservation {
     }
 
     /// Whether two stores need a check, which also copies what either lacks.
-    func isCatchUpDue(lastCheck: Timestamp, at now: Timestamp) -> Bool {
+    package func isCatchUpDue(lastCheck: Timestamp, at now: Timestamp) -> Bool {
         let age = now.since(lastCheck)
         guard let stores, age >= .seconds(10) else { return false }
         // A store that failed may leave a gap in the other, and one that returned has a backlog.

@@ -22,7 +22,7 @@ extension Observation {
     }
 
     /// A replaced cluster keeps serving and backing up: the promotion may have been a drill.
-    var supersession: String? {
+    package var supersession: String? {
         backups?.succession?.replacement.map { what in
             "\(what); standbys and new clusters do not take this cluster's data; if it is the "
                 + "right data, run \(takeOverCommand), and otherwise delete this cluster"
@@ -38,22 +38,10 @@ extension Observation {
 }
 
 extension ClusterView {
-    func reportSupersession(_ findings: inout Findings) -> [Proposal] {
-        // After a switchover, the stopped primary is as its user wants it.
-        if isMeantToRun, let message = seen.supersession {
-            // After a revert, no other cluster is meant to have the clients, so it stays ready.
-            let isReverted = seen.backups?.succession?.isReverted == true
-            var note = Note(isReverted ? .advice : .unmet, .superseded, message)
-            note.needsUser = true
-            findings.add(note)
-        }
-        return []
-    }
-
     /// Another cluster may have replaced this one since the last store check.
     ///
     /// - Parameter age: The time since that check.
-    func mayHaveSuccessor(_ backups: BackupObservation, age: Duration) -> Bool {
+    package func mayHaveSuccessor(_ backups: BackupObservation, age: Duration) -> Bool {
         guard age >= .seconds(backups.failure == nil ? 5 : 60) else { return false }
         if let change = backups.log?.timelinesChange, change != backups.succession?.change {
             return true

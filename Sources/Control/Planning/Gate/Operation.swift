@@ -70,7 +70,7 @@ extension Observation {
 
 extension Step {
     /// The operation that the activity must permit for `DisruptionBudget` to allow this step.
-    var operation: Operation? {
+    package var operation: Operation? {
         switch self {
         case .enableAuthentication, .updateRootUsers, .disableAuthentication: .users
         case .beginRollout, .allocateMember, .enableDowngrade: .reconfiguration

@@ -48,7 +48,7 @@ package struct PlannedStop: Hashable, Sendable, Codable {
         }
     }
 
-    func moved(to stage: Stage) -> PlannedStop {
+    package func moved(to stage: Stage) -> PlannedStop {
         var next = self
         next.stage = stage
         return next

@@ -38,7 +38,7 @@ extension Observation {
     }
 
     /// When a certificate in use expired; nil if none has.
-    var certificateExpiry: Timestamp? {
+    package var certificateExpiry: Timestamp? {
         guard let expiry = certificates?.expiresAt, expiry <= now.wall else { return nil }
         return expiry
     }

@@ -47,9 +47,9 @@ package struct DiskSpace: Hashable, Sendable {
     private static let least = Quantity(bytes: 32 << 20)
 
     /// There is too little space to run a member.
-    var isFull: Bool { free < DiskSpace.least.bytes }
+    package var isFull: Bool { free < DiskSpace.least.bytes }
 
-    static var remedy: String { "it will be restarted when \(least) of disk space is free" }
+    package static var remedy: String { "it will be restarted when \(least) of disk space is free" }
 
     /// Whether `bytes` more fit without using the reserve.
     fileprivate func hasRoom(for bytes: Int64) -> Bool {
@@ -60,7 +60,7 @@ package struct DiskSpace: Hashable, Sendable {
         "not enough free space " + (folder.map { "in \($0)" } ?? "on the state directory's volume")
     }
 
-    var summary: String {
+    package var summary: String {
         let place =
             folder.map { "in \($0) (used by \(members.joined(separator: ", ")))" }
             ?? "on the state directory's volume"
@@ -70,12 +70,12 @@ package struct DiskSpace: Hashable, Sendable {
 
 extension Observation {
     /// The disk that holds a member's data; nil if it is unknown.
-    func space(of member: String) -> DiskSpace? {
+    package func space(of member: String) -> DiskSpace? {
         disks.first { $0.members.contains(member) } ?? space
     }
 
     /// The disks in use that are nearly full.
-    var shortDisks: [DiskSpace] {
+    package var shortDisks: [DiskSpace] {
         ((space.map { [$0] } ?? []) + disks.filter { !$0.members.isEmpty }).filter(\.isShort)
     }
 }
@@ -83,7 +83,7 @@ extension Observation {
 extension ClusterView {
     /// Defragmenting writes a second copy of the used data. `shortage` describes the first member
     /// that has no space for it.
-    func membersWithSpaceToDefragment(
+    package func membersWithSpaceToDefragment(
         _ members: [MemberView]
     ) -> (able: [MemberView], shortage: String?) {
         var able: [MemberView] = []
@@ -100,7 +100,7 @@ extension ClusterView {
     }
 
     /// Why a new member would have no space for its data; nil if it would, or that is unknown.
-    func spaceShortage(replacing member: String? = nil) -> String? {
+    package func spaceShortage(replacing member: String? = nil) -> String? {
         var rest = record
         rest.members.removeAll { $0.name == member }
         let folder = rest.nextDisk(of: specForNewMembers)
@@ -109,5 +109,14 @@ extension ClusterView {
             !disk.hasRoom(for: seen.serving.compactMap(\.probe.dbSize).max() ?? 0)
         else { return nil }
         return "\(disk.shortage) for another copy of the data"
+    }
+}
+
+extension ClusterSpec.Defragment {
+    /// Whether defragmenting this member would free enough space to be worth it.
+    package func isWorthwhile(for probe: Probe) -> Bool {
+        guard let size = probe.dbSize, let used = probe.dbSizeInUse, size > 0 else { return false }
+        let free = size - used
+        return free > freeSpaceAbove.bytes && Double(free) / Double(size) > ratioAbove
     }
 }

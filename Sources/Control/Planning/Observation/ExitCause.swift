@@ -195,13 +195,13 @@ extension ExitCause {
     }
 
     /// The disk failed or turned read-only, so a member on another disk would not be affected.
-    var blamesDisk: Bool {
+    package var blamesDisk: Bool {
         let text = words.lowercased()
         return text.contains("input/output error") || text.contains("read-only file system")
     }
 
     /// etcd 3.7 panics like this when it replays a v2 request that 3.5 wrote to the WAL.
-    var saysEntryIsUnreadable: Bool {
+    package var saysEntryIsUnreadable: Bool {
         words.hasPrefix("execute job failed: unmarshal should never fail")
     }
 

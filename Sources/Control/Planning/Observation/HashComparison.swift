@@ -94,7 +94,7 @@ package struct HashComparison: Hashable, Sendable {
 
 extension HashComparison.Verdict {
     /// The voters' data differs.
-    var isBad: Bool {
+    package var isBad: Bool {
         switch self {
         case .minority, .split, .stalled, .undecided: true
         case .agreed, .unknown: false

@@ -128,7 +128,7 @@ package enum DirectoryState: Hashable, Sendable, Codable {
     case unreachable(UnavailableReason)
 
     /// It holds no data: it is empty or gone.
-    var isBlank: Bool { self == .empty || self == .gone }
+    package var isBlank: Bool { self == .empty || self == .gone }
 }
 
 /// Why a member's data, or a Pod that the operator needs, is unavailable.
@@ -294,7 +294,7 @@ extension MemberObservation {
 
     /// On the monotonic clock; nil unless the operator runs it.
     @inline(never)  // Inlined, it crashes the optimizer of Swift 6.3.1.
-    var startedAt: Duration? {
+    package var startedAt: Duration? {
         if case .running(_, let since) = process { since } else { nil }
     }
 
@@ -302,3 +302,6 @@ extension MemberObservation {
         if case .running(let processID, _) = process { processID } else { nil }
     }
 }
+
+/// The name under which a member's directory waits for its path. No member can have it.
+package func aside(_ member: String) -> String { ".\(member)" }

@@ -147,7 +147,7 @@ extension Observation {
     }
 
     /// Why a member denies the operator access, and what to do; nil if none does.
-    var refusal: String? {
+    package var refusal: String? {
         members.first { $0.probe.verdict == .denied }.map { member in
             let denial = "\(member.name) denied the operator access (\(member.probe.message))"
             if let lockout { return "\(denial): \(lockout)" }

@@ -155,19 +155,9 @@ package enum RebuildStep: Hashable, Sendable {
 }
 
 extension Step {
-    var preparesSeed: Bool { if case .rebuild(.prepareSeed) = self { true } else { false } }
+    package var preparesSeed: Bool { if case .rebuild(.prepareSeed) = self { true } else { false } }
 
-    var savesReplacedData: Bool {
+    package var savesReplacedData: Bool {
         if case .rebuild(.saveReplacedData) = self { true } else { false }
-    }
-}
-
-extension Proposal {
-    static func act(
-        _ step: RebuildStep,
-        because reason: String,
-        _ phase: Plan.Phase = .recovering
-    ) -> Proposal {
-        act(.rebuild(step), because: reason, phase)
     }
 }

@@ -40,7 +40,7 @@ extension ClusterRecord {
             return slot
         }
 
-        var clientNumber: Int { client ?? number }
+        package var clientNumber: Int { client ?? number }
         package var clientPort: Int { block + 2 * clientNumber }
         package var peerPort: Int { block + 2 * number + 1 }
         package var clientURL: String { clientURL(tls: false) }

@@ -120,7 +120,7 @@ extension ClusterRecord {
     }
 
     /// The rollout replaces the member to change the scheme of its peer URL.
-    func hasOldPeerScheme(_ member: Member) -> Bool {
+    package func hasOldPeerScheme(_ member: Member) -> Bool {
         guard let tls = rollout?.tls else { return false }
         return member.hasPeerTLS != tls.securesPeers
     }

@@ -72,7 +72,7 @@ extension ClusterRecord {
     }
 
     /// The removed members that were marked for replacement within the past hour.
-    func recentReplacements(at now: Timestamp) -> [RemovedMember] {
+    package func recentReplacements(at now: Timestamp) -> [RemovedMember] {
         departed.filter { departed in
             // Ignore future times, so that a clock set back does not block replacements for long.
             let seconds = now.seconds - departed.at.seconds
@@ -109,7 +109,7 @@ extension ClusterRecord {
     }
 
     /// True if the member with this ordinal replaces a voter; false if it scales the cluster up.
-    func isSuccessor(_ ordinal: Int) -> Bool {
+    package func isSuccessor(_ ordinal: Int) -> Bool {
         departed.contains { departed in
             guard departed.successor == ordinal, departed.cause.isFinal else { return false }
             // A replaced learner counts only if it was itself replacing a voter.

@@ -19,7 +19,7 @@ package struct UnmanagedVoter: Hashable, Sendable, Codable {
     package var hasStarted: Bool { !name.isEmpty }
 
     /// For messages.
-    var summary: String { hasStarted ? "\(name) (\(id))" : id.description }
+    package var summary: String { hasStarted ? "\(name) (\(id))" : id.description }
 }
 
 extension ClusterRecord {
@@ -30,7 +30,7 @@ extension ClusterRecord {
 
     /// The listed members that are not in the record, other than those that the operator has just
     /// added or removed.
-    func unknown(on list: MemberList) -> [MemberList.Entry] {
+    package func unknown(on list: MemberList) -> [MemberList.Entry] {
         let joining = members.filter { $0.id == nil }.map(\.peerURL)
         return list.entries.filter { entry in
             !members.contains { $0.id == entry.id } && !departed.contains { $0.id == entry.id }

@@ -2,9 +2,9 @@ package import ClusterAPI
 
 extension ClusterView {
     /// Staying members that need a new configuration or a replacement.
-    var outdated: [MemberView] { staying.filter(isOutdated) }
+    package var outdated: [MemberView] { staying.filter(isOutdated) }
 
-    func isOutdated(_ member: MemberView) -> Bool {
+    package func isOutdated(_ member: MemberView) -> Bool {
         record.isOutdated(member.record) || needsNewVolume(member)
     }
 
@@ -19,7 +19,7 @@ extension ClusterView {
     }
 
     /// The next member to join is the extra one of a surge.
-    var needsSurgeMember: Bool {
+    package var needsSurgeMember: Bool {
         if let adoption = record.adoption, adoption.isActive { return adoption.stage == .joining }
         return staying.count == spec.replicas && isSurging
     }
@@ -45,7 +45,7 @@ extension ClusterView {
     }
 
     /// `2 of 3 members are updated to generation 4`
-    var rolloutProgress: String {
+    package var rolloutProgress: String {
         let done = members.count { !isOutdated($0) && $0.record.next == nil }
         let state =
             if record.activity.isAdopting || record.adoption?.isActive == true {
@@ -65,7 +65,7 @@ extension ClusterView {
     }
 
     /// Why the rollout of the current spec has halted; nil if it has not.
-    var rolloutHalt: String? {
+    package var rolloutHalt: String? {
         guard let rollout = record.rollout, let why = rollout.halted, !hasNewTrust,
             SpecDifference.all(from: rollout.goal.spec, of: record, to: spec).isEmpty
         else { return nil }
@@ -73,7 +73,7 @@ extension ClusterView {
     }
 
     /// The spec has a higher quota than some member runs with.
-    var raisesQuota: Bool {
+    package var raisesQuota: Bool {
         members.contains { member in
             let quota = member.record.launch?.value(of: "quota-backend-bytes").flatMap { Int64($0) }
             return quota.map { $0 < spec.storage.quota.bytes } ?? false
@@ -82,7 +82,7 @@ extension ClusterView {
 
     /// The edited field that changes the members' version or address, until a backup has been taken
     /// since the edit (safety rule 22, staged changes).
-    var editAwaitingBackup: String? {
+    package var editAwaitingBackup: String? {
         guard spec.upgrade.backupFirst == .required, let backups = seen.backups else { return nil }
         if record.activity.isAdopting {
             return record.adoption?.stage == .joining && backups.last == nil ? "spec.adopt" : nil
@@ -96,4 +96,17 @@ extension ClusterView {
         return SpecDifference.all(from: applied, of: record, to: spec).first(where: \.isUpgrade)?
             .path
     }
+
+    /// The cluster version may have risen, and then no member can join with the previous engine.
+    var hasUpgradedAllVoters: Bool {
+        guard let rollout = record.rollout, let target = rolloutVersion,
+            rollout.target.spec.engine != record.applied.spec.engine
+        else { return false }
+        return staying.filter(\.votes).allSatisfy { voter in
+            voter.record.launch?.sha256 == rollout.sha256
+                && voter.probe.version.flatMap { EtcdVersion($0) }?.line == target.line
+        }
+    }
+
+    package var rolloutVersion: EtcdVersion? { record.rollout?.version.flatMap { EtcdVersion($0) } }
 }

@@ -8,7 +8,7 @@ package struct SpecDifference: Hashable, Sendable, Codable {
     package let convergence: EditEffect
 
     /// The change may give members another etcd version or another network address.
-    var isUpgrade: Bool {
+    package var isUpgrade: Bool {
         path.hasPrefix("spec.engine.") || path.hasPrefix("spec.network.")
             // These pick up whichever binary is installed at that time.
             || path == "spec.restartedAt" || path == "spec.tls.mode" || path == "spec.image"

@@ -1,7 +1,7 @@
 package import ClusterAPI
 
 /// The status, reason and message of a condition.
-typealias ConditionValue = (status: Condition.Status, reason: Reason, message: String)
+package typealias ConditionValue = (status: Condition.Status, reason: Reason, message: String)
 
 extension ClusterStatus {
     /// Nil removes the condition.

@@ -16,7 +16,7 @@ extension Observation {
     }
 
     /// The condition `CertificatesValid`; nil if the cluster uses no TLS.
-    var certificateHealth: ConditionValue? {
+    package var certificateHealth: ConditionValue? {
         guard case .read(let record) = record, record.usesTLS else { return nil }
         let problem = certificates?.problem
         if let expiry = certificateExpiry {

@@ -108,7 +108,7 @@ extension Plan {
 
 extension UnavailableReason {
     /// Nil unless this keeps a Pod from running, for a known cause.
-    var remedyForPod: Remedy? {
+    package var remedyForPod: Remedy? {
         if isTransient { return nil }
         if awaits == .node || cause == .noRoom { return .addCapacity }
         return cause == .podCannotRun ? .correctSpec("spec.image or spec.pod") : nil
@@ -117,7 +117,7 @@ extension UnavailableReason {
 
 extension Note {
     /// Only a user can resolve it.
-    var isForUser: Bool {
+    package var isForUser: Bool {
         weight == .unmet || needsUser || weight == .degraded && reason == .outOfMemory
     }
 }

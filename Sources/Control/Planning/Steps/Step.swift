@@ -100,7 +100,7 @@ package enum Step: Hashable, Sendable {
     indirect case rebuild(RebuildStep)
 
     /// It is complete only when a process has exited.
-    var endsProcess: Bool {
+    package var endsProcess: Bool {
         switch self {
         case .stop, .restart, .update, .rollBack: true
         default: false

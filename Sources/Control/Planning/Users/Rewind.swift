@@ -122,7 +122,7 @@ extension Observation {
     }
 
     /// The first rewind that nothing blocks. One that has failed before goes last.
-    var dueRewind: RewindJobRequest? {
+    package var dueRewind: RewindJobRequest? {
         let due = users.valid.compactMap { user -> RewindJobRequest? in
             guard let restore = pendingRewind(of: user), rewindBlocker(of: user) == nil else {
                 return nil

@@ -42,24 +42,24 @@ extension ClusterView {
     }
 
     /// No voter has its data, managed or not.
-    var hasLostAllData: Bool {
+    package var hasLostAllData: Bool {
         (record.startedUnmanagedVoters.isEmpty || record.isRecoveryApproved)
             && presumedVoters.allSatisfy(\.hasLostData)
     }
 
     /// A stopped member whose data is neither known to be intact nor proven lost. One is enough to
     /// forbid every step that assumes a loss (safety rule 5, proven loss).
-    var memberWithUnknownData: MemberView? {
+    package var memberWithUnknownData: MemberView? {
         memberWithUnreadableData ?? members.first { $0.health == .unreachable }
     }
 
     /// Like `memberWithUnknownData`, but ignores unreachable members: a quorum can replace those.
-    var memberWithUnreadableData: MemberView? {
+    package var memberWithUnreadableData: MemberView? {
         members.first { $0.health == .down && $0.directory != .intact }
     }
 
     /// Why some member's data is in use by a process that the operator cannot stop.
-    var dataInUse: String? {
+    package var dataInUse: String? {
         for member in members {
             if case .foreign(let why) = member.observed.process { return "\(member.name): \(why)" }
             if member.isRunning, member.isStuck { return member.stuckMessage }
@@ -69,7 +69,7 @@ extension ClusterView {
 }
 
 extension MemberView {
-    var stuckMessage: String {
+    package var stuckMessage: String {
         "\(name)'s process has not exited after SIGKILL; check for a hung disk (state D in `ps`)"
     }
 }
@@ -79,8 +79,8 @@ extension MemberView {
 private let approval = "etcd-operator.dev/recover-cluster"
 
 extension ClusterRecord {
-    var isRecoveryApproved: Bool { accepted.metadata.annotations[approval] == clusterID }
+    package var isRecoveryApproved: Bool { accepted.metadata.annotations[approval] == clusterID }
 
     /// For messages: what to set.
-    var approvalText: String { "the annotation \(approval) to \"\(clusterID)\"" }
+    package var approvalText: String { "the annotation \(approval) to \"\(clusterID)\"" }
 }

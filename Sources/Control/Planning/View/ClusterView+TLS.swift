@@ -1,4 +1,4 @@
-import ClusterAPI
+package import ClusterAPI
 
 extension ClusterView {
     /// Whether the next member to be allocated gets an https peer URL.
@@ -11,12 +11,12 @@ extension ClusterView {
     }
 
     /// Why no member may be started by this spec; nil if one may.
-    func lackOfCertificates(for spec: ClusterSpec) -> String? {
+    package func lackOfCertificates(for spec: ClusterSpec) -> String? {
         spec.tls.isEnabled ? seen.lackOfCertificates : nil
     }
 
     /// Why the member may not be started with its configuration; nil if it may.
-    func lackOfCertificates(toStart member: MemberView) -> String? {
+    package func lackOfCertificates(toStart member: MemberView) -> String? {
         // A joining member is configured as it first starts.
         if member.isJoining, !member.record.launched {
             return lackOfCertificates(for: specForNewMembers)
@@ -26,7 +26,7 @@ extension ClusterView {
     }
 
     /// Why another rollout is due, although the spec may have been rolled out; nil if none is.
-    var tlsChange: String? {
+    package var tlsChange: String? {
         guard record.usesTLS else { return nil }
         return record.tlsChange(to: record.target(for: spec).spec, trustHash: seen.trustHash)
     }
@@ -40,7 +40,7 @@ extension ClusterView {
     }
 
     /// The member has denied the operator access ever since it got new TLS settings.
-    func isLockedOutByUpdate(_ member: MemberView) -> Bool {
+    package func isLockedOutByUpdate(_ member: MemberView) -> Bool {
         guard member.update == .probation || member.update == .rollingBack,
             member.health == .denied, !member.observed.hasServed,
             member.record.launch?.tls != member.record.lastGood?.tls,
@@ -52,21 +52,12 @@ extension ClusterView {
     /// The member fails handshakes, and was configured with other CAs than the valid ones in its
     /// files. That follows an expired or lost CA, because etcd reads CAs only at startup. A restart
     /// leaves the recorded hash to the next rollout, so one that did not help is not repeated.
-    func needsRestartForNewTrust(_ member: MemberView) -> Bool {
+    package func needsRestartForNewTrust(_ member: MemberView) -> Bool {
         guard member.health == .denied, member.probe.failedHandshake,
             !member.observed.hasFailedRestart, seen.certificateHealth?.status == .true,
             let tls = member.record.launch?.tls, tls.trustHash != seen.trustHash,
             let since = member.observed.failingSince
         else { return false }
         return elapsed(since: since) >= spec.healing.unhealthyAfter
-    }
-
-    func noteCertificates(_ findings: inout Findings) {
-        guard let value = seen.certificateHealth, value.status == .false else { return }
-        // While the last good set is valid, the cluster is as healthy as before.
-        let weight: Note.Weight = seen.certificateExpiry == nil ? .unmet : .degraded
-        var note = Note(weight, value.reason, value.message)
-        note.needsUser = weight == .degraded && record.tlsSpec?.mode == .provided
-        findings.add(note)
     }
 }

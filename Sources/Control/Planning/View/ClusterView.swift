@@ -1,15 +1,15 @@
-import ClusterAPI
+package import ClusterAPI
 
 /// A cluster that has a record, as the rules see it. It is built once for each plan.
 package final class ClusterView: Sendable {
-    let record: ClusterRecord
-    let seen: Observation
+    package let record: ClusterRecord
+    package let seen: Observation
     /// In the order of the record.
-    let members: [MemberView]
+    package let members: [MemberView]
     /// The member list, if a quorum of this cluster has confirmed it.
-    let list: MemberList?
+    package let list: MemberList?
     package let voters: VoterSet
-    let leaderID: EtcdMemberID?
+    package let leaderID: EtcdMemberID?
 
     package init(_ record: ClusterRecord, _ observation: Observation) {
         var seen = observation
@@ -28,48 +28,50 @@ package final class ClusterView: Sendable {
         self.init(record, seen)
     }
 
-    var spec: ClusterSpec { seen.spec }
+    package var spec: ClusterSpec { seen.spec }
 
     /// Neither `down`, a deletion nor `replicas: 0` keeps the members stopped.
-    var isMeantToRun: Bool {
+    package var isMeantToRun: Bool {
         record.desired == .up && (spec.replicas > 0 || !record.activity.permits(.shutdown))
     }
 
     /// The members that are not marked for removal.
-    var staying: [MemberView] { members.filter { !$0.isLeaving } }
+    package var staying: [MemberView] { members.filter { !$0.isLeaving } }
 
     /// The members whose removal other membership changes wait for.
-    var leaving: [MemberView] {
+    package var leaving: [MemberView] {
         members.filter { $0.lifecycle == .removing || $0.lifecycle == .removed && !$0.isStuck }
     }
 
-    var leader: MemberView? { members.first(where: isLeader) }
+    package var leader: MemberView? { members.first(where: isLeader) }
 
-    func permits(_ operation: Operation) -> Bool { seen.obstacle(to: operation) == nil }
+    package func permits(_ operation: Operation) -> Bool { seen.obstacle(to: operation) == nil }
 
-    func member(_ name: String) -> MemberView? { members.first { $0.name == name } }
+    package func member(_ name: String) -> MemberView? { members.first { $0.name == name } }
 
-    func isLeader(_ member: MemberView) -> Bool { member.id != nil && member.id == leaderID }
+    package func isLeader(_ member: MemberView) -> Bool {
+        member.id != nil && member.id == leaderID
+    }
 
     /// Time since a moment on the monotonic clock.
-    func elapsed(since moment: Duration) -> Duration { seen.now.monotonic - moment }
+    package func elapsed(since moment: Duration) -> Duration { seen.now.monotonic - moment }
 
     /// For messages: `90s`.
-    func seconds(since moment: Duration?) -> String {
+    package func seconds(since moment: Duration?) -> String {
         "\(elapsed(since: moment ?? seen.now.monotonic).components.seconds)s"
     }
 
     /// An unreachable member has not served for this long.
-    func isUnreachable(_ member: MemberView, for duration: Duration) -> Bool {
+    package func isUnreachable(_ member: MemberView, for duration: Duration) -> Bool {
         member.health == .unreachable && hasNotServed(member, for: duration)
     }
 
-    func hasNotServed(_ member: MemberView, for duration: Duration) -> Bool {
+    package func hasNotServed(_ member: MemberView, for duration: Duration) -> Bool {
         member.observed.unservedSince.map { elapsed(since: $0) >= duration } ?? false
     }
 
     /// A member that is marked for removal is off the member list, and its vote is not needed.
-    func hasLeft(_ member: MemberView) -> Bool {
+    package func hasLeft(_ member: MemberView) -> Bool {
         guard member.isLeaving else { return false }
         if let list, list.entry(member.id) == nil { return true }
         // The others may not know that its removal was committed. They then need its vote once
@@ -80,7 +82,7 @@ package final class ClusterView: Sendable {
     /// One or two members have no quorum to vouch for the operator's probes, so other evidence is
     /// needed that this one is at fault: it is reachable and silent, or both have long reported
     /// no leader.
-    func keepsSmallClusterDown(_ member: MemberView) -> Bool {
+    package func keepsSmallClusterDown(_ member: MemberView) -> Bool {
         guard !VoterSet.toleratesFailure(members.count), seen.serving.isEmpty,
             member.health == .unresponsive
         else { return false }

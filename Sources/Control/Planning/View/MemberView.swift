@@ -2,7 +2,7 @@ import ClusterAPI
 
 /// One member of the record, with its state worked out from what was observed.
 package final class MemberView: Sendable {
-    enum Lifecycle {
+    package enum Lifecycle {
         /// It has a name and an address, but the cluster does not list it yet.
         case planned
         case learner
@@ -13,7 +13,7 @@ package final class MemberView: Sendable {
         case removed
     }
 
-    enum Health {
+    package enum Health {
         case healthy
         /// It runs and does not serve, but not for long enough to count as failed.
         case starting
@@ -29,7 +29,7 @@ package final class MemberView: Sendable {
         case unreachable
     }
 
-    enum Update {
+    package enum Update {
         case current
         /// It has a new configuration for its next start.
         case pending
@@ -39,20 +39,20 @@ package final class MemberView: Sendable {
         case rollingBack
     }
 
-    enum Owner {
+    package enum Owner {
         case managed
         /// An original member of an adopted cluster. The operator cannot start or stop it.
         case adopted
     }
 
-    let record: ClusterRecord.Member
-    let observed: MemberObservation
-    let lifecycle: Lifecycle
-    let health: Health
-    let update: Update
-    let owner: Owner
+    package let record: ClusterRecord.Member
+    package let observed: MemberObservation
+    package let lifecycle: Lifecycle
+    package let health: Health
+    package let update: Update
+    package let owner: Owner
     /// Its process was killed 20 seconds ago and has not exited. No step waits for it.
-    let isStuck: Bool
+    package let isStuck: Bool
 
     init(_ member: ClusterRecord.Member, _ seen: Observation) {
         record = member
@@ -68,40 +68,40 @@ package final class MemberView: Sendable {
 
     package var name: String { record.name }
     package var hasLostData: Bool { health == .dataLost }
-    var id: EtcdMemberID? { record.id }
-    var departure: MemberRemoval? { record.departure }
-    var probe: Probe { observed.probe }
-    var directory: DirectoryState { observed.directory }
-    var isRunning: Bool { observed.isRunning }
+    package var id: EtcdMemberID? { record.id }
+    package var departure: MemberRemoval? { record.departure }
+    package var probe: Probe { observed.probe }
+    package var directory: DirectoryState { observed.directory }
+    package var isRunning: Bool { observed.isRunning }
 
-    var absence: UnavailableReason? {
+    package var absence: UnavailableReason? {
         if case .unreachable(let absence) = directory { absence } else { nil }
     }
 
-    var isJoining: Bool { lifecycle == .planned || lifecycle == .learner }
-    var isLeaving: Bool { lifecycle == .removing || lifecycle == .removed }
+    package var isJoining: Bool { lifecycle == .planned || lifecycle == .learner }
+    package var isLeaving: Bool { lifecycle == .removing || lifecycle == .removed }
 
     /// It votes, according to the record.
-    var votes: Bool { record.isVoter && lifecycle != .removed }
+    package var votes: Bool { record.isVoter && lifecycle != .removed }
 
     /// A voter that may be serving clients, whatever its last probe says (safety rule 16, distrust
     /// probes).
-    var mayServe: Bool { record.isVoter && isRunning && health != .unresponsive }
+    package var mayServe: Bool { record.isVoter && isRunning && health != .unresponsive }
 
     /// It responds, and has known no leader for a long time.
-    var isLeaderless: Bool { health == .unresponsive && probe.verdict == .noLeader }
+    package var isLeaderless: Bool { health == .unresponsive && probe.verdict == .noLeader }
 
     /// A joining member whose Pod has never been able to run.
-    var hasNoPlace: Bool {
+    package var hasNoPlace: Bool {
         guard let absence, !absence.isTransient, absence.cause != .unconfirmed else { return false }
         return !record.isVoter && !record.launched && health == .unreachable
     }
 
     /// The operator can stop it, and has reason to expect an exit.
-    var isStoppable: Bool { observed.startedAt != nil && !isStuck }
+    package var isStoppable: Bool { observed.startedAt != nil && !isStuck }
 
     /// It runs on files that have been deleted, so its data ends with its process.
-    var runsOnDeletedFiles: Bool { observed.runsWithoutFiles && record.hasLog }
+    package var runsOnDeletedFiles: Bool { observed.runsWithoutFiles && record.hasLog }
 }
 
 extension MemberView.Lifecycle {
@@ -151,5 +151,5 @@ extension MemberView.Update {
 
 extension [MemberView] {
     /// `orders-0, orders-2`
-    var names: String { map(\.name).joined(separator: ", ") }
+    package var names: String { map(\.name).joined(separator: ", ") }
 }

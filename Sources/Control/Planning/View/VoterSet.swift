@@ -23,7 +23,7 @@ package struct VoterSet: Hashable, Sendable {
     }
 
     /// Whether this many voters keep a quorum when one of them is down.
-    static func toleratesFailure(_ count: Int) -> Bool { isMajority(count - 1, of: count) }
+    package static func toleratesFailure(_ count: Int) -> Bool { isMajority(count - 1, of: count) }
 
     package var count: Int { ids.count }
 
@@ -32,14 +32,14 @@ package struct VoterSet: Hashable, Sendable {
     package var isFullyHealthy: Bool { !ids.isEmpty && healthy == ids }
 
     /// `2 of 3 voters are healthy`
-    var summary: String { "\(healthy.count) of \(count) voters are healthy" }
+    package var summary: String { "\(healthy.count) of \(count) voters are healthy" }
 
-    func contains(_ id: EtcdMemberID?) -> Bool { id.map(ids.contains) ?? false }
+    package func contains(_ id: EtcdMemberID?) -> Bool { id.map(ids.contains) ?? false }
 
-    func isHealthy(_ id: EtcdMemberID?) -> Bool { id.map(healthy.contains) ?? false }
+    package func isHealthy(_ id: EtcdMemberID?) -> Bool { id.map(healthy.contains) ?? false }
 
     /// The cluster keeps serving while this member is down.
-    func hasQuorum(without id: EtcdMemberID?) -> Bool {
+    package func hasQuorum(without id: EtcdMemberID?) -> Bool {
         Self.isMajority(healthy.count { $0 != id }, of: count)
     }
 

@@ -5,6 +5,7 @@ package import Logging
 package import Machine
 import MachinePorts
 package import Planning
+import Rules
 
 /// A `ClusterWorker` wired to the spec files, state directory and processes of one machine.
 package struct LocalWorker: Sendable {

@@ -4,6 +4,7 @@ import ClusterAPI
 import Machine
 import MachineOperator
 import Planning
+import Rules
 import Verbs
 
 struct LocalPlans: LocalBackend, PlanSource {

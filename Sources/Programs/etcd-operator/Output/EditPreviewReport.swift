@@ -1,5 +1,6 @@
 import ClusterAPI
 import Planning
+import Rules
 import Verbs
 
 /// What a spec file would change about one cluster.

@@ -5,6 +5,7 @@ import KubernetesAPI
 import KubernetesRuntime
 import OperatorSimulator
 import Planning
+import Rules
 import SeededRandom
 import SimulationKit
 

@@ -8,7 +8,7 @@ package func restoreWithSnapshot(_ seen: Observation) -> ClusterSpec.Restore? {
 /// Which restore is due, and which snapshot it needs.
 extension ClusterView {
     /// The restore that has yet to begin, declared or automatic.
-    var wantedRestore: ClusterSpec.Restore? {
+    package var wantedRestore: ClusterSpec.Restore? {
         guard permits(.restore), !isStandby else { return nil }
         let pending = spec.restore.flatMap { record.hasRestored($0.id) ? nil : $0 }
         // A new cluster waits for a refused restore to be corrected, instead of starting empty.
@@ -23,11 +23,11 @@ extension ClusterView {
         return prefersLatest ? dataLossRestore : declared
     }
 
-    var refusedRestore: RefusedRestore? { seen.refusedRestore(in: record) }
+    package var refusedRestore: RefusedRestore? { seen.refusedRestore(in: record) }
 
     /// How much longer lost data may reappear before the latest backup replaces it; nil unless all
     /// data is lost and such a restore is allowed.
-    var automaticRestoreDelay: Duration? {
+    package var automaticRestoreDelay: Duration? {
         guard record.activity.hasBootstrapped, record.desired == .up, spec.replicas > 0,
             mayRestoreAutomatically, memberWithUnknownData == nil, hasLostAllData
         else { return nil }
@@ -37,7 +37,7 @@ extension ClusterView {
     }
 
     /// A backup would take the place of the members' data if all of it were lost.
-    var hasBackupToRestore: Bool {
+    package var hasBackupToRestore: Bool {
         spec.restore.map { !record.hasRestored($0.id) } == true && refusedRestore == nil
             || mayRestoreAutomatically
     }
@@ -76,7 +76,7 @@ extension ClusterView {
 
     /// The restore of backed-up changes that a recovery's survivor lacks (safety rule 4). Nil if
     /// there are none, or they have been out of reach for too long; they stay in the store.
-    var restoreBeyondSurvivor: ClusterSpec.Restore? {
+    package var restoreBeyondSurvivor: ClusterSpec.Restore? {
         guard let recovery = record.activity.recovery, recovery.phase == .building,
             recovery.restore == nil,
             recovery.failedBuilds == nil, let salvaged = recovery.salvaged,
@@ -124,7 +124,7 @@ extension ClusterView {
 
     /// A fetched snapshot that no restore needs. It is kept during a quorum loss, because a new
     /// operator waits again before it treats the data as lost.
-    var hasUnusedSnapshot: Bool {
+    package var hasUnusedSnapshot: Bool {
         seen.prepared?.snapshot.isEmpty == false && record.activity.hasBootstrapped
             && record.activity.recovery == nil && !spec.paused && seen.quorumLostSince == nil
             && wantedRestore == nil
@@ -140,4 +140,8 @@ extension ClusterSpec.Restore {
         restore.backup = "latest"
         return restore
     }
+}
+
+extension ClusterView {
+    package static let seedProgress = "building the members of the restored cluster"
 }

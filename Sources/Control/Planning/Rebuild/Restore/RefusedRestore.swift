@@ -3,7 +3,7 @@ package import ClusterAPI
 /// A restore to a point that was in the future when it was declared. It never runs, because it
 /// would undo writes that were made after the request.
 package struct RefusedRestore: Hashable, Sendable, Codable {
-    let id: String
+    package let id: String
     let time: Timestamp?
     let revision: Int64?
     let refusedAt: Timestamp
@@ -16,11 +16,11 @@ package struct RefusedRestore: Hashable, Sendable, Codable {
     }
 
     /// A corrected point is a new request.
-    func covers(_ wanted: ClusterSpec.Restore) -> Bool {
+    package func covers(_ wanted: ClusterSpec.Restore) -> Bool {
         id == wanted.id && time == wanted.time && revision == wanted.revision
     }
 
-    var message: String {
+    package var message: String {
         let point = time?.description ?? "revision \(revision ?? 0)"
         let hint = time == nil ? "" : " (a time that ends in Z is UTC)"
         return "\(point) was in the future at \(Timestamp(seconds: refusedAt.seconds)), so this "

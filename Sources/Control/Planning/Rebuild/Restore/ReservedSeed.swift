@@ -32,7 +32,7 @@ package struct SeedBuild: Hashable, Sendable {
     package var isUsable = false
 
     package struct Contents: Hashable, Sendable {
-        let recipe: SeedBuildInputs
+        package let recipe: SeedBuildInputs
         let model: String
         /// The revision that the new cluster starts at.
         package let revision: Int64
@@ -128,7 +128,7 @@ extension Observation {
     }
 
     /// The attempt to build the reserved seed from this snapshot; nil if none has ended.
-    func seedBuild(from restore: PreparedRestore) -> SeedBuild? {
+    package func seedBuild(from restore: PreparedRestore) -> SeedBuild? {
         guard case .read(let record) = record, let seedBuild, seedBuild.restore == restore,
             seedBuild.seed == record.seedNames.first
         else { return nil }
@@ -137,7 +137,7 @@ extension Observation {
 
     /// Why the seeds could not be built. Nil during another attempt, and while the operator can
     /// still fall back to one seed.
-    func seedBuildFailure(from restore: PreparedRestore) -> String? {
+    package func seedBuildFailure(from restore: PreparedRestore) -> String? {
         guard runningStep?.preparesSeed != true, otherSeedsAbsence == nil else { return nil }
         return seedBuild(from: restore)?.failure
     }

@@ -24,7 +24,7 @@ package enum RestoreOrigin: Hashable, Sendable {
     package static func dataLossID(incarnation: Int) -> String { "\(dataLossPrefix)\(incarnation)" }
 
     /// What happens before the restore begins.
-    var preparation: String {
+    package var preparation: String {
         self == .earlierCluster
             ? "checking the backup store for backups of an earlier cluster with this name"
             : "fetching the backup"

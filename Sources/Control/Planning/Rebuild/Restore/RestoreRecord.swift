@@ -143,7 +143,7 @@ extension ClusterRecord {
 
     /// Whether a restore with this ID has already run from a different source, so that the spec's
     /// current request has no effect (safety rule 1).
-    func ignores(_ wanted: ClusterSpec.Restore) -> Bool {
+    package func ignores(_ wanted: ClusterSpec.Restore) -> Bool {
         let known = restores?.last { $0.id == wanted.id }
         guard let done = known?.request else { return false }
         // Ignore `allowOldUsers` when comparing restore requests.
@@ -153,12 +153,11 @@ extension ClusterRecord {
             return same.request != done
         }
     }
-
 }
 
 extension Observation {
     /// The result of the fetch for this restore; nil if it still has to be fetched.
-    func fetched(for wanted: ClusterSpec.Restore) -> PreparedRestore? {
+    package func fetched(for wanted: ClusterSpec.Restore) -> PreparedRestore? {
         guard let prepared, prepared.answers(wanted) else { return nil }
         // The fetch is stale: the data was lost before, came back, and has been backed up since.
         let saved = [backups?.last?.time, backups?.log?.time].compactMap(\.self).max()

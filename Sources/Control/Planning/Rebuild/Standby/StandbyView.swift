@@ -1,21 +1,21 @@
 import ClusterAPI
 
 /// A standby's progress, derived from the last step on its data and the last fetch from its source.
-final class StandbyView {
+package final class StandbyView {
     /// How often the source's store is read.
     static let interval = Duration.seconds(5)
     /// Beyond this lag, the standby is not ready.
-    static let maxLag = Duration.seconds(300)
+    package static let maxLag = Duration.seconds(300)
     /// How often the data is checked for damage.
     private static let checkInterval = Duration.seconds(3600)
     /// How long a promotion waits for a store that does not respond.
     private static let storeTimeout = Duration.seconds(30)
 
     private let seen: Observation
-    let source: String
+    package let source: String
 
     /// Nil unless the cluster is a standby.
-    init?(_ seen: Observation) {
+    package init?(_ seen: Observation) {
         guard case .read(let record) = seen.record, record.activity.isStandby,
             let standby = seen.spec.standby
         else { return nil }
@@ -42,7 +42,7 @@ final class StandbyView {
     }
 
     /// What has been fetched and not applied.
-    var pending: PreparedRestore? {
+    package var pending: PreparedRestore? {
         result.flatMap { $0.failure == nil && $0.standby?.point?.source == source ? $0 : nil }
     }
 
@@ -66,10 +66,10 @@ final class StandbyView {
     /// When the standby last had all of its source's writes, according to the source's reports.
     private var current: Timestamp? { synced.map { min($0, sourceState?.behindSince ?? $0) } }
 
-    var lag: Duration? { current.map { now.since($0) } }
+    package var lag: Duration? { current.map { now.since($0) } }
 
     /// Why the store may lack the source's writes. A promotion does not wait for those.
-    var sourceProblem: String? { point == nil ? nil : sourceState?.problem }
+    package var sourceProblem: String? { point == nil ? nil : sourceState?.problem }
 
     /// A fetch since the promotion request has shown that the data has the source's last write.
     var hasFinalRevision: Bool {
@@ -77,7 +77,7 @@ final class StandbyView {
     }
 
     /// Why the standby cannot follow its source.
-    var failure: String? {
+    package var failure: String? {
         let fetch = seen.prepared?.standby == nil ? nil : seen.prepared?.failure
         return seen.backupsBlocker ?? fetch ?? seen.staged?.failure ?? warning
     }
@@ -87,7 +87,7 @@ final class StandbyView {
     private var notice: String? { seen.prepared?.standby?.notice }
 
     /// Why a promoted cluster could not serve the data. The standby keeps following regardless.
-    var quotaShortfall: String? {
+    package var quotaShortfall: String? {
         point == nil ? nil : seen.spec.quotaShortfall(forDatabaseOf: seen.staged?.size)
     }
 
@@ -96,7 +96,7 @@ final class StandbyView {
         return seen.promotionAsked == nil ? usual : min(usual, .seconds(failures))
     }
 
-    var isCheckDue: Bool {
+    package var isCheckDue: Bool {
         guard let staged = seen.staged else { return true }
         guard let checked = staged.checked else {
             return hasPassed(backoff(after: max(staged.failures, 1)), since: staged.at)
@@ -106,7 +106,7 @@ final class StandbyView {
     }
 
     /// The next fetch, if it is due.
-    var dueOrder: StandbyFetchRequest? {
+    package var dueOrder: StandbyFetchRequest? {
         guard let staged = seen.staged, staged.checked != nil, pending == nil,
             seen.fetching == nil
         else { return nil }
@@ -148,10 +148,10 @@ final class StandbyView {
         return "later changes may be missing: \(failure ?? "the store did not respond")"
     }
 
-    var mayPromote: Bool { point != nil && (isCaughtUp || reasonNotToWait != nil) }
+    package var mayPromote: Bool { point != nil && (isCaughtUp || reasonNotToWait != nil) }
 
     /// What a promoted cluster would lack; nil if nothing is known.
-    var caveat: String? {
+    package var caveat: String? {
         let users = point?.hasOldUsers == true ? "the last changes to users are missing" : nil
         let silence = hasFinalRevision ? nil : sourceProblem
         let all = [isCaughtUp ? nil : reasonNotToWait, silence, notice, users, quotaShortfall]
@@ -186,4 +186,10 @@ final class StandbyView {
 extension Observation {
     /// A promotion now would have every write that the standby's source has acknowledged.
     package var hasSourceStoppedCleanly: Bool { StandbyView(self)?.hasFinalRevision ?? false }
+}
+
+extension ClusterView {
+    package var isStandby: Bool {
+        !record.activity.hasStarted && (spec.standby != nil || record.activity.isStandby)
+    }
 }

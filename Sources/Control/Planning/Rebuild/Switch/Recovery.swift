@@ -126,9 +126,9 @@ package struct Recovery: Hashable, Sendable, Codable {
 
 extension Recovery {
     /// How long clients are kept waiting for backed-up changes that the survivor lacks.
-    static let backupWait = Duration.seconds(1800)
+    package static let backupWait = Duration.seconds(1800)
 
-    func timeSinceSnapshot(at now: Timestamp) -> Duration { now.since(salvaged?.at ?? at) }
+    package func timeSinceSnapshot(at now: Timestamp) -> Duration { now.since(salvaged?.at ?? at) }
 
     /// The revision bump for a new cluster, so that no revision of the old one recurs with
     /// different contents (safety rule 28): a fifth of the last known revision, and at least one

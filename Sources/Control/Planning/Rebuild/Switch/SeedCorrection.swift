@@ -7,7 +7,7 @@ package struct SeedCorrection: Hashable, Sendable, Codable {
     let sha256: String
     let pod: ClusterSpec.Pod
     /// Of the spec.
-    let generation: Int64
+    package let generation: Int64
 
     package init(program: String, sha256: String, pod: ClusterSpec.Pod, generation: Int64) {
         (self.program, self.sha256, self.pod, self.generation) = (program, sha256, pod, generation)
@@ -25,18 +25,5 @@ extension ClusterRecord {
         launch?.sha256 = correction.sha256
         launch?.pod = correction.pod.isDefault ? nil : correction.pod
         return launch
-    }
-}
-
-extension ClusterView {
-    /// Nil unless the spec has an edit that may let an absent seed run.
-    func correctSeeds(after absence: UnavailableReason, in recovery: Recovery) -> Proposal? {
-        guard !absence.isTransient, rolloutHalt == nil,
-            recovery.correction?.generation != seen.generation,
-            let launch = recovery.source.flatMap(record.seedLaunch(from:)),
-            recovery.correction != nil || launch.pod ?? ClusterSpec.Pod() != spec.pod
-                || spec.renewsProgram(of: record.spec(behind: launch))
-        else { return nil }
-        return .act(.correctSeeds, because: "\(absence.message); the spec has changed since")
     }
 }

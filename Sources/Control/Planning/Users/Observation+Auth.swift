@@ -1,0 +1,37 @@
+import ClusterAPI
+
+extension Observation {
+    /// What to do about an operator that knows no valid password; nil if it knows one.
+    package var lockout: String? {
+        guard auth?.isLockedOut == true else { return nil }
+        let remedy =
+            spec.auth.enabled == true
+            ? "set spec.auth.rootPassword to root's current password"
+            : "set spec.auth.enabled to true and spec.auth.rootPassword to root's current password"
+        return "authentication is on, and the operator's passwords are lost or rejected: put its "
+            + "saved passwords back, \(remedy), name a root user in \(credentialsField), "
+            + "or as a last resort restore a backup, which rolls back every write since"
+    }
+
+    /// The field that names the operator's user on this cluster's runtime.
+    var credentialsField: String {
+        guard case .read(let record) = record, record.slots.first?.domain != nil else {
+            return "spec.auth.credentialsFile"
+        }
+        return "spec.auth.credentialsSecretRef"
+    }
+
+    /// A new cluster publishes no endpoints while it is still open to every client.
+    ///
+    /// - Parameter previous: Endpoints that were published once are never withdrawn.
+    func withholdsEndpoints(after previous: ClusterStatus?) -> Bool {
+        guard case .read(let record) = record, record.mayUsePasswords else { return false }
+        let wasPublished = previous?.endpoints.isEmpty == false
+        return spec.auth.enabled == true && auth?.isEnabled != true && !wasPublished
+    }
+
+    var authStatus: AuthStatus? {
+        guard let isEnabled = auth?.isEnabled else { return nil }
+        return AuthStatus(enabled: isEnabled, managed: spec.auth.enabled != nil)
+    }
+}

@@ -1,0 +1,143 @@
+import ClusterAPI
+package import Planning
+
+/// Which backup jobs are due. They run beside the plan's steps.
+extension ClusterView {
+    func backupJobs(beside steps: [Step]) -> [BackgroundJob] {
+        let endsService = steps.contains { step in
+            switch step {
+            case .rebuild(.beginRestore), .rebuild(.beginRecovery), .setDesiredState, .discard: true
+            default: false
+            }
+        }
+        if endsService || seen.backupsAbsence != nil { return [] }
+        // The first backup after a restore uploads the safety backup, so it waits until that is
+        // saved.
+        let isSaving =
+            seen.runningStep?.savesReplacedData == true || steps.contains { $0.savesReplacedData }
+        let backup: BackupJobRequest? = isSaving ? nil : dueBackup
+        return [
+            backup.map(BackgroundJob.take) ?? (isStoreCheckDue ? .checkStore : nil),
+            isDeltaLogDue ? .writeDeltaLog : nil,
+            restoreToFetch.map(BackgroundJob.fetch),
+            isDrillDue ? .drill : nil,
+            permits(.backups) && voters.hasQuorum ? seen.dueRewind.map(BackgroundJob.rewind) : nil,
+        ].compactMap(\.self)
+    }
+
+    package var dueBackup: BackupJobRequest? {
+        guard let backups = seen.backups, backups.underWay == nil, permits(.backups),
+            voters.hasQuorum
+        else {
+            return nil
+        }
+        let now = seen.now.wall
+        let sinceAttempt = backups.tried.flatMap { $0 <= now ? now.since($0) : nil }
+        // A rebuild interrupts a backup, which must not delay the first of the new timeline.
+        if backups.failures > 0, let sinceAttempt, !predatesTimeline(backups.tried),
+            sinceAttempt < .seconds(min(1800, 60 << min(backups.failures - 1, 5)))
+        {
+            return nil
+        }
+        if let request = seen.backupRequests.first(where: { backups.requested[$0] == nil }) {
+            return BackupJobRequest("requested by \(EtcdBackup.kind) \(request)", for: request)
+        }
+        if let edit = editAwaitingBackup {
+            return BackupJobRequest("\(edit) changed, which requires a backup before the rollout")
+        }
+        let isContinuous = spec.backup.continuous.isEnabled
+        guard let last = backups.last, last.incarnation == record.incarnation else {
+            // A backup now would slow the new members down, and could not upload the safety backup.
+            if awaitsFirstSave { return nil }
+            // After a recovery or restore, earlier backups no longer describe the cluster.
+            let isRebuilt = backups.last.map { $0.incarnation < record.incarnation } ?? false
+            return isRebuilt || takesBackups(backups)
+                ? BackupJobRequest(
+                    "the \(isRebuilt ? "new timeline" : "cluster") has no backup yet"
+                )
+                : nil
+        }
+        guard takesBackups(backups) else { return nil }
+        if backups.missingKey != nil {
+            return BackupJobRequest("the latest backup's key was removed")
+        }
+        if let drill = backups.drill, drill.hasFoundDamage, last.time < drill.time {
+            return BackupJobRequest("the restore drill found a damaged backup")
+        }
+        if isContinuous, let need = backups.logNeeds {
+            return BackupJobRequest("the delta log needs a new full backup: \(need)")
+        }
+        // Without a schedule, the delta log and the time to restore it would grow forever.
+        if spec.backup.schedule == nil, isContinuous, now.since(last.time) >= .seconds(86_400) {
+            return BackupJobRequest("the delta log spans 24 hours since the last full backup")
+        }
+        // A clock that once ran far ahead must not silence the schedule until that date.
+        if last.time.since(now) > .seconds(300) {
+            if let sinceAttempt, sinceAttempt < .seconds(60) { return nil }
+            return BackupJobRequest("the latest backup is dated in the future")
+        }
+        guard let next = backups.next, next <= now else { return nil }
+        var order = BackupJobRequest("scheduled for \(next)")
+        order.isScheduled = true
+        return order
+    }
+
+    private func predatesTimeline(_ time: Timestamp?) -> Bool {
+        guard let time, let began = record.origin?.began else { return false }
+        return time < began && began <= seen.now.wall
+    }
+
+    private func takesBackups(_ backups: BackupObservation) -> Bool {
+        spec.backup.schedule != nil || spec.backup.continuous.isEnabled || backups.hasUnsaved
+    }
+
+    /// Regular checks find lost objects in the store before a restore needs them.
+    package var isStoreCheckDue: Bool {
+        guard let backups = seen.backups, backups.underWay == nil, !spec.paused,
+            record.activity.hasBootstrapped, record.desired != .deleted
+        else { return false }
+        // Later times mean that the clock was set back.
+        let limit = seen.now.wall.advanced(by: .seconds(300))
+        let times = [backups.looked, backups.tried].compactMap(\.self).filter { $0 <= limit }
+        guard let last = times.max() else {
+            return true
+        }
+        if backups.isCatchUpDue(lastCheck: last, at: seen.now.wall) { return true }
+        let age = seen.now.wall.since(last)
+        if mayHaveSuccessor(backups, age: age) { return true }
+        // The check tells the stores that a new timeline has replaced the data that they have.
+        if let origin = record.origin, origin.cause != .empty,
+            backups.claimed != record.timelineName,
+            backups.last?.incarnation != record.incarnation
+        {
+            return predatesTimeline(last) || age >= .seconds(15)
+        }
+        // The check also stores the ledger of users, for a site that takes over from this one.
+        if let stored = backups.ledgerVersion, stored != record.ledgerVersion ?? 0,
+            backups.claimed == record.timelineName, age >= .seconds(backups.failure == nil ? 5 : 60)
+        {
+            return true
+        }
+        if backups.unusable != nil { return age >= .seconds(60) }
+        // BackupHealthy depends on this check, and a lost segment makes all later ones useless.
+        if record.desired == .up { return age >= .seconds(900) }
+        return age >= .seconds(backups.failure == nil ? 86_400 : 3600)
+    }
+
+    package var isDrillDue: Bool {
+        guard let backups = seen.backups, spec.backup.drillSchedule != nil, backups.drilling == nil,
+            let last = backups.last, permits(.backups)
+        else { return false }
+        let now = seen.now.wall
+        // A drill dated in the future means that the clock was set back.
+        guard let drill = backups.drill, drill.time <= now else { return true }
+        if drill.failure != nil {
+            // A newer backup may pass, so it resets the backoff.
+            let backoff = min(86_400, 600 << min(drill.failures - 1, 8))
+            if now.since(drill.time) >= .seconds(last.time > drill.time ? 600 : backoff) {
+                return true
+            }
+        }
+        return backups.nextDrill.map { $0 <= now } ?? false
+    }
+}

@@ -1,0 +1,194 @@
+import ClusterAPI
+import Planning
+
+private let saveSnapshot = "(`etcdctl snapshot save`)"
+
+extension ClusterView {
+    /// A majority's data is lost for good, so no start or membership change can help. Begins a
+    /// recovery where the policy allows one, and otherwise says what the user can do.
+    func handleQuorumLoss(_ findings: inout Findings) -> [Proposal] {
+        guard record.activity.hasBootstrapped else { return [] }
+        let presumed = presumedVoters
+        let lost = presumed.filter(\.hasLostData)
+        let survivors = presumed.filter { !$0.hasLostData }
+        if survivors.isEmpty, !lost.isEmpty, !hasLostAllData {
+            let others = record.startedUnmanagedVoters.map(\.summary).joined(separator: ", ")
+            let why =
+                "the data of \(lost.names) is lost, but unmanaged voters may have all of it "
+                + "(\(others)): save a snapshot of each \(saveSnapshot), stop them, set "
+                + "spec.restore.from.file to the snapshot with the highest revision, and set "
+                + record.approvalText
+            return [findings.refuse(.everythingLost, why)]
+        }
+        let isLeaderless = !survivors.isEmpty && survivors.allSatisfy(\.isLeaderless)
+        guard hasLostQuorum else {
+            let why = missingUnmanagedVoter(presumed, isLeaderless) ?? missingAdoptedVoters(lost)
+            return why.map { [findings.refuse(.quorumLost, $0)] } ?? []
+        }
+        var causes: [String] = []
+        if !lost.isEmpty {
+            let count = "\(lost.count) of \(presumed.count) voters"
+            causes.append("the data of \(count) is lost (\(lost.names))")
+        }
+        let unstarted = (record.unmanagedVoters ?? []).filter { !$0.hasStarted }.map { "\($0.id)" }
+        if !unstarted.isEmpty {
+            causes.append("unmanaged voters never started (\(unstarted.joined(separator: ", ")))")
+        }
+        // The unmanaged voters may be unreachable only from the operator.
+        if causes.isEmpty, !isLeaderless { return [] }
+        let what =
+            causes.isEmpty
+            ? "unmanaged voters are considered lost" : causes.joined(separator: ", and ")
+        if let unplaced = members.first(where: \.hasNoPlace) {
+            let why = "\(what), and \(unplaced.name) has never started, so it has none"
+            return [.act(.trash(member: unplaced.name), because: why)]
+        }
+        if let unknown = memberWithUnknownData {
+            let why = "\(what), and the state of \(unknown.name)'s data is unknown"
+            // An edit may be what lets its Pod run again.
+            return repairConfiguration(findings) + [refuse(forUnknown: unknown, why, &findings)]
+        }
+        // A recovery would begin by stopping the only process that holds the data.
+        if let last = members.first(where: \.runsOnDeletedFiles)
+            ?? members.first(where: \.observed.lacksDatabase)
+        {
+            let why =
+                "\(what), and \(last.name) holds the remaining data in files that were deleted "
+                + "while it was running: save it before the process exits (`etcdctl snapshot "
+                + "save`; for real etcd, copy the deleted `db` that the process holds open) and "
+                + "restore from the copy"
+            return [.refuse(.dataVanished, because: why)]
+        }
+        return [
+            survivors.isEmpty ? handleTotalLoss(what, &findings) : beginRecovery(what, &findings)
+        ]
+    }
+
+    /// Stops until the member's data can be seen, and says what keeps its Pod from running.
+    func refuse(forUnknown member: MemberView, _ why: String, _ findings: inout Findings)
+        -> Proposal
+    {
+        guard let absence = member.absence, let remedy = absence.remedyForPod else {
+            return findings.refuse(.quorumUnknown, why)
+        }
+        return findings.refuse(.quorumUnknown, "\(why): \(absence.message)", remedy: remedy)
+    }
+
+    private func handleTotalLoss(_ what: String, _ findings: inout Findings) -> Proposal {
+        if let wanted = wantedRestore {
+            findings.note(.degraded, .everythingLost, what)
+            return .wait(for: "the backup for restore \(wanted.id)", because: what)
+        }
+        if let delay = automaticRestoreDelay {
+            findings.note(.degraded, .everythingLost, what)
+            return awaitLostData(for: delay, until: "the latest backup is restored", because: what)
+        }
+        let learner = members.first { $0.isJoining && $0.record.hasLog && $0.directory == .intact }
+        if let learner {
+            let why =
+                "\(what). Learner \(learner.name) has a copy that may be incomplete: to recover "
+                + "from it, set \(record.approvalText)"
+            return record.isRecoveryApproved
+                ? .act(.beginRecovery, because: why) : .refuse(.quorumLost, because: why)
+        }
+        let isLocal = !record.isOnKubernetes
+        let command =
+            isLocal ? "`etcd-operator restore \(record.cluster.argument)`" : "spec.restore"
+        let restore =
+            seen.backups?.last.map { "restore backup \($0.name) with \(command)" }
+            ?? "name a backup in spec.restore"
+        // On Kubernetes, the record outlives the EtcdCluster.
+        let remains = isLocal ? "" : " with its ConfigMaps, Secret and PVCs"
+        let why =
+            "\(what), so no member is left to recover from. The operator does not start an empty "
+            + "cluster, which would look healthy: put the data back, \(restore), or delete the "
+            + "cluster\(remains) and recreate it"
+        return findings.refuse(.everythingLost, why)
+    }
+
+    private func beginRecovery(_ what: String, _ findings: inout Findings) -> Proposal {
+        let why = "\(what), and the remaining voters cannot form a quorum"
+        findings.note(.degraded, .quorumLost, why)
+        if let blocker = recoveryBlocker { return .refuse(.quorumLost, because: why + blocker) }
+        let policy = spec.healing.quorumLoss
+        let delay = policy.after - elapsed(since: seen.quorumLostSince ?? seen.now.monotonic)
+        if policy.policy == .automatic, delay > .zero {
+            return awaitLostData(for: delay, until: "recovery begins", because: why)
+        }
+        return .act(.beginRecovery, because: why)
+    }
+
+    /// The rest of the message, if the recovery needs a user.
+    private var recoveryBlocker: String? {
+        // Adopted members may hold acknowledged writes, and their data cannot be read at rest.
+        if record.activity.isAdopting {
+            return "; adoption is incomplete, so save a snapshot of each remaining member "
+                + saveSnapshot
+        }
+        if let voter = record.startedUnmanagedVoters.first, !record.isRecoveryApproved {
+            let advice =
+                seen.unmanagedProbes[voter.id] == nil
+                ? "restart it, or to recover without it, set \(record.approvalText)"
+                : "save a snapshot of it \(saveSnapshot) and set spec.restore.from.file to that "
+                    + "file"
+            return ". Unmanaged voter \(voter.summary) may have newer data: \(advice)"
+        }
+        return switch spec.healing.quorumLoss.policy {
+        case .never: "; spec.healing.quorumLoss.policy is Never"
+        case .manual where !record.isRecoveryApproved:
+            ". To recover the cluster from the most up-to-date surviving member, set "
+                + record.approvalText
+        case .manual, .automatic: nil
+        }
+    }
+
+    private func awaitLostData(
+        for delay: Duration,
+        until action: String,
+        because reason: String
+    ) -> Proposal {
+        let what = "the lost data to reappear (\(delay.components.seconds)s until \(action))"
+        return .wait(for: what, because: reason, recheckAfter: min(delay, .seconds(2)))
+    }
+
+    /// The managed voters cannot elect a leader without an unmanaged one that is silent.
+    private func missingUnmanagedVoter(_ presumed: [MemberView], _ isLeaderless: Bool) -> String? {
+        let total = presumed.count + (record.unmanagedVoters?.count ?? 0)
+        guard isLeaderless, !VoterSet.isMajority(presumed.count { !$0.hasLostData }, of: total),
+            let silent = record.startedUnmanagedVoters.first(where: {
+                seen.unmanagedProbes[$0.id] == nil
+            })
+        else { return nil }
+        return "the cluster has no leader, and unmanaged voter \(silent.summary) is not "
+            + "responding: restart it, or to recover without it, set \(record.approvalText)"
+    }
+
+    /// An adoption has no quorum without original members that have long been silent. Only the
+    /// user can start them.
+    private func missingAdoptedVoters(_ lost: [MemberView]) -> String? {
+        guard record.activity.isAdopting, !voters.hasQuorum else { return nil }
+        let silent = members.filter { member in
+            guard member.owner == .adopted, let since = member.observed.failingSince else {
+                return false
+            }
+            return elapsed(since: since) >= spec.healing.replaceAfter
+        }
+        let total = members.count(where: \.votes)
+        let voting = silent.filter(\.votes)
+        if !lost.isEmpty, !voting.isEmpty,
+            !VoterSet.isMajority(total - lost.count - voting.count, of: total)
+        {
+            return "the data of \(lost.names) is lost, and original members of the adopted cluster "
+                + "are not responding (\(voting.names)): restart them, or save snapshots of the "
+                + "remaining members"
+        }
+        // The last voter crashed before it had persisted that the other's removal was committed.
+        let remaining = members.filter { $0.lifecycle == .voter }
+        guard remaining.count == 1, let last = remaining.first, last.isLeaderless,
+            let other = silent.first(where: { $0.isLeaving && $0.probe.verdict == .unreachable })
+        else { return nil }
+        return "\(last.name) needs the vote of \(other.name), an original member of the adopted "
+            + "cluster that was being removed: restart \(other.name); if it exits because it was "
+            + "removed, save a snapshot of \(last.name) \(saveSnapshot) and restore that"
+    }
+}

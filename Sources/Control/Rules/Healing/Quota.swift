@@ -1,0 +1,86 @@
+import ClusterAPI
+import Planning
+
+/// The share of the quota below which a database has enough space again.
+private let threshold = 0.9
+
+private let compactionInterval = Duration.seconds(30)
+
+extension ClusterView {
+    /// Clears NOSPACE: compacts, defragments each member, and disarms the alarm once every database
+    /// is well below its quota.
+    func clearQuotaAlarm(_ findings: inout Findings) -> [Proposal] {
+        let alarms = seen.alarms.filter { $0.kind == .noSpace }
+        guard !alarms.isEmpty, let list, voters.hasQuorum else { return [] }
+        let stale = alarms.filter { list.entry($0.memberID) == nil }
+        if !stale.isEmpty {
+            return [.act(.disarm(stale), because: "the member that raised the alarm was removed")]
+        }
+        // The members run with the applied quota, whatever the spec says by now.
+        let quota = record.applied.spec.storage.quota
+        let limit = Double(quota.bytes) * threshold
+        if record.rollout == nil, voters.isFullyHealthy, isFarBelow(limit) {
+            return [.act(.disarm(alarms), because: "every member is well below its quota")]
+        }
+        guard let compaction = seen.quotaRemediation.compaction else {
+            return [.act(.compact, because: "the database is over its quota (NOSPACE)")]
+        }
+        let healthy = members.filter { $0.health == .healthy }
+        let pending = healthy.filter { member in
+            !seen.quotaRemediation.defragmented.contains(member.name)
+                && mayShrink(member, below: limit)
+        }
+        let (able, shortage) = membersWithSpaceToDefragment(pending)
+        if let next = defragment(able, because: "the database is over its quota") { return [next] }
+        if let shortage {
+            let message = "the database remains over its quota: \(shortage)"
+            findings.note(.degraded, .diskPressure, message)
+            return []
+        }
+        guard let full = healthy.first(where: { Double($0.probe.dbSize ?? 0) >= limit }) else {
+            return [.act(.disarm(alarms), because: "every member is below its quota again")]
+        }
+        let why =
+            "\(full.name) is still near or over its quota after compaction and defragmentation"
+        // Under the alarm only deletes succeed, so a newer revision has freed something.
+        if elapsed(since: compaction.at) >= compactionInterval,
+            seen.serving.contains(where: { $0.probe.revision ?? 0 > compaction.revision })
+        {
+            return [.act(.compact, because: "\(why), but keys have been deleted since")]
+        }
+        let advice =
+            "raise spec.storage.quota, or delete keys until the database is below "
+            + "\(Int(threshold * 100))% of \(quota)"
+        findings.note(.degraded, .noSpace, "\(why): \(advice)")
+        return []
+    }
+
+    /// The next step to defragment these members, followers first; nil if there are none. The
+    /// leader hands over first, because a member does not respond meanwhile.
+    func defragment(_ pending: [MemberView], because reason: String) -> Proposal? {
+        guard let member = pending.first(where: { !isLeader($0) }) ?? pending.first else {
+            return nil
+        }
+        let step = Step.defragment(member: member.name)
+        guard let successor = successor(ofLeader: member) else {
+            return .act(step, because: reason)
+        }
+        let why = "\(reason), and \(member.name) must not be the leader while it is defragmented"
+        return .act(.moveLeader(to: successor.name), because: why).preparing(step)
+    }
+
+    /// Only the embedded engine reports its used space promptly. bbolt frees pages two commits
+    /// after a compaction, and a full database commits nothing.
+    private func mayShrink(_ member: MemberView, below limit: Double) -> Bool {
+        let isEmbedded = member.record.launch?.isEmbedded ?? record.applied.spec.isEmbedded
+        return !isEmbedded || Double(member.probe.dbSizeInUse ?? 0) < limit
+    }
+
+    /// With this much headroom, the alarm must date from a smaller quota.
+    private func isFarBelow(_ limit: Double) -> Bool {
+        let request = record.applied.spec.settings.maxRequestBytes.bytes
+        return seen.serving.allSatisfy { member in
+            member.probe.dbSize.map { Double($0 + 2 * request) < limit } ?? false
+        }
+    }
+}

@@ -1,0 +1,99 @@
+import Planning
+
+extension ClusterView {
+    /// Starts every stopped member that has its data and whose backoff has expired. Starts disrupt
+    /// nothing, so they share one plan.
+    func startStoppedMembers(_ findings: inout Findings) -> [Proposal] {
+        var steps: [(step: Step, reason: String)] = []
+        var backoffs: [(member: String, until: Duration)] = []
+        for member in members where findings.blocked[member.name] == nil && shouldRun(member) {
+            let name = member.name
+            switch StartDecision(member, in: record) {
+            case .refuse(let reason, let message): findings.block(name, reason, message)
+            case .lost(let cause, let message): findings.lose(name, cause, message)
+            case .notYet: continue
+            case .withdraw:
+                let why = "\(name) exited before writing any data"
+                steps.append((.resetFailedStart(member: name), why))
+            case .start(let state):
+                guard member.record.isVoter || canJoin(member) else { continue }
+                if let why = fullDisk(of: member) {
+                    findings.block(name, .noSpace, why)
+                    continue
+                }
+                if let lack = lackOfCertificates(toStart: member) {
+                    let message = "cannot start \(name) without certificates: \(lack)"
+                    findings.block(name, .certificatesInvalid, message)
+                    continue
+                }
+                let exits = member.observed.exits
+                if let cause = exits.last?.cause, exits.streak > 1 {
+                    findings.note(.degraded, cause.reason, "\(name) \(cause)", member: name)
+                }
+                if let due = exits.notBefore, due > seen.now.monotonic {
+                    backoffs.append((name, due))
+                } else {
+                    let why = "\(name) \(exits.last?.cause.summary ?? "is not running")"
+                    steps.append((.start(member: name, as: state), why))
+                }
+            }
+        }
+        if !steps.isEmpty {
+            let why = steps.map(\.reason).joined(separator: "; ")
+            var proposal = Proposal.act(steps.map(\.step), because: why)
+            proposal.plan.reasons = Dictionary(uniqueKeysWithValues: steps)
+            return [proposal]
+        }
+        if let (name, due) = backoffs.min(by: { $0.until < $1.until }) {
+            let wait = Proposal.wait(
+                for: "\(name)'s restart backoff to expire",
+                because: "\(name) has failed repeatedly",
+                recheckAfter: due - seen.now.monotonic
+            )
+            findings.waitIfIdle(wait)
+        }
+        if let member = staying.first(where: { $0.health == .unreachable }) {
+            findings.waitIfIdle(awaitReachable(member))
+        }
+        return []
+    }
+
+    func awaitReachable(_ member: MemberView) -> Proposal {
+        .wait(
+            for: "\(member.name) to be reachable",
+            because: "\(member.name): \(member.absence?.message ?? "its state is unknown")",
+            recheckAfter: member.absence?.isTransient == true ? .milliseconds(300) : .seconds(2)
+        )
+    }
+
+    private func shouldRun(_ member: MemberView) -> Bool {
+        guard !member.isRunning, !hasLeft(member) else { return false }
+        guard let departure = member.departure, departure.isFinal, departure.cause != .removed
+        else { return true }
+        // It is being replaced, but its removal needs a quorum, which may need its vote.
+        return member.directory == .intact && list == nil && members.contains(where: \.isLeaderless)
+    }
+
+    /// A learner needs the others. After a quorum loss it is started only to find out whether it
+    /// was promoted, unless it has already exited the way a removed member does.
+    private func canJoin(_ learner: MemberView) -> Bool {
+        guard record.activity.hasBootstrapped, hasLostQuorum else {
+            return learner.record.launched || list != nil
+        }
+        return switch learner.observed.exits.last?.cause {
+        case .clean, .refused: false
+        default: learner.record.hasLog
+        }
+    }
+
+    /// Each start on a full disk takes some of the last bytes, which the operator needs.
+    private func fullDisk(of member: MemberView) -> String? {
+        guard let cause = member.observed.exits.last?.cause,
+            seen.space(of: member.name)?.isFull == true
+        else { return nil }
+        return switch cause {
+        case .noSpace, .diskFailure: "\(member.name) \(cause.summary); \(DiskSpace.remedy)"
+        default: nil
+        }
+    }
+}

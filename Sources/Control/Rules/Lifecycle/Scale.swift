@@ -1,0 +1,82 @@
+import ClusterAPI
+import Planning
+
+extension ClusterView {
+    /// Adds or removes one member at a time until `spec.replicas` holds. This also adds
+    /// replacements, and the extra member of a surge.
+    func scale(_ findings: Findings) -> [Proposal] {
+        guard spec.replicas > 0, record.adoption?.isActive != true else { return [] }
+        let hasSpare = staying.count > spec.replicas && !members.contains(where: \.isJoining)
+        let wanted = spec.replicas + (isSurging && !hasSpare ? 1 : 0)
+        guard staying.count != wanted else { return [] }
+        // The spec may have changed again since the surge began.
+        if isSurging, let begin = beginRollout() { return [begin] }
+        guard voters.hasQuorum else { return [] }
+        if staying.count > wanted { return leaving.isEmpty ? scaleDown(findings) : [] }
+        if givesWayToRestore { return [] }
+        // An upgrade of the only member raises the cluster version, which a new one must match.
+        if staying.map(\.update) == [.probation], !joinsWithRollout { return [] }
+        let size = counted(staying.count, "member")
+        let why =
+            needsSurgeMember
+            ? "\(rolloutProgress); a new member is added before an old one is removed"
+            : "spec.replicas is \(spec.replicas), and the cluster has \(size)"
+        return [.act(.allocateMember, because: why)]
+    }
+
+    /// The order in which members are removed.
+    private enum Value: Comparable {
+        /// Stopped, unresponsive, not a voter, or has wrong data.
+        case failed
+        /// It failed its last probe, as any member does during an election.
+        case doubtful
+        case adopted
+        case outdated
+        case current
+    }
+
+    private func value(of member: MemberView, _ findings: Findings) -> Value {
+        if findings.losses[member.name] != nil { return .failed }
+        guard member.lifecycle == .voter, voters.isHealthy(member.id) else {
+            return member.mayServe ? .doubtful : .failed
+        }
+        return member.owner == .adopted ? .adopted : isOutdated(member) ? .outdated : .current
+    }
+
+    /// Among members of equal value, a surge's temporary member goes first, and the leader last.
+    /// The others go from the highest client port down, or else from the highest ordinal.
+    private func scaleDown(_ findings: Findings) -> [Proposal] {
+        func rank(_ member: MemberView) -> (Value, Int, Int, Int) {
+            let slot = member.record.slot
+            let role: Int = slot.isTemporary == true ? 0 : isLeader(member) ? 2 : 1
+            return (value(of: member, findings), role, -slot.clientNumber, -member.record.ordinal)
+        }
+        guard let member = staying.min(by: { rank($0) < rank($1) }) else { return [] }
+        let updated = staying.filter { !isOutdated($0) }
+        let why =
+            if member.owner == .adopted {
+                rolloutProgress
+            } else if isOutdated(member), !updated.isEmpty {
+                "a new member has replaced \(member.name)"
+            } else {
+                "spec.replicas is \(spec.replicas)"
+            }
+        let departure = MemberRemoval(.scaledDown, why, at: seen.now.wall)
+        let step = Step.markForRemoval(member: member.name, departure)
+        // An old member leaves only after its replacement was seen to hold the same data.
+        if isOutdated(member) {
+            let unready = updated.first { $0.health == .healthy && !$0.observed.receivesClients }
+            if let new = unready, member.observed.receivesClients, !member.hasDeletedClaim {
+                let what = "\(new.name) to receive clients"
+                return [.wait(for: what, because: rolloutProgress, .rollingOut)]
+            }
+            let since = updated.compactMap(\.observed.servingSince).max() ?? .zero
+            let isHealthy = value(of: member, findings) > .doubtful
+            let excluded = findings.lost.union(isHealthy ? [] : [member.name])
+            if let compare = compareData(since: since, except: excluded) {
+                return [compare.preparing(step)]
+            }
+        }
+        return [.act(step, because: why)]
+    }
+}

@@ -1,0 +1,123 @@
+import ClusterAPI
+import Planning
+
+extension ClusterView {
+    /// Notes what the user should know whichever plan is chosen. It proposes nothing.
+    func report(_ findings: inout Findings) -> [Proposal] {
+        noteMoves(&findings)
+        for member in members where member.runsOnDeletedFiles && !member.hasDeletedClaim {
+            let what =
+                member.directory == .intact
+                ? "its database file was deleted: stop whatever is deleting files; its WAL may not "
+                    + "be enough to restart it"
+                : "its data files were deleted: stop whatever is deleting them; it cannot be "
+                    + "restarted without them"
+            let message = "\(member.name) is running, but \(what)"
+            findings.note(.degraded, .dataVanished, message, member: member.name)
+        }
+        if let stray = seen.strays.first {
+            let message =
+                "a data directory that belongs to no current member is in use: \(stray); stop that "
+                + "process, or run it on a copy elsewhere"
+            findings.note(.degraded, .foreignProcess, message)
+        }
+        noteCertificates(&findings)
+        if !record.activity.hasStarted { return [] }
+        if let restore = spec.restore, record.ignores(restore) {
+            let message =
+                "spec.restore has changed, but restore \(restore.id) has already run: set a new "
+                + "spec.restore.id to restore again"
+            findings.note(.unmet, .restoreIgnored, message)
+        }
+        noteFailedDisks(&findings)
+        noteLeadership(&findings)
+        noteBlockedDrains(&findings)
+        noteDiskPressure(&findings)
+        noteScaling(&findings)
+        noteRollout(&findings)
+        noteAuthentication(&findings)
+        // A client that connects as soon as the cluster is Ready must not be refused.
+        for member in members where member.lifecycle == .voter && member.health == .healthy {
+            guard !member.observed.receivesClients else { continue }
+            let message = "\(member.name) is healthy, but its Pod is not ready yet"
+            guard let fault = member.observed.podFault else {
+                findings.note(.underway, .memberPending, message, member: member.name)
+                continue
+            }
+            let why = "\(member.name) is healthy, but gets no clients: \(fault)"
+            var note = Note(.degraded, .memberPending, why, member: member.name)
+            note.remedy = .correctSpec("spec.pod.sidecars")
+            findings.add(note)
+        }
+        return []
+    }
+
+    private func noteScaling(_ findings: inout Findings) {
+        let count = members.count { $0.lifecycle == .voter }
+        // A surge is reported as a rollout.
+        guard record.activity.hasBootstrapped, spec.replicas > 0,
+            count != spec.replicas || count != members.count, !isSurging
+        else { return }
+        let leaving = members.first(where: \.isLeaving)
+        let joining = members.first(where: \.isJoining)
+        if let leaving, leaving.departure?.isFinal == true {
+            let message = "removing \(leaving.name); a new member will replace it"
+            return findings.note(.underway, .replacing, message)
+        }
+        if record.isSuccessor(joining?.record.ordinal ?? record.nextOrdinal), count < spec.replicas
+        {
+            let message = "\(joining?.name ?? "a new member") is replacing a removed member"
+            return findings.note(.underway, .replacing, message)
+        }
+        let state =
+            leaving.map { "\($0.name) is being removed" } ?? joining.map { "\($0.name) is joining" }
+            ?? "the cluster has \(counted(count, "voter"))"
+        findings.note(.underway, .scaling, "spec.replicas is \(spec.replicas), and \(state)")
+    }
+
+    private func noteRollout(_ findings: inout Findings) {
+        let rollout = "the rollout of generation \(record.accepted.metadata.shownGeneration)"
+        if let why = rolloutHalt {
+            let message = "rollout halted (\(rolloutProgress)): \(why); change the spec to resume"
+            findings.note(.unmet, .rolloutHalted, message)
+        } else if record.activity.isAdopting || record.adoption?.isActive == true,
+            editAwaitingBackup == nil
+        {
+            findings.note(.underway, .adopting, rolloutProgress)
+        } else if let edit = editAwaitingBackup {
+            let cause: String? = seen.backupsBlocker ?? seen.backups?.failure
+            let failure = cause.map { ": \($0)" }
+            let message =
+                "\(rollout) is waiting for a backup because \(edit) changed\(failure ?? "") (to "
+                + "skip the backup, set spec.upgrade.backupFirst: Never)"
+            findings.note(failure == nil ? .underway : .unmet, .rolloutHeld, message)
+        } else if record.rollout != nil || isSurging {
+            findings.note(.underway, .rollingOut, rolloutProgress)
+        } else if !SpecDifference.all(of: record, to: spec).isEmpty {
+            findings.note(.underway, .rollingOut, "\(rollout) is pending")
+        } else if let change = tlsChange {
+            findings.note(.underway, .rollingOut, "a rollout is pending, because \(change)")
+        }
+    }
+
+    func noteCertificates(_ findings: inout Findings) {
+        guard let value = seen.certificateHealth, value.status == .false else { return }
+        // While the last good set is valid, the cluster is as healthy as before.
+        let weight: Note.Weight = seen.certificateExpiry == nil ? .unmet : .degraded
+        var note = Note(weight, value.reason, value.message)
+        note.needsUser = weight == .degraded && record.tlsSpec?.mode == .provided
+        findings.add(note)
+    }
+
+    func reportSupersession(_ findings: inout Findings) -> [Proposal] {
+        // After a switchover, the stopped primary is as its user wants it.
+        if isMeantToRun, let message = seen.supersession {
+            // After a revert, no other cluster is meant to have the clients, so it stays ready.
+            let isReverted = seen.backups?.succession?.isReverted == true
+            var note = Note(isReverted ? .advice : .unmet, .superseded, message)
+            note.needsUser = true
+            findings.add(note)
+        }
+        return []
+    }
+}
