@@ -1,8 +1,6 @@
 import Backup
 import ClusterAPI
 import Controller
-import DiskIO
-import Machine
 import Planning
 
 extension BackupJob {

@@ -1,4 +1,3 @@
-import Adapters
 import Backup
 import ClusterAPI
 package import Controller

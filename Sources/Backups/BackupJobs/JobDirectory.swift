@@ -1,8 +1,6 @@
 import Adapters
-import Backup
 import Controller
 import DiskIO
-import Machine
 
 /// A directory that one process at a time works in, and where others can read its progress:
 ///

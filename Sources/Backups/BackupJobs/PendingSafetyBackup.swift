@@ -1,5 +1,4 @@
 import Adapters
-import ClusterAPI
 package import Controller
 import DiskIO
 package import Machine

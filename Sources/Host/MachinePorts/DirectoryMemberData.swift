@@ -1,5 +1,4 @@
 import Adapters
-import BackupJobs
 import ClusterAPI
 import Controller
 import DiskIO

@@ -1,4 +1,3 @@
-import ClusterAPI
 import Controller
 import Machine
 import Planning

@@ -1,6 +1,5 @@
 import Adapters
 import BackupJobs
-import ClusterAPI
 import Controller
 import DiskIO
 import Machine

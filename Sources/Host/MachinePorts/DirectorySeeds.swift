@@ -1,12 +1,10 @@
 import Adapters
 import BackupJobs
-import ClusterAPI
 package import Controller
 import DiskIO
 import Logging
 import Machine
 package import Planning
-import Storage
 import Synchronization
 
 /// Builds the directories of a new cluster's first members.

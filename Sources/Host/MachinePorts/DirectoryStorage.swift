@@ -1,5 +1,3 @@
-import Adapters
-import BackupJobs
 import ClusterAPI
 import Controller
 import DiskIO

@@ -1,4 +1,3 @@
-import ClusterAPI
 package import Controller
 package import Machine
 package import Planning

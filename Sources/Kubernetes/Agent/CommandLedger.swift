@@ -3,7 +3,6 @@ import AgentProtocol
 import Controller
 import DiskIO
 import Logging
-import Machine
 
 /// The commands that an agent must remember across restarts of its container.
 ///

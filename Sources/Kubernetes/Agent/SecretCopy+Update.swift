@@ -3,7 +3,6 @@ import AgentProtocol
 import ClusterAPI
 import Controller
 import DiskIO
-import Machine
 
 extension SecretCopy {
     /// Writes the copy if the Secret has changed, and deletes it if the key is gone.

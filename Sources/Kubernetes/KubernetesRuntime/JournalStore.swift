@@ -1,5 +1,4 @@
 import Adapters
-import ClusterAPI
 import Controller
 import KubernetesAPI
 import KubernetesModel

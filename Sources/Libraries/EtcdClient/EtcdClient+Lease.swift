@@ -1,5 +1,4 @@
 package import EtcdProto
-import GRPC
 package import NIOCore
 
 extension EtcdClient {

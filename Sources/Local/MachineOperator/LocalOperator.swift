@@ -1,9 +1,7 @@
 import Adapters
-import BackupJobs
 import ClusterAPI
 package import Controller
 import DiskIO
-import EtcdClient
 import Libc
 package import Logging
 package import Machine

@@ -1,5 +1,4 @@
 import ArgumentParser
-import Raft
 import SimulationKit
 import Simulator
 

@@ -1,6 +1,5 @@
 import Planning
 import SeededRandom
-import SimulationKit
 
 /// The member settings in the simulated cluster's spec.
 struct DeclaredSettings: Hashable {

@@ -1,6 +1,5 @@
 import DiskIO
 import Planning
-import SimulationKit
 import Storage
 import StorageDoubles
 

@@ -3,7 +3,6 @@ import Controller
 import DiskIO
 import Planning
 import SimulationKit
-import Storage
 import StorageDoubles
 
 /// Checks the operator's actions against the safety rules. The numbers in the names of its checks

@@ -3,7 +3,6 @@ import Machine
 import MachineOperator
 import Planning
 import SimulationKit
-import Storage
 
 /// The in-memory state of one operator process. Once the process is dead, its remaining tasks have
 /// no effect.

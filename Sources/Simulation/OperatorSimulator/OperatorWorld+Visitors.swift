@@ -1,4 +1,3 @@
-import DiskIO
 import Planning
 import SeededRandom
 import SimulationKit

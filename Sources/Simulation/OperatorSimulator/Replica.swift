@@ -2,7 +2,6 @@ package import DiskIO
 import EtcdProto
 import Raft
 package import Storage
-import StorageDoubles
 import SwiftProtobuf
 
 /// A running simulated member: a real WAL on the simulated disk, and the state derived from it. Its

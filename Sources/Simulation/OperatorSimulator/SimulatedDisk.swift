@@ -1,4 +1,3 @@
-import ClusterAPI
 import DiskIO
 import Planning
 import SeededRandom

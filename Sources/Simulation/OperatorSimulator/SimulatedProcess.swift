@@ -1,5 +1,4 @@
 import DiskIO
-import StorageDoubles
 
 /// A simulated member process.
 package final class SimulatedProcess {

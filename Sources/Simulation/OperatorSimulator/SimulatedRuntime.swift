@@ -1,5 +1,4 @@
 import Controller
-import DiskIO
 import Machine
 import Planning
 import SimulationKit

@@ -1,4 +1,3 @@
-import Raft
 import SeededRandom
 
 /// Options specific to the Raft-only world.

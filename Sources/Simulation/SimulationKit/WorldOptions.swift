@@ -1,5 +1,3 @@
-import SeededRandom
-
 /// Options of the members world. Times are in simulated milliseconds; the world draws them at
 /// microsecond resolution.
 package struct WorldOptions: Sendable {

@@ -1,4 +1,3 @@
-import DiskIO
 import SeededRandom
 import SimulationKit
 import StorageDoubles

@@ -1,7 +1,6 @@
 import Cryptography
 import Encoding
 import EtcdProto
-import Keyspace
 
 /// The simple tokens that this member accepts. Each comes from an Authenticate entry or from a
 /// `LoginTable`, and is valid until it has been unused for its TTL.

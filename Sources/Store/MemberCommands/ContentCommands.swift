@@ -3,7 +3,6 @@ import FoundationEssentials
 import Keyspace
 import Member
 import Server
-import Storage
 
 /// `snapshot get` and `snapshot diff`: read a snapshot file without a server.
 enum ContentCommands {

@@ -1,5 +1,4 @@
 import DiskIO
-import EtcdProto
 import Keyspace
 import Member
 import NIOCore

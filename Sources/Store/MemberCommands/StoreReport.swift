@@ -2,7 +2,6 @@ import EtcdProto
 import Keyspace
 import Member
 import Server
-import Storage
 
 /// The findings of `check store` and `check snapshot`: a summary of the rows, and any problems.
 struct StoreReport {

@@ -2,7 +2,6 @@ import FoundationEssentials
 import Keyspace
 import Member
 import Server
-import Storage
 
 /// `snapshot usage`: which prefixes fill a database.
 enum UsageCommand {

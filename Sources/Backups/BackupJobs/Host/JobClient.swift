@@ -1,5 +1,4 @@
 package import Adapters
-import ClusterAPI
 package import Controller
 import EtcdClient
 package import EtcdProto

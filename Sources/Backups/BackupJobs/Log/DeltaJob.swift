@@ -1,5 +1,4 @@
 import Backup
-import ClusterAPI
 package import Controller
 import DiskIO
 import EtcdProto

@@ -1,7 +1,6 @@
 import Backup
 import ClusterAPI
 import Controller
-import Machine
 import Planning
 import Synchronization
 

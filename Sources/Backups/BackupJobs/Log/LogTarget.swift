@@ -1,10 +1,6 @@
-import Adapters
 package import Backup
 package import ClusterAPI
 package import Controller
-import DiskIO
-import EtcdProto
-import Machine
 
 /// A revision between full backups, with the backup and segments that restore it.
 package struct LogTarget: Sendable {

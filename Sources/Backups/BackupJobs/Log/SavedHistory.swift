@@ -2,7 +2,6 @@ import Backup
 import ClusterAPI
 import Controller
 import EtcdProto
-import Machine
 import Planning
 
 /// The newest data that a store has of a cluster's timeline. Nothing may continue that data unless

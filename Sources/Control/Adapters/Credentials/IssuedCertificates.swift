@@ -1,6 +1,4 @@
-import ClusterAPI
 import PKI
-import Planning
 
 /// A certificate in use.
 struct Leaf: Hashable, Sendable, Codable {

@@ -1,4 +1,3 @@
-import ClusterAPI
 package import Planning
 
 /// What this operator has observed of one member over time. All times are monotonic.

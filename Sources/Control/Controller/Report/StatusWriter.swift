@@ -1,5 +1,4 @@
 import ClusterAPI
-import Planning
 import Synchronization
 
 /// Keeps the latest status of a cluster in memory, and saves it whenever the disk allows.

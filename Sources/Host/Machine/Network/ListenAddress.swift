@@ -1,7 +1,6 @@
 import ClusterAPI
 package import Controller
 import Glibc
-import Planning
 
 /// Members advertise a host name as it is, but etcd listens only on IP addresses.
 package enum ListenAddress {

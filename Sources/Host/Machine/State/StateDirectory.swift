@@ -4,7 +4,6 @@ package import ClusterAPI
 package import Controller
 package import DiskIO
 import Libc
-import Planning
 
 /// The directory that holds an operator's persistent state:
 ///

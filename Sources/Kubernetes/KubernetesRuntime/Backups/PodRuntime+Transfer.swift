@@ -1,4 +1,3 @@
-import Adapters
 import AgentProtocol
 import ClusterAPI
 import Controller

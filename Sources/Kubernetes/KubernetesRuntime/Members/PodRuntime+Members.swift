@@ -1,8 +1,5 @@
 import AgentProtocol
-import ClusterAPI
 package import Controller
-import KubernetesAPI
-import KubernetesModel
 package import Planning
 import Synchronization
 

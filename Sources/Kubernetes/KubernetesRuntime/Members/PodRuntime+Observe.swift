@@ -1,7 +1,5 @@
 import AgentProtocol
-import ClusterAPI
 package import Controller
-import KubernetesAPI
 import Planning
 import Synchronization
 

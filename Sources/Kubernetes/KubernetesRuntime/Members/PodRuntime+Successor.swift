@@ -1,5 +1,3 @@
-import ClusterAPI
-import Controller
 import KubernetesAPI
 import Planning
 import Synchronization

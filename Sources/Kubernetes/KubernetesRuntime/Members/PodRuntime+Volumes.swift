@@ -1,6 +1,5 @@
 import AgentProtocol
 import ClusterAPI
-import Controller
 import Planning
 
 /// How much space the cluster's volumes need, from what the agents last reported.

@@ -1,6 +1,4 @@
 import ClusterAPI
-import Controller
-import KubernetesAPI
 import Planning
 import Synchronization
 

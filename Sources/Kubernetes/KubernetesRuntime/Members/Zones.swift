@@ -1,6 +1,5 @@
 package import ClusterAPI
 package import KubernetesAPI
-import KubernetesModel
 import Synchronization
 
 /// The zones that a cluster's members can run in.

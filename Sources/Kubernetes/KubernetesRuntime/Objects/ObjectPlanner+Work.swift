@@ -1,5 +1,4 @@
 import ClusterAPI
-import KubernetesAPI
 import Planning
 
 /// Plans the work Pod and its PVC. Nothing here affects a member.

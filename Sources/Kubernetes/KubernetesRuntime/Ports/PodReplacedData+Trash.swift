@@ -1,5 +1,4 @@
 import AgentProtocol
-import ClusterAPI
 import Controller
 import Planning
 import Synchronization

@@ -1,8 +1,5 @@
 import AgentProtocol
-import ClusterAPI
 import Controller
-import KubernetesAPI
-import KubernetesModel
 import Planning
 import Synchronization
 

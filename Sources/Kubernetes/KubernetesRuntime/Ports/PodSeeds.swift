@@ -1,8 +1,6 @@
 import AgentProtocol
 import ClusterAPI
 import Controller
-import KubernetesAPI
-import KubernetesModel
 import Planning
 import Synchronization
 

@@ -1,6 +1,5 @@
 import ClusterAPI
 import Controller
-import Machine
 
 /// One command to a running operator: one line of JSON, answered by one line of JSON.
 struct ControlRequest: Hashable, Sendable, Codable {

@@ -1,5 +1,4 @@
 import Adapters
-import BackupJobs
 package import ClusterAPI
 import Controller
 import DiskIO

@@ -1,6 +1,5 @@
 package import ClusterAPI
 import DiskIO
-import Machine
 package import Planning
 import YAML
 

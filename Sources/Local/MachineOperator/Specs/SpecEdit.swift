@@ -1,7 +1,6 @@
 package import ClusterAPI
 package import Controller
 import DiskIO
-import Machine
 package import Planning
 import YAML
 

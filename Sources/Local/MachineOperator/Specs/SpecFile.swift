@@ -1,8 +1,6 @@
-import Adapters
 package import ClusterAPI
 import DiskIO
 import Libc
-import Machine
 package import Planning
 import YAML
 

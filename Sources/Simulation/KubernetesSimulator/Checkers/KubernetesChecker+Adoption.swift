@@ -1,6 +1,5 @@
 import KubernetesAPI
 import OperatorSimulator
-import Planning
 import SimulationKit
 
 /// Checks that an adoption keeps the cluster reachable for clients, and that the StatefulSet cannot

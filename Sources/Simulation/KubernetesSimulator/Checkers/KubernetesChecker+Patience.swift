@@ -1,6 +1,4 @@
 import ClusterAPI
-import KubernetesAPI
-import OperatorSimulator
 import Planning
 import SimulationKit
 

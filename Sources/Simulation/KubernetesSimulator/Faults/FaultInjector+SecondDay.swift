@@ -1,4 +1,3 @@
-import ClusterAPI
 import KubernetesAPI
 import OperatorSimulator
 import Planning

@@ -1,8 +1,6 @@
 import ClusterAPI
-import DiskIO
 import KubernetesAPI
 import OperatorSimulator
-import Planning
 import SeededRandom
 import SimulationKit
 import StorageDoubles

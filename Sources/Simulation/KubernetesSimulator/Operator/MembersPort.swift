@@ -1,4 +1,3 @@
-import ClusterAPI
 import Controller
 import OperatorSimulator
 import Planning

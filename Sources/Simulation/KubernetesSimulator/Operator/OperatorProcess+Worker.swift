@@ -1,4 +1,3 @@
-import Agent
 import ClusterAPI
 import Controller
 import KubernetesAPI

@@ -1,5 +1,4 @@
 import ClusterAPI
-import Planning
 import SeededRandom
 import SimulationKit
 import StorageDoubles

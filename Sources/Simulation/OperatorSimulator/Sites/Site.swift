@@ -1,7 +1,5 @@
 import ClusterAPI
-import Controller
 import DiskIO
-import Machine
 import Planning
 import SimulationKit
 import StorageDoubles

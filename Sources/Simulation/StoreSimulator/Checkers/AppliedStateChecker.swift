@@ -1,5 +1,4 @@
 import Keyspace
-import Raft
 import SimulationKit
 
 /// Checks that all members have the same revision at each index and the same hash at each revision.

@@ -1,4 +1,3 @@
-import EtcdProto
 import Member
 import Raft
 import SimulationKit

@@ -1,5 +1,4 @@
 import Keyspace
-import KeyspaceDoubles
 import SimulationKit
 
 /// Checks one watch from the client's side, across reconnections. It must deliver exactly the

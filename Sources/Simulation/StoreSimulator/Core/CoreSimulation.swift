@@ -1,7 +1,6 @@
 import Raft
 package import SeededRandom
 package import SimulationKit
-import Storage
 import StorageDoubles
 
 /// One run of the Raft-only simulation.

@@ -1,7 +1,6 @@
 import Raft
 import SeededRandom
 import SimulationKit
-import Storage
 
 extension CoreWorld: FaultTarget {
     var machineCount: Int { machines.count }

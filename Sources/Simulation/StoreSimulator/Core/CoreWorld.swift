@@ -1,7 +1,6 @@
 import Raft
 import SeededRandom
 import SimulationKit
-import Storage
 import StorageDoubles
 
 /// A group of bare `RaftNode`s on simulated machines, network and time. It covers the features that

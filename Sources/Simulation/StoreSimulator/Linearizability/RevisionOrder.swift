@@ -1,5 +1,3 @@
-import SimulationKit
-
 /// The fast linearizability check, which orders a history by etcd's revisions.
 ///
 /// Every response carries a revision. A change has its own, and a read or no-op follows the change

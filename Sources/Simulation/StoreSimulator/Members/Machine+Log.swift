@@ -1,5 +1,4 @@
 import DiskIO
-import Member
 import Raft
 import SeededRandom
 import SimulationKit

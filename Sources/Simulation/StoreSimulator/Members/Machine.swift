@@ -1,11 +1,9 @@
 import DiskIO
 package import EtcdProto
 import Keyspace
-import KeyspaceDoubles
 import Logging
 package import Member
 package import Raft
-import SeededRandom
 import SimulationKit
 package import Storage
 package import StorageDoubles

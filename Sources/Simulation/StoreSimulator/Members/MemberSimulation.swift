@@ -1,6 +1,4 @@
-import DiskIO
 import Keyspace
-import KeyspaceDoubles
 import Member
 package import SeededRandom
 package import SimulationKit

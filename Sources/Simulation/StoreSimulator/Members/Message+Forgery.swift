@@ -1,5 +1,4 @@
 import Raft
-import SimulationKit
 
 extension Message {
     /// Injects `ignoresAppendTerm`: makes an append pass the receiver's consistency check by

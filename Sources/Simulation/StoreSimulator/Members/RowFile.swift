@@ -1,7 +1,6 @@
 package import DiskIO
 package import Keyspace
 import KeyspaceDoubles
-import StorageDoubles
 
 /// A backend with LMDB's crash behavior: a commit is atomic, and durable once the disk syncs it.
 ///

@@ -1,5 +1,4 @@
 import Keyspace
-import SimulationKit
 
 /// The simulation's counterpart of `WatchService`: one member's watch streams.
 final class SimulatedWatchService {

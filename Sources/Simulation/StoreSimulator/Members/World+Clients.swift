@@ -1,7 +1,6 @@
 import EtcdProto
 import FoundationEssentials
 package import Keyspace
-import KeyspaceDoubles
 package import Member
 import Raft
 import SimulationKit

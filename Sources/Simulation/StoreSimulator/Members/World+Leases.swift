@@ -2,7 +2,6 @@ import EtcdProto
 import Keyspace
 import Member
 import Raft
-import SeededRandom
 import SimulationKit
 
 // Simulates `LeaseForwarder` and `LeaseEndpoints`: grants and revocations go through the log, and

@@ -1,7 +1,6 @@
 import DiskIO
 import EtcdProto
 import Keyspace
-import KeyspaceDoubles
 import Member
 import Raft
 import SeededRandom

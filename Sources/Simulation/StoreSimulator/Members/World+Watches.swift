@@ -1,6 +1,5 @@
 import Keyspace
 import Member
-import Raft
 import SeededRandom
 import SimulationKit
 

@@ -1,5 +1,4 @@
 import EtcdProto
-import Raft
 
 // The members in the form of etcd's old v2 store, which is what `Snapshot.Data` of a message to a
 // peer holds: etcd 3.5 knows of members, removed ones and the cluster version from there only.

@@ -1,5 +1,4 @@
 package import EtcdProto
-import Keyspace
 import Raft
 
 /// The cluster's members, removed IDs and version, as of the last applied entry.

@@ -1,6 +1,5 @@
 import Keyspace
 import Raft
-import Storage
 
 /// Collects the rows of a snapshot's `meta` bucket, which give its index, term and conf state.
 struct SnapshotMeta {

@@ -1,4 +1,3 @@
-import EtcdProto
 import Keyspace
 import Raft
 import Storage

@@ -1,5 +1,4 @@
 import EtcdProto
-import Keyspace
 import Logging
 import Member
 import NIOCore

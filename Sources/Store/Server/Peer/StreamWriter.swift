@@ -1,4 +1,3 @@
-import EtcdProto
 import NIOCore
 import Raft
 

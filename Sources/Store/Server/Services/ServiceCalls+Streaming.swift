@@ -3,7 +3,6 @@ import GRPC
 import Keyspace
 import Member
 import NIOCore
-import Raft
 
 extension ServiceCalls {
     /// A bidirectional streaming method. Learners reject it. For clients that require a leader, a

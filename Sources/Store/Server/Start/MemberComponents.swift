@@ -1,10 +1,8 @@
 import DiskIO
 import EtcdProto
-import Keyspace
 import Logging
 import Member
 import NIOCore
-import Raft
 
 /// The components of a member, created and connected on its event loop.
 final class MemberComponents {

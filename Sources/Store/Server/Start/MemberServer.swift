@@ -1,7 +1,5 @@
 package import DiskIO
 package import EtcdProto
-import GRPC
-import Keyspace
 package import Logging
 import Member
 package import NIOCore

@@ -3,7 +3,6 @@ import GRPC
 import Keyspace
 import Member
 import NIOCore
-import Raft
 import SwiftProtobuf
 
 /// Admits, decodes and encodes calls for the services of `LayeredRouter`. It checks no permissions;

@@ -1,4 +1,3 @@
-import EtcdProto
 import GRPC
 import Keyspace
 import NIOCore
