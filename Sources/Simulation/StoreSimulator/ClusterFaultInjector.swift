@@ -9,8 +9,6 @@ protocol FaultTarget: AnyObject {
     /// The machine that leads with the highest term.
     var leader: Int? { get }
     func isRunning(_ index: Int) -> Bool
-    /// Whether the machine will never run again.
-    func isGone(_ index: Int) -> Bool
     func crash(_ index: Int, tear: MemoryDisk.TornWriteMode)
     func restart(_ index: Int)
     func cut(_ from: Int, _ to: Int)

@@ -8,7 +8,6 @@ struct AppliedOnceChecker {
     private struct Progress {
         var applied = LogIndex.zero
         var durable = LogIndex.zero
-        var runs = false
     }
     private var machines: [Progress] = []
 
@@ -21,7 +20,6 @@ struct AppliedOnceChecker {
         reach(machine)
         let durable = machines[machine].durable
         machines[machine].applied = index
-        machines[machine].runs = true
         if index >= durable { return nil }
         return Violation(
             Self.name,
@@ -29,7 +27,6 @@ struct AppliedOnceChecker {
         )
     }
 
-    /// Records that a process applied an entry.
     mutating func note(_ machine: Int, _ name: String, _ index: LogIndex) -> Violation? {
         reach(machine)
         let expected = machines[machine].applied + 1
@@ -40,12 +37,10 @@ struct AppliedOnceChecker {
 
     /// Records that a snapshot replaced the state.
     mutating func installed(_ machine: Int, at index: LogIndex) {
-        reach(machine)
+        persisted(machine, upTo: index)
         machines[machine].applied = max(machines[machine].applied, index)
-        machines[machine].durable = max(machines[machine].durable, index)
     }
 
-    /// Records that the state up to this index is durable.
     mutating func persisted(_ machine: Int, upTo index: LogIndex) {
         reach(machine)
         machines[machine].durable = max(machines[machine].durable, index)

@@ -6,7 +6,6 @@ struct LeaderChecker {
     static let name = "one leader per term"
     private var leaders: [Term: NodeID] = [:]
 
-    /// Whether an observed leader is already known, is new, or conflicts with another.
     enum LeaderObservation {
         case known
         case first

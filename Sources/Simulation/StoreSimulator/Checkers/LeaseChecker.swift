@@ -18,7 +18,6 @@ struct LeaseChecker {
     static let foundName = "leases are found while they live"
     static let replacedName = "a replaced leader does not go on renewing"
 
-    /// The machine that served a lease request, and its term.
     struct Server: Hashable {
         let machine: Int
         let term: Term
@@ -61,7 +60,6 @@ struct LeaseChecker {
     /// For each index and term, the machine that first appended the entry, and when. An index has
     /// several if earlier entries there were overwritten.
     private var appended: [[(server: Server, at: Int)]] = [[]]
-    /// The term of the last committed entry.
     private var committedTerm = Term.zero
     /// Renewals given by a leader that had been replaced without knowing it.
     private(set) var staleRenewals = 0

@@ -24,7 +24,6 @@ struct ReferenceHistory {
         let previous: Int?
     }
 
-    /// An entry's request and its outcome.
     struct Step {
         let request: InternalRaftRequest
         let outcome: Outcome
@@ -40,7 +39,6 @@ struct ReferenceHistory {
         keyspace = try Keyspace(backend: MemoryBackend())
     }
 
-    /// Adopts the members' lease rules.
     func follow(_ rules: LeaseSettings) {
         keyspace.leaseRules = rules
     }
@@ -84,13 +82,7 @@ struct ReferenceHistory {
 
     /// The position of the first change at or after this revision.
     func position(of revision: Int64) -> Int {
-        var low = 0
-        var high = rows.count
-        while low < high {
-            let middle = (low + high) / 2
-            if rows[middle].revision.main < revision { low = middle + 1 } else { high = middle }
-        }
-        return low
+        rows.partitionPoint { $0.revision.main < revision }
     }
 
     /// Compares the changes that a member reported with the reference history.

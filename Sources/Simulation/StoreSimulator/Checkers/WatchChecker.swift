@@ -27,81 +27,79 @@ struct WatchChecker {
         position = start
     }
 
-    /// Checks the response that the watch was created at this revision.
-    mutating func created(at revision: Int64, _ chronicle: ReferenceHistory) -> Violation? {
-        if revision > chronicle.revision {
+    mutating func created(at revision: Int64, _ reference: ReferenceHistory) -> Violation? {
+        if revision > reference.revision {
             return violation("was created at revision \(revision), which does not exist yet")
         }
         isBegun = true
         if position == 0 { position = revision + 1 }
-        row = max(row, chronicle.position(of: position))
+        row = max(row, reference.position(of: position))
         return nil
     }
 
     /// Checks a cancellation because the next revision is compacted.
-    mutating func compacted(at revision: Int64, _ chronicle: ReferenceHistory) -> Violation? {
-        guard position < revision, revision <= chronicle.compacted else {
+    mutating func compacted(at revision: Int64, _ reference: ReferenceHistory) -> Violation? {
+        guard position < revision, revision <= reference.compacted else {
             return violation(
                 "was wrongly canceled as compacted at \(revision)"
-                    + " (last compaction in the log: \(chronicle.compacted))"
+                    + " (last compaction in the log: \(reference.compacted))"
             )
         }
         position = revision
-        row = chronicle.position(of: revision)
+        row = reference.position(of: revision)
         return nil
     }
 
-    /// Checks a progress notification for this revision.
-    mutating func progressed(to revision: Int64, _ chronicle: ReferenceHistory) -> Violation? {
-        guard revision <= chronicle.revision else {
+    mutating func progressed(to revision: Int64, _ reference: ReferenceHistory) -> Violation? {
+        guard revision <= reference.revision else {
             return violation("received progress for revision \(revision), which does not exist yet")
         }
         guard revision >= position - 1 else {
             return violation("received progress for stale revision \(revision)")
         }
         defer { position = max(position, revision + 1) }
-        return passOver(before: Revision(main: revision + 1), chronicle)
+        return passOver(before: Revision(main: revision + 1), reference)
     }
 
     /// Checks events that arrived with `header` as their header revision.
     mutating func take(
         _ events: [WatchEvent],
         header: Int64,
-        _ chronicle: ReferenceHistory
+        _ reference: ReferenceHistory
     ) -> Violation? {
-        guard let last = events.last?.revision.main, last <= header, header <= chronicle.revision
+        guard let last = events.last?.revision.main, last <= header, header <= reference.revision
         else {
             return violation(
                 "received \(events.count) events that do not fit header revision \(header)"
             )
         }
         for event in events {
-            if let found = take(event, chronicle) { return found }
+            if let found = take(event, reference) { return found }
         }
         position = last + 1
         // The last revision must be complete.
-        return passOver(before: Revision(main: position), chronicle)
+        return passOver(before: Revision(main: position), reference)
     }
 
     /// Checks that the watch has received everything by the end of the run.
-    mutating func checkEnd(_ chronicle: ReferenceHistory) -> Violation? {
-        isComplete(chronicle)
-            ? nil : Violation(Self.endName, "\(self) missed \(text(of: row, chronicle))")
+    mutating func checkEnd(_ reference: ReferenceHistory) -> Violation? {
+        isComplete(reference)
+            ? nil : Violation(Self.endName, "\(self) missed \(text(of: row, reference))")
     }
 
-    mutating func isComplete(_ chronicle: ReferenceHistory) -> Bool {
-        while row < chronicle.rows.count, !wants(chronicle.rows[row]) { row += 1 }
-        return row == chronicle.rows.count
+    mutating func isComplete(_ reference: ReferenceHistory) -> Bool {
+        while row < reference.rows.count, !wants(reference.rows[row]) { row += 1 }
+        return row == reference.rows.count
     }
 
     // MARK: One event
 
-    private mutating func take(_ event: WatchEvent, _ chronicle: ReferenceHistory) -> Violation? {
-        if let found = passOver(before: event.revision, chronicle) { return found }
-        guard row < chronicle.rows.count, chronicle.rows[row].revision == event.revision,
-            wants(chronicle.rows[row])
+    private mutating func take(_ event: WatchEvent, _ reference: ReferenceHistory) -> Violation? {
+        if let found = passOver(before: event.revision, reference) { return found }
+        guard row < reference.rows.count, reference.rows[row].revision == event.revision,
+            wants(reference.rows[row])
         else { return violation("received an unexpected event at \(event.revision)") }
-        let expected = chronicle.rows[row]
+        let expected = reference.rows[row]
         let told = Record(event.keyValue)
         let isRight =
             expected.isTombstone
@@ -111,18 +109,18 @@ struct WatchChecker {
             : !event.isDeletion && event.keyValue == expected.record
         guard isRight else { return violation("received a wrong event at \(event.revision)") }
         row += 1
-        return checkPrevious(event, expected, chronicle)
+        return checkPrevious(event, expected, reference)
     }
 
     /// Checks `prev_kv`: the key's value before the event's transaction, unless that is compacted.
     private func checkPrevious(
         _ event: WatchEvent,
         _ expected: ReferenceHistory.Row,
-        _ chronicle: ReferenceHistory
+        _ reference: ReferenceHistory
     ) -> Violation? {
-        var before = expected.previous.map { chronicle.rows[$0] }
+        var before = expected.previous.map { reference.rows[$0] }
         while let row = before, row.revision.main == expected.revision.main {
-            before = row.previous.map { chronicle.rows[$0] }
+            before = row.previous.map { reference.rows[$0] }
         }
         let known = before.flatMap { $0.isTombstone ? nil : $0.record }
         guard options.contains(.previous), let known else {
@@ -130,17 +128,17 @@ struct WatchChecker {
                 ? nil : violation("received an unexpected prev_kv at \(event.revision)")
         }
         if event.previous == known { return nil }
-        if event.previous == nil, expected.revision.main - 1 < chronicle.compacted { return nil }
+        if event.previous == nil, expected.revision.main - 1 < reference.compacted { return nil }
         return violation("received a wrong or missing prev_kv at \(event.revision)")
     }
 
     /// Skips the changes before `revision`, and reports any that the watch should have delivered.
-    private mutating func passOver(before revision: Revision, _ chronicle: ReferenceHistory)
+    private mutating func passOver(before revision: Revision, _ reference: ReferenceHistory)
         -> Violation?
     {
-        while row < chronicle.rows.count, chronicle.rows[row].revision < revision {
-            if wants(chronicle.rows[row]) {
-                return violation("missed \(text(of: row, chronicle))")
+        while row < reference.rows.count, reference.rows[row].revision < revision {
+            if wants(reference.rows[row]) {
+                return violation("missed \(text(of: row, reference))")
             }
             row += 1
         }
@@ -156,8 +154,8 @@ struct WatchChecker {
         Violation(Self.name, "\(self) \(text)")
     }
 
-    private func text(of row: Int, _ chronicle: ReferenceHistory) -> String {
-        let row = chronicle.rows[row]
+    private func text(of row: Int, _ reference: ReferenceHistory) -> String {
+        let row = reference.rows[row]
         let key = String(decoding: row.key, as: UTF8.self)
         return "\(row.isTombstone ? "the deletion" : "the put") of \(key) at \(row.revision)"
     }

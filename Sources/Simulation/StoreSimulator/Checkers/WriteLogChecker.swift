@@ -9,7 +9,7 @@ struct WriteLogChecker {
     /// The revisions of the puts acknowledged in the current turn.
     var acknowledged: [Int64] = []
 
-    mutating func check(_ writes: [LoggedWrite], of name: String, _ chronicle: ReferenceHistory)
+    mutating func check(_ writes: [LoggedWrite], of name: String, _ reference: ReferenceHistory)
         -> Violation?
     {
         let byRevision = Dictionary(grouping: writes, by: \.revision)
@@ -17,7 +17,7 @@ struct WriteLogChecker {
             guard logged.insert(revision).inserted else {
                 return Violation(ReferenceHistory.name, "\(name) logged revision \(revision) again")
             }
-            let rows = chronicle.rows[chronicle.position(of: revision)...]
+            let rows = reference.rows[reference.position(of: revision)...]
                 .prefix { $0.revision.main == revision }
             let told = writes.flatMap { write -> [(key: [UInt8], isTombstone: Bool)] in
                 guard case .deleteRange(_, _, let keys) = write.operation else {

@@ -55,9 +55,7 @@ final class CoreMachine {
 
     /// Resets the state machine to the latest snapshot.
     func restoreState() {
-        (applied, appliedTerm) = (store.snapshot.index, store.snapshot.term)
-        chain = Self.number(store.snapshot.data)
-        confState = store.snapshot.confState
+        load(store.snapshot)
         skipUpTo = .zero
         appends = []
         applies = []
@@ -68,14 +66,13 @@ final class CoreMachine {
 
     /// Performs the writes of a `.storageAppend` message.
     func persist(_ message: Message) {
-        if let snapshot = message.snapshot { install(snapshot) }
+        if let snapshot = message.snapshot, (try? store.apply(snapshot)) != nil { load(snapshot) }
         store.append(message.entries)
         let state = HardState(term: message.term, vote: message.vote, commit: message.commit)
         if state != HardState() { store.hardState = state }
     }
 
-    func install(_ snapshot: Snapshot) {
-        guard (try? store.apply(snapshot)) != nil else { return }
+    private func load(_ snapshot: Snapshot) {
         (applied, appliedTerm) = (snapshot.index, snapshot.term)
         chain = Self.number(snapshot.data)
         confState = snapshot.confState

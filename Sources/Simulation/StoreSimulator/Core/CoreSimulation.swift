@@ -7,7 +7,7 @@ import StorageDoubles
 package final class CoreSimulation {
     private let options: Options
     private let world: CoreWorld
-    private let saboteur: ClusterFaultInjector
+    private let injector: ClusterFaultInjector
     private var generator: Generator
     private var clients: Generator
     private var proposals: UInt64 = 0
@@ -20,17 +20,17 @@ package final class CoreSimulation {
         clients = seed.generator(for: 5)
         world = CoreWorld(seed, options, trace)
         world.stage.ignored = options.ignored
-        saboteur = ClusterFaultInjector(world, options.faults, downtime: options.downtime)
+        injector = ClusterFaultInjector(world, options.faults, downtime: options.downtime)
     }
 
     package func run() -> Report {
-        world.processEnded = { [unowned self] in saboteur.processEnded($0) }
+        world.processEnded = { [unowned self] in injector.processEnded($0) }
         for index in world.machines.indices { world.restart(index) }
         for _ in 0..<options.clients { ask() }
-        saboteur.start()
+        injector.start()
         phase("faults for \(options.duration)ms")
         _ = world.stage.run(atMost: options.duration * 1_000) { isViolated }
-        saboteur.stop()
+        injector.stop()
         if !isViolated { checkLiveness() }
         if !isViolated { checkConvergence() }
         return Report(world.stage, operations: Int(proposals) + world.readCount)
@@ -42,7 +42,7 @@ package final class CoreSimulation {
         world.stage.note(.phase, -1) { "--- \(text)" }
     }
 
-    private var patience: Int { 30 * 2 * 10 * options.world.tick * 2 + 20_000 }
+    private var timeout: Int { 30 * 2 * 10 * options.world.tick * 2 + 20_000 }
 
     /// Runs a client that proposes or reads at random intervals.
     private func ask() {
@@ -84,21 +84,19 @@ package final class CoreSimulation {
         if !isAlive, !isViolated, isProgressPromised {
             world.stage.report(
                 "progress after the faults",
-                "no commit progress within \(patience)ms"
+                "no commit progress within \(timeout)ms"
             )
         }
     }
 
     private func progresses(until condition: () -> Bool) -> Bool {
         var next = 0
-        return world.stage.run(atMost: patience * 1_000) {
+        return world.stage.run(atMost: timeout * 1_000) {
             if isViolated || condition() { return true }
             if world.stage.now >= next {
                 next = world.stage.now + 300_000
                 retireRemovedLeader()
-                if let leader = world.leader {
-                    if !world.leaveJoint(leader) { propose(on: leader) }
-                }
+                if let leader = world.leader, !world.leaveJoint(leader) { propose(on: leader) }
             }
             return false
         }
@@ -149,7 +147,7 @@ package final class CoreSimulation {
         let isHarmless = options.core.preVote && options.core.checkQuorum
         switch generator.below(isHarmless ? 4 : 3) {
         case 0: if world.isRunning(index) { world.crash(index, tear: .nothing) }
-        case 1: world.stage.pause(index, for: patience * 1_000)
+        case 1: world.stage.pause(index, for: timeout * 1_000)
         case 2:
             for other in core {
                 world.cut(index, other)
@@ -166,7 +164,7 @@ package final class CoreSimulation {
         for index in world.machines.indices { heal(index) }
         let isQuiet = progresses { [unowned self] in isConverged }
         if !isQuiet, !isViolated, isProgressPromised {
-            world.stage.report("convergence", "nodes did not converge within \(patience)ms")
+            world.stage.report("convergence", "nodes did not converge within \(timeout)ms")
         }
     }
 

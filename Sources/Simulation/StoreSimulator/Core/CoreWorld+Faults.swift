@@ -25,8 +25,6 @@ extension CoreWorld: FaultTarget {
             .contains(machine.id)
     }
 
-    func isGone(_ index: Int) -> Bool { false }
-
     func cut(_ from: Int, _ to: Int) { stage.network.cut(from, to) }
 
     func join(_ from: Int, _ to: Int) { stage.network.join(from, to) }

@@ -136,13 +136,11 @@ extension CoreWorld {
 
     /// Runs `body` on a running node, then checks the result and schedules a turn.
     func update(_ index: Int, _ body: (inout RaftNode) -> Void) {
-        guard machines[index].node != nil else { return }
-        let before = machines[index].node?.basicStatus.commit ?? .zero
-        if var node = machines[index].node {
-            machines[index].node = nil
-            body(&node)
-            machines[index].node = node
-        }
+        guard var node = machines[index].node else { return }
+        let before = node.basicStatus.commit
+        machines[index].node = nil
+        body(&node)
+        machines[index].node = node
         check(index, committedBefore: before)
         planTurn(index)
     }
@@ -358,7 +356,7 @@ extension CoreWorld {
         guard position > 0, position < confStates.count else { return }
         if machine.confState == confStates[position] { return }
         stage.report(
-            "equal membership",
+            MembershipChecker.name,
             "at index \(position) \(machine.name) has \(machine.confState), others had"
                 + " \(confStates[position])"
         )

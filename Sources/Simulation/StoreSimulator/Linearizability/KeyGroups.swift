@@ -44,16 +44,6 @@ struct KeyGroups {
     }
 
     private func firstPosition(notBefore key: String) -> Int {
-        var low = 0
-        var high = keys.count
-        while low < high {
-            let middle = (low + high) / 2
-            if keys[middle].utf8.lexicographicallyPrecedes(key.utf8) {
-                low = middle + 1
-            } else {
-                high = middle
-            }
-        }
-        return low
+        keys.partitionPoint { $0.utf8.lexicographicallyPrecedes(key.utf8) }
     }
 }

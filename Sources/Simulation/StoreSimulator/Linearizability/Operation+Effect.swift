@@ -46,11 +46,11 @@ extension Operation.Request {
         }
     }
 
-    var mayChange: Bool {
+    var isRead: Bool {
         switch self {
-        case .put, .delete: true
-        case .range: false
-        case .txn(_, let success, let failure): (success + failure).contains(where: \.mayChange)
+        case .range: true
+        case .put, .delete: false
+        case .txn(_, let success, let failure): (success + failure).allSatisfy(\.isRead)
         }
     }
 

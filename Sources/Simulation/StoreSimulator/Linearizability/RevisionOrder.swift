@@ -51,13 +51,12 @@ struct RevisionOrder {
     private var furthest: (position: Int, revision: Int64, text: String)?
 
     static func check(_ operations: [Operation], steps: inout Int) -> Outcome {
-        switch RevisionSequence.order(operations) {
-        case .failure(let contradiction): return .violation(contradiction.text)
-        case .success(let timeline):
-            var order = RevisionOrder(operations, timeline, steps)
-            let outcome = order.run()
-            steps = order.steps
-            return outcome
+        do throws(RevisionSequence.Contradiction) {
+            var order = RevisionOrder(operations, try RevisionSequence(operations), steps)
+            defer { steps = order.steps }
+            return order.run()
+        } catch {
+            return .violation(error.text)
         }
     }
 
@@ -66,7 +65,7 @@ struct RevisionOrder {
         self.timeline = timeline
         self.steps = steps
         unknown = operations.indices
-            .filter { operations[$0].response == nil && operations[$0].request.mayChange }
+            .filter { operations[$0].response == nil && !operations[$0].request.isRead }
             .sorted { (operations[$0].invoked, $0) < (operations[$1].invoked, $1) }
         let groups = KeyGroups(operations, uniting: unknown)
         var touched = [Set<Int>](repeating: [], count: operations.count)

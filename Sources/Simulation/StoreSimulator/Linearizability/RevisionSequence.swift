@@ -18,11 +18,7 @@ struct RevisionSequence {
     /// The number of revisions that no known operation created.
     var gapCount: Int { Int(clamping: last - 1) - change.count }
 
-    static func order(_ operations: [Operation]) -> Result<RevisionSequence, Contradiction> {
-        Result { () throws(Contradiction) in try RevisionSequence(operations) }
-    }
-
-    private init(_ operations: [Operation]) throws(Contradiction) {
+    init(_ operations: [Operation]) throws(Contradiction) {
         var isChange = [Bool](repeating: false, count: operations.count)
         var change: [Int64: Int] = [:]
         var known: [(revision: Int64, rank: Int, invoked: Int, number: Int)] = []

@@ -6,8 +6,6 @@ package struct StoreModel: Hashable, Sendable {
     /// In the order of the keys' bytes.
     package private(set) var rows: [Operation.Row] = []
 
-    package init() {}
-
     package mutating func apply(_ request: Operation.Request) -> Operation.Response {
         var hasChanged = false
         let result = perform(request, &hasChanged)
@@ -70,17 +68,7 @@ package struct StoreModel: Hashable, Sendable {
 
     /// Where the key is, or would be.
     private func position(of key: String) -> Int {
-        var low = 0
-        var high = rows.count
-        while low < high {
-            let middle = (low + high) / 2
-            if rows[middle].key.utf8.lexicographicallyPrecedes(key.utf8) {
-                low = middle + 1
-            } else {
-                high = middle
-            }
-        }
-        return low
+        rows.partitionPoint { $0.key.utf8.lexicographicallyPrecedes(key.utf8) }
     }
 
     private func positions(of range: Operation.KeyRange) -> Range<Int> {

@@ -1,4 +1,4 @@
-package import Keyspace
+import Keyspace
 import SimulationKit
 
 /// The clients' requests and responses.
@@ -19,7 +19,6 @@ package final class History {
     private var unknown: [(position: Int, token: Int)] = []
     package private(set) var readCount = 0
     package private(set) var answerCount = 0
-    package private(set) var failures: [EtcdError] = []
     private(set) var acknowledgedWrites = AcknowledgedWritesChecker()
     private(set) var revisions = RevisionChecker()
 
@@ -87,7 +86,7 @@ package final class History {
         }
         let violation = revisions.note(
             response.revision,
-            isChange: operation.request.changes(with: response),
+            isChange: operation.request.changes(with: response.result),
             begunAt: ended.floor,
             client: operation.client,
             machine: ended.machine
@@ -98,7 +97,6 @@ package final class History {
 
     func fail(_ token: Int, _ error: EtcdError) {
         guard let ended = take(token) else { return }
-        failures.append(error)
         let request = ended.operation.request
         if request.isRead || Self.hadNoEffect(error) {
             ended.finish(.failed(error))
@@ -151,20 +149,8 @@ package final class History {
 }
 
 extension Operation.Request {
-    var isRead: Bool {
-        switch self {
-        case .range: true
-        case .put, .delete: false
-        case .txn(_, let success, let failure): (success + failure).allSatisfy(\.isRead)
-        }
-    }
-
-    /// Whether the response reports a change.
-    func changes(with response: Operation.Response) -> Bool {
-        changes(with: response.result)
-    }
-
-    private func changes(with result: Operation.Result) -> Bool {
+    /// Whether the result reports a change.
+    func changes(with result: Operation.Result) -> Bool {
         switch result {
         case .put: return true
         case .range: return false

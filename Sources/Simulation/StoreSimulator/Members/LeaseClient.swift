@@ -20,14 +20,14 @@ final class LeaseClient {
     private var count = 0
     /// Identifies the pending request.
     private var token = 0
-    private let patience: Int
+    private let timeout: Int
     private let longest: Int
 
     init(_ id: Int, _ world: World) {
         self.id = id
         self.world = world
         generator = world.stage.seed.generator(for: 3_000 + UInt64(id))
-        patience = generator.pick([1_000, 4_000, 9_000])
+        timeout = generator.pick([1_000, 4_000, 9_000])
         longest = generator.pick([50, 300, 1_500, 4_000])
     }
 
@@ -51,13 +51,13 @@ final class LeaseClient {
         begin()
         count += 1
         guard let lease else {
-            if let former, roll < 25 { return renew(former, index) }
+            if let former, roll < 25 { return send(.renewal, former, index) }
             return grant(index)
         }
         switch roll {
-        case 0..<45: renew(lease.id, index)
+        case 0..<45: send(.renewal, lease.id, index)
         case 45..<75: put(key, roll < 48 ? 0 : lease.id, index)
-        case 75..<82: ask(lease.id, index)
+        case 75..<82: send(.timeToLive, lease.id, index)
         case 82..<87: delete(key, index)
         case 87..<92: if let former { put(key, former, index) } else { rest() }
         case 92..<96: revoke(lease.id, index)
@@ -77,7 +77,7 @@ final class LeaseClient {
     private func begin() {
         token += 1
         let token = token
-        world.stage.plan(in: patience * 1_000) { [unowned self] in end(token) {} }
+        world.stage.plan(in: timeout * 1_000) { [unowned self] in end(token) {} }
     }
 
     /// Completes a request on its response or its timeout, whichever comes first.
@@ -109,14 +109,8 @@ final class LeaseClient {
         }
     }
 
-    private func renew(_ lease: Int64, _ index: Int) {
-        world.sendLeaseRequest(.renewal, lease, on: index) { [unowned self, token] answer in
-            end(token) { if answer == .notFound, lease == self.lease?.id { forgetLease() } }
-        }
-    }
-
-    private func ask(_ lease: Int64, _ index: Int) {
-        world.sendLeaseRequest(.timeToLive, lease, on: index) { [unowned self, token] answer in
+    private func send(_ kind: SimulatedLeaseRequest.Kind, _ lease: Int64, _ index: Int) {
+        world.sendLeaseRequest(kind, lease, on: index) { [unowned self, token] answer in
             end(token) { if answer == .notFound, lease == self.lease?.id { forgetLease() } }
         }
     }

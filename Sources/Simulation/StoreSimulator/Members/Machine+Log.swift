@@ -15,15 +15,10 @@ extension Machine {
         queue.append(.batch(number: number, batch))
     }
 
-    func enqueueRelease(before index: LogIndex) {
-        queue.append(.release(before: index))
-    }
-
     var isWriting: Bool { !unsynced.isEmpty }
 
     var hasWork: Bool { !queue.isEmpty }
 
-    /// The result of `beginWriting`.
     enum WriteStartResult {
         case nothing
         /// A sync has to follow.

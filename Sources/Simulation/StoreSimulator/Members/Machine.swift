@@ -41,7 +41,6 @@ package final class Machine {
     /// The WAL's contents when it was last opened.
     private(set) var found: WAL.Contents?
 
-    /// The snapshot that is being received.
     var receiving: SimulatedTransfer?
     /// The index of the snapshot that Raft has accepted, until the member is reopened with it.
     var taken: LogIndex?
@@ -51,7 +50,6 @@ package final class Machine {
 
     /// The member's watch streams, which survive a snapshot installation.
     var watches: SimulatedWatchService?
-    /// When the next tick is due.
     var tickDue = 0
     /// An injected bug: the lessor will count time from before the member was elected.
     var countsPast = false
@@ -83,7 +81,6 @@ package final class Machine {
         self.options = options
     }
 
-    /// The last index that is durable in the WAL.
     package var syncedIndex: LogIndex { durable.lastIndex }
     package var syncedTerm: Term { durable.term }
 
@@ -181,7 +178,6 @@ package final class Machine {
         }
     }
 
-    /// Releases the member and closes its files.
     func close() {
         member = nil
         wal?.close()

@@ -8,7 +8,7 @@ import StorageDoubles
 package final class MemberSimulation {
     private let options: Options
     private let world: World
-    private let saboteur: ClusterFaultInjector
+    private let injector: ClusterFaultInjector
     private let workload: Workload
     private var generator: Generator
 
@@ -21,13 +21,13 @@ package final class MemberSimulation {
             fatalError("cannot create the simulated cluster: \(error)")
         }
         world.stage.ignored = options.ignored
-        saboteur = ClusterFaultInjector(world, options.faults, downtime: options.downtime)
+        injector = ClusterFaultInjector(world, options.faults, downtime: options.downtime)
         workload = Workload(world, options)
         if options.faults[.reconfiguration] > 0 { world.administrator = MembershipClient(world) }
     }
 
     package func run() -> Report {
-        world.processEnded = { [unowned self] in saboteur.processEnded($0) }
+        world.processEnded = { [unowned self] in injector.processEnded($0) }
         world.memberRemoved = { [unowned self] index in
             world.stage.plan(in: 1_000_000) { [unowned self] in
                 if !world.machines[index].isGone { world.removeMachine(index) }
@@ -35,7 +35,7 @@ package final class MemberSimulation {
         }
         for index in world.machines.indices { world.restart(index) }
         workload.start()
-        saboteur.start()
+        injector.start()
         phase("faults for \(options.duration)ms")
         _ = world.run(atMost: options.duration) { isViolated }
         if !isViolated { checkLiveness() }
@@ -54,13 +54,13 @@ package final class MemberSimulation {
     }
 
     /// Long enough for many elections, by the slowest clock, and for the slowest disk.
-    private var patience: Int {
+    private var timeout: Int {
         30 * 2 * 10 * options.world.tick * 2 + 20_000
     }
 
     private func checkLiveness() {
-        saboteur.stop()
-        world.ambush = nil
+        injector.stop()
+        world.transferFault = nil
         let core = chooseCore()
         phase("faults stop for \(core.map { world.machines[$0].name }.joined(separator: " "))")
         world.stage.network.calm()
@@ -70,7 +70,7 @@ package final class MemberSimulation {
         }
         var probe = World.Answer<Int64>()
         var next = 0
-        let isAlive = world.run(atMost: patience) {
+        let isAlive = world.run(atMost: timeout) {
             if isViolated || probe.isSuccess { return true }
             if world.now >= next, let index = core.first(where: { _ in generator.chance(0.4) }) {
                 next = world.now + 500
@@ -83,7 +83,7 @@ package final class MemberSimulation {
         if !isAlive {
             world.stage.report(
                 "progress after the faults",
-                "no write succeeded within \(patience)ms"
+                "no write succeeded within \(timeout)ms"
             )
         }
     }
@@ -119,7 +119,7 @@ package final class MemberSimulation {
         if needsEverybody { return heal(index) }
         switch generator.below(4) {
         case 0: if world.isRunning(index) { world.crash(index) }
-        case 1: world.stage.pause(index, for: patience * 1_000)
+        case 1: world.stage.pause(index, for: timeout * 1_000)
         case 2: for other in core { world.cut(index, other) }
         default:
             for other in core {
@@ -147,7 +147,7 @@ package final class MemberSimulation {
             if isViolated { return }
         }
         if world.allMembersCaughtUp { return }
-        if !world.converges(within: patience), !isViolated {
+        if !world.converges(within: timeout), !isViolated {
             world.stage.report(
                 "convergence",
                 "members did not converge after the leases expired: \(world.summary)"
@@ -166,11 +166,11 @@ package final class MemberSimulation {
         phase("all faults are healed")
         workload.stop()
         for index in world.machines.indices { heal(index) }
-        let isQuiet = world.converges(within: patience)
+        let isQuiet = world.converges(within: timeout)
         if !isQuiet, !isViolated {
             world.stage.report(
                 "convergence",
-                "members did not converge within \(patience)ms: \(world.summary)"
+                "members did not converge within \(timeout)ms: \(world.summary)"
             )
         }
         if !isViolated { checkLeases() }

@@ -39,9 +39,7 @@ final class MembershipClient {
 
     private func promote(_ learner: MemberInfo, _ member: Member, _ leader: Int) -> Bool {
         begin(leader, 30, "is asked to promote \(learner.id)")
-        member.promoteMember(learner.id) { [unowned self] in
-            end($0.map { _ in }, .memberPromoted)
-        }
+        member.promoteMember(learner.id) { [unowned self] in end($0, .memberPromoted) }
         world.wake(leader)
         return true
     }
@@ -65,7 +63,7 @@ final class MembershipClient {
             isLearner: isLearner,
             token: World.token,
             unixSeconds: seconds
-        ) { [unowned self] in end($0.map { _ in }, .memberAdded) }
+        ) { [unowned self] in end($0, .memberAdded) }
         world.wake(leader)
         return true
     }
@@ -81,9 +79,7 @@ final class MembershipClient {
             32,
             "is asked to remove \(victim.name.isEmpty ? "\(victim.id)" : victim.name)"
         )
-        member.removeMember(victim.id) { [unowned self] in
-            end($0.map { _ in }, .memberRemoved)
-        }
+        member.removeMember(victim.id) { [unowned self] in end($0, .memberRemoved) }
         world.wake(leader)
         return true
     }
@@ -95,7 +91,7 @@ final class MembershipClient {
         world.stage.plan(in: 12_000_000) { [unowned self] in isBusy = false }
     }
 
-    private func end(_ result: Swift.Result<Void, EtcdError>, _ change: CoverageCounter) {
+    private func end<Value>(_ result: Swift.Result<Value, EtcdError>, _ change: CoverageCounter) {
         world.stage.note(.fault, -1, 33) {
             switch result {
             case .success: "membership change succeeded"

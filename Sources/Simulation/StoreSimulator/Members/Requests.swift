@@ -64,8 +64,8 @@ extension Operation.Request {
     var summary: String {
         switch self {
         case .put(let key, let value): "put \(key)=\(value)"
-        case .range(let range): "range \(range.summary)"
-        case .delete(let range): "delete \(range.summary)"
+        case .range(let range): "range \(range)"
+        case .delete(let range): "delete \(range)"
         case .txn(let compares, let success, let failure):
             "if \(compares.map(\.summary).joined(separator: " and "))"
                 + " then \(success.map(\.summary).joined(separator: ", "))"
@@ -87,10 +87,6 @@ extension Operation.KeyRange {
         request.key = Data(key.utf8)
         if let end { request.rangeEnd = Data(end.utf8) }
         return request
-    }
-
-    fileprivate var summary: String {
-        end.map { "\(key)..<\($0)" } ?? key
     }
 }
 

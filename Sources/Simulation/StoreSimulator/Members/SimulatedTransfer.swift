@@ -48,7 +48,6 @@ final class SimulatedTransfer {
 
 /// A fault that strikes a machine at a chosen step of a snapshot transfer.
 struct TransferFault {
-    /// The steps at which the fault can strike.
     enum TransferStep: CaseIterable {
         case ordered
         case sealed
@@ -70,8 +69,8 @@ struct TransferFault {
         case fullDisk(Int64)
     }
 
-    let moment: TransferStep
+    let step: TransferStep
     /// The number of times that the step passes before the fault strikes.
     var count: Int
-    let fate: FaultEffect
+    let effect: FaultEffect
 }

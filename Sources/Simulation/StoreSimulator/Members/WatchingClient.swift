@@ -28,9 +28,9 @@ final class WatchingClient {
     private var generator: Generator
     private let readingDelays: ClosedRange<Int>
     /// The number of replies that the client reads at once.
-    private(set) var appetite: Int
+    private(set) var repliesPerRead: Int
     /// The silence after which the client tries another member, in milliseconds.
-    private let patience: Int
+    private let timeout: Int
     /// The longest pause between actions, in milliseconds.
     private let rest: Int
 
@@ -53,8 +53,8 @@ final class WatchingClient {
         readingDelays = generator.pick([
             0...500, 0...500, 1_000...20_000, 100_000...1_500_000,
         ])
-        appetite = generator.pick([.max, .max, 1, 3])
-        patience = generator.pick([1_500, 5_000, .max])
+        repliesPerRead = generator.pick([.max, .max, 1, 3])
+        timeout = generator.pick([1_500, 5_000, .max])
         rest = generator.pick([100, 700, 3_000])
     }
 
@@ -67,7 +67,7 @@ final class WatchingClient {
     /// Switches to reading all remaining events as fast as they arrive.
     func finish() {
         isFinal = true
-        appetite = .max
+        repliesPerRead = .max
     }
 
     func readingDelay() -> Int {
@@ -93,7 +93,7 @@ final class WatchingClient {
         if generator.chance(0.1) { options.insert(.noPuts) }
         if generator.chance(0.1) { options.insert(.noDeletions) }
         let back = Int64(generator.below(120))
-        let present = world.chronicle.revision
+        let present = world.reference.revision
         let start: Int64 =
             switch generator.below(4) {
             case 0: max(1, present - back)
@@ -175,7 +175,7 @@ final class WatchingClient {
     private func act() {
         let roll = generator.below(100)
         guard let connection else { return }
-        let isImpatient = world.now - lastHeard > patience
+        let isImpatient = world.now - lastHeard > timeout
         let isUseless = isFinal && !world.isCurrent(connection.machine)
         if isUseless || (!isFinal && (isImpatient || roll < 4)) {
             hangUp()
@@ -204,7 +204,7 @@ final class WatchingClient {
 
     func receive(_ reply: WatchReply) {
         lastHeard = world.now
-        let chronicle = world.chronicle
+        let reference = world.reference
         switch reply.content {
         case .created: created(reply)
         case .refused(let reason): wrong("was rejected: \(reason)")
@@ -215,19 +215,19 @@ final class WatchingClient {
         case .compacted(let revision):
             guard let subject = subject(reply) else { return }
             world.stage.count(.watchCompacted)
-            world.report(subject.checker.compacted(at: revision, chronicle))
+            world.report(subject.checker.compacted(at: revision, reference))
             resumeAfterCompaction(subject, reply.watch)
         case .progress:
             world.stage.count(.watchProgress)
             let isAll = reply.watch == WatchReply.noWatch
             for number in isAll ? known.keys.sorted() : [reply.watch] {
-                world.report(known[number]?.checker.progressed(to: reply.revision, chronicle))
+                world.report(known[number]?.checker.progressed(to: reply.revision, reference))
             }
         case .events(let events):
             guard let subject = subject(reply) else { return }
             world.stage.count(.watchEvent, by: events.list.count)
             world.report(
-                subject.checker.take(events.list, header: reply.revision, chronicle)
+                subject.checker.take(events.list, header: reply.revision, reference)
             )
         }
     }
@@ -238,11 +238,10 @@ final class WatchingClient {
         }
         let subject = asked.removeFirst()
         world.stage.count(subject.checker.isBegun ? .watchResumed : .watchBegun)
-        world.report(subject.checker.created(at: reply.revision, world.chronicle))
+        world.report(subject.checker.created(at: reply.revision, world.reference))
         known[reply.watch] = subject
     }
 
-    /// The watch that a reply is about.
     private func subject(_ reply: WatchReply) -> TrackedWatch? {
         guard let subject = known[reply.watch] else {
             wrong("received a response before it was created or after it was canceled")
@@ -270,13 +269,13 @@ final class WatchingClient {
     /// Whether every watch has received all its events.
     var isComplete: Bool {
         guard connection?.isOpen == true, asked.isEmpty else { return false }
-        return subjects.allSatisfy { $0.checker.isComplete(world.chronicle) }
+        return subjects.allSatisfy { $0.checker.isComplete(world.reference) }
     }
 
     func checkEnd() -> Violation? {
         if isComplete { return nil }
         for subject in subjects {
-            if let found = subject.checker.checkEnd(world.chronicle) { return found }
+            if let found = subject.checker.checkEnd(world.reference) { return found }
         }
         return Violation(WatchChecker.endName, "a watch of observer \(id) was never created")
     }

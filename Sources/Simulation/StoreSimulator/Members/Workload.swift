@@ -63,7 +63,6 @@ private final class Client {
         weights = generator.pick([[30, 30, 5, 5, 30], [70, 20, 0, 2, 8], [10, 80, 2, 2, 6]])
     }
 
-    /// Schedules the next request after a random pause.
     func rest() {
         let pause = generator.below(thinking * 1_000 + 1)
         world.stage.plan(in: pause) { [unowned self] in ask() }
@@ -75,13 +74,13 @@ private final class Client {
             favourite = generator.below(world.machines.count)
         }
         let request = nextRequest()
-        let patience = generator.pick([1_000, 4_000, 10_000])
+        let timeout = generator.pick([1_000, 4_000, 10_000])
         let token = world.perform(request, by: id, on: favourite) { [unowned self] outcome in
             if case .done(let response) = outcome { learn(request, response) }
             rest()
         }
         guard let token else { return rest() }
-        world.stage.plan(in: patience * 1_000) { [unowned self] in world.history.abandon(token) }
+        world.stage.plan(in: timeout * 1_000) { [unowned self] in world.history.abandon(token) }
     }
 
     private func learn(_ request: Operation.Request, _ response: Operation.Response) {

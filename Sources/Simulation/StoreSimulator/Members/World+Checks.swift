@@ -31,10 +31,7 @@ extension World {
             }
             report(appliedOnce.note(index, name, entry.index))
         }
-        if member.isBetweenEntries {
-            report(applied.note(member.keyspace, of: name, index))
-            report(leases.check(member.keyspace, of: name))
-        }
+        checkKeyspace(of: member, index)
         report(memberships.note(member, of: name))
         if member.appliedIndex == committed.lastIndex, member.membership != knownMembership {
             knownMembership = member.membership
@@ -46,15 +43,19 @@ extension World {
         let name = machines[index].name
         applied.forget(index)
         let keyspace = member.keyspace
-        if member.isBetweenEntries {
-            report(applied.note(keyspace, of: name, index))
-            report(leases.check(keyspace, of: name))
-        }
+        checkKeyspace(of: member, index)
         report(applied.compareHash(of: keyspace, at: keyspace.revision, name))
         report(memberships.note(member, of: name))
         if let found = machines[index].found {
             report(matching.note(found.entries, after: found.marker.term, by: name))
         }
+    }
+
+    private func checkKeyspace(of member: Member, _ index: Int) {
+        // While an entry is partly applied, the keyspace has its index, but not yet its effects.
+        guard member.keyspace.consistentIndex == member.appliedIndex.rawValue else { return }
+        report(applied.note(member.keyspace, of: machines[index].name, index))
+        report(leases.check(member.keyspace, of: machines[index].name))
     }
 
     private func checkLeader(_ member: Member, _ name: String) {
@@ -81,7 +82,7 @@ extension World {
     /// and has every acknowledged write. Returns false if they did not converge in time.
     package func converges(within milliseconds: Int) -> Bool {
         drops = nil
-        ambush = nil
+        transferFault = nil
         healNetwork()
         for index in machines.indices { restart(index) }
         // A new leader knows the commit index only once an entry of its own term is committed.
@@ -99,7 +100,6 @@ extension World {
         return true
     }
 
-    /// Whether all members have caught up with the leader.
     var allMembersCaughtUp: Bool {
         guard let leader, let member = machines[leader].member else { return false }
         return machines.indices.allSatisfy { isUpToDate($0, leader: leader, member) }
@@ -138,24 +138,19 @@ extension World {
     }
 
     private func compareMembers(_ leader: Int) {
-        guard let reference = machines[leader].member else { return }
+        guard let leading = machines[leader].member else { return }
         for index in machines.indices where mustConverge(index, leader: leader) {
             guard let member = machines[index].member else { continue }
             let name = machines[index].name
             let keyspace = member.keyspace
             report(applied.compareHash(of: keyspace, at: keyspace.revision, name))
             report(history.acknowledgedWrites.check(keyspace, of: name))
-            if member.membership != reference.membership {
+            if member.membership != leading.membership {
                 stage.report(
                     MembershipChecker.name,
-                    "\(name) has \(member.membership), the leader has \(reference.membership)"
+                    "\(name) has \(member.membership), the leader has \(leading.membership)"
                 )
             }
         }
     }
-}
-
-extension Member {
-    /// While an entry is partly applied, the keyspace has its index, but not yet its effects.
-    fileprivate var isBetweenEntries: Bool { keyspace.consistentIndex == appliedIndex.rawValue }
 }

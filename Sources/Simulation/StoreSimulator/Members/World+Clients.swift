@@ -7,7 +7,6 @@ import SimulationKit
 import SwiftProtobuf
 
 extension World {
-    /// Holds a request's result once it is known.
     package final class Answer<Value> {
         package var result: Swift.Result<Value, EtcdError>?
 
@@ -80,7 +79,6 @@ extension World {
         return token
     }
 
-    /// Handles a request that has reached the member.
     private func take(
         _ request: Operation.Request,
         _ token: Int,
@@ -129,24 +127,20 @@ extension World {
     /// Stand-in operations for the revisions that changed only leased keys, which the lease checker
     /// covers. Each becomes a put of one extra key that may take effect at any time.
     private var leaseOperations: [Operation] {
-        var operations: [Operation] = []
         var isLeases: [Int64: Bool] = [:]
-        for row in chronicle.rows {
+        for row in reference.rows {
             let isLeased = row.key.first == UInt8(ascii: "l")
             isLeases[row.revision.main] = isLeased && isLeases[row.revision.main] ?? true
         }
-        for revision in 0...chronicle.revision where isLeases[revision] == true {
-            operations.append(
-                Operation(
-                    client: -2,
-                    invoked: 0,
-                    returned: .max,
-                    request: .put(key: "leases", value: "\(revision)"),
-                    response: Operation.Response(revision: revision, result: .put)
-                )
+        return (0...reference.revision).filter { isLeases[$0] == true }.map { revision in
+            Operation(
+                client: -2,
+                invoked: 0,
+                returned: .max,
+                request: .put(key: "leases", value: "\(revision)"),
+                response: Operation.Response(revision: revision, result: .put)
             )
         }
-        return operations
     }
 
     private func read(

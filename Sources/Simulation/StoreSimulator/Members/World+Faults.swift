@@ -8,10 +8,6 @@ import StorageDoubles
 extension World: FaultTarget {
     var machineCount: Int { machines.count }
 
-    func isGone(_ index: Int) -> Bool {
-        machines[index].isGone
-    }
-
     func inject(_ fault: Fault, _ generator: inout Generator) -> Bool {
         switch fault {
         case .powerLossInSync, .failedSync, .fullDisk, .failedCommit:

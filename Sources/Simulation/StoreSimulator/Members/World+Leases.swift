@@ -57,105 +57,100 @@ extension World {
         }
     }
 
-    /// Sends a client's lease request to a member.
     func sendLeaseRequest(
         _ kind: SimulatedLeaseRequest.Kind,
         _ id: Int64,
         on index: Int,
         _ reply: @escaping (SimulatedLeaseRequest.Answer) -> Void
     ) {
-        let question = SimulatedLeaseRequest(
+        let request = SimulatedLeaseRequest(
             kind: kind,
             id: id,
             sent: stage.now,
             deadline: stage.now + 7_000_000,
             reply: reply
         )
-        stage.planArrival(at: index, in: 100) { [unowned self] in attempt(question, index) }
+        stage.planArrival(at: index, in: 100) { [unowned self] in attempt(request, index) }
     }
 
-    private func attempt(_ question: SimulatedLeaseRequest, _ index: Int) {
+    private func attempt(_ request: SimulatedLeaseRequest, _ index: Int) {
         guard let member = machines[index].member, !machines[index].isReopening else { return }
-        guard stage.now < question.deadline else { return question.reply(.failed) }
-        guard member.hasLeader else { return finish(question, index, .unclear) }
-        if options.bugs.contains(.renewsAsFollower), question.kind == .renewal, !member.isLeader,
-            let lease = member.keyspace.lease(LeaseID(question.id))
+        guard stage.now < request.deadline else { return request.reply(.failed) }
+        guard member.hasLeader else { return finish(request, index, .unclear) }
+        if options.bugs.contains(.renewsAsFollower), request.kind == .renewal, !member.isLeader,
+            let lease = member.keyspace.lease(LeaseID(request.id))
         {
-            noteRenewal(question, member, index, lease.grantedTTL)
-            return question.reply(.found)
+            noteRenewal(request, member, index, lease.grantedTTL)
+            return request.reply(.found)
         }
         if member.leader == member.memberID {
-            answer(question, member, index) { [unowned self] in finish(question, index, $0) }
+            answer(request, member, index) { [unowned self] in finish(request, index, $0) }
         } else {
-            askLeader(question, member, index)
+            askLeader(request, member, index)
         }
     }
 
-    private func askLeader(_ question: SimulatedLeaseRequest, _ member: Member, _ index: Int) {
+    private func askLeader(_ request: SimulatedLeaseRequest, _ member: Member, _ index: Int) {
         guard let to = machines.firstIndex(where: { $0.id == member.leader }),
-            let way = leaseRequestDelay(index, to)
-        else { return finish(question, index, .unclear) }
+            let way = networkDelay(index, to)
+        else { return finish(request, index, .unclear) }
         stage.planArrival(at: to, in: way) { [unowned self] in
             guard let leader = machines[to].member, !machines[to].isReopening else {
-                return finish(question, index, .unclear)
+                return finish(request, index, .unclear)
             }
-            answer(question, leader, to) { [unowned self] outcome in
-                guard let back = leaseRequestDelay(to, index) else {
-                    return finish(question, index, .unclear)
+            answer(request, leader, to) { [unowned self] outcome in
+                guard let back = networkDelay(to, index) else {
+                    return finish(request, index, .unclear)
                 }
                 stage.planArrival(at: index, in: back) { [unowned self] in
-                    finish(question, index, outcome)
+                    finish(request, index, outcome)
                 }
             }
         }
-    }
-
-    private func leaseRequestDelay(_ from: Int, _ to: Int) -> Int? {
-        stage.network.arrivals(from: from, to: to, isOnce: true, now: stage.now).0
     }
 
     private func finish(
-        _ question: SimulatedLeaseRequest,
+        _ request: SimulatedLeaseRequest,
         _ index: Int,
         _ outcome: SimulatedLeaseRequest.Outcome
     ) {
         switch outcome {
-        case .answer(let answer): question.reply(answer)
+        case .answer(let answer): request.reply(answer)
         case .unclear:
-            stage.planArrival(at: index, in: 50_000) { [unowned self] in attempt(question, index) }
+            stage.planArrival(at: index, in: 50_000) { [unowned self] in attempt(request, index) }
         }
     }
 
     /// Serves the request if the member leads.
     private func answer(
-        _ question: SimulatedLeaseRequest,
+        _ request: SimulatedLeaseRequest,
         _ member: Member,
         _ index: Int,
         _ reply: @escaping (SimulatedLeaseRequest.Outcome) -> Void
     ) {
         noticeLateness(index)
-        switch question.kind {
+        switch request.kind {
         case .renewal:
-            member.renewLease(LeaseID(question.id)) { [unowned self, unowned member] renewal in
+            member.renewLease(LeaseID(request.id)) { [unowned self, unowned member] renewal in
                 switch renewal {
                 case .renewed(let ttl):
-                    noteRenewal(question, member, index, ttl)
+                    noteRenewal(request, member, index, ttl)
                     reply(.answer(.found))
                 case .notFound:
-                    noteMissing(question, member, index)
+                    noteMissing(request, member, index)
                     reply(.answer(.notFound))
                 case .notPrimary: reply(.unclear)
                 case .failed: reply(.answer(.failed))
                 }
             }
         case .timeToLive:
-            member.leaseInfo(LeaseID(question.id), keys: true) { [unowned self, unowned member] in
+            member.leaseInfo(LeaseID(request.id), keys: true) { [unowned self, unowned member] in
                 switch $0 {
                 case .success(let info?):
-                    noteTimeToLive(question, member, index, info)
+                    noteTimeToLive(request, member, index, info)
                     reply(.answer(.found))
                 case .success(nil):
-                    noteMissing(question, member, index)
+                    noteMissing(request, member, index)
                     reply(.answer(.notFound))
                 case .failure(.leaderChanged): reply(.unclear)
                 case .failure: reply(.answer(.failed))
@@ -168,22 +163,22 @@ extension World {
     // MARK: Reports to the checker, deferred until it has seen the applied entries
 
     private func noteRenewal(
-        _ question: SimulatedLeaseRequest,
+        _ request: SimulatedLeaseRequest,
         _ member: Member,
         _ index: Int,
         _ ttl: Int64
     ) {
         let server = LeaseChecker.Server(machine: index, term: member.term)
         let time = stage.now
-        stage.note(.lease, index, UInt64(bitPattern: question.id)) { "renews lease \(question.id)" }
+        stage.note(.lease, index, UInt64(bitPattern: request.id)) { "renews lease \(request.id)" }
         stage.count(.leaseRenewed)
         stage.plan(in: 0) { [unowned self] in
             let before = leases.staleRenewals
             report(
                 leases.renewed(
-                    question.id,
+                    request.id,
                     ttl: ttl,
-                    sent: question.sent,
+                    sent: request.sent,
                     by: server,
                     at: time,
                     fastestClock: fastestClock,
@@ -194,42 +189,41 @@ extension World {
         }
     }
 
-    private func noteMissing(_ question: SimulatedLeaseRequest, _ member: Member, _ index: Int) {
+    private func noteMissing(_ request: SimulatedLeaseRequest, _ member: Member, _ index: Int) {
         let server = LeaseChecker.Server(machine: index, term: member.term)
-        stage.note(.lease, index, UInt64(bitPattern: question.id), 1) {
-            "does not find lease \(question.id)"
+        stage.note(.lease, index, UInt64(bitPattern: request.id), 1) {
+            "does not find lease \(request.id)"
         }
         stage.plan(in: 0) { [unowned self] in
-            report(leases.notFound(question.id, sent: question.sent, by: server))
+            report(leases.notFound(request.id, sent: request.sent, by: server))
         }
     }
 
     private func noteTimeToLive(
-        _ question: SimulatedLeaseRequest,
+        _ request: SimulatedLeaseRequest,
         _ member: Member,
         _ index: Int,
         _ info: Member.LeaseInfo
     ) {
         let server = LeaseChecker.Server(machine: index, term: member.term)
-        stage.note(.lease, index, UInt64(bitPattern: question.id), 2) {
-            "reports that lease \(question.id) has \(info.remainingTTL)s left"
+        stage.note(.lease, index, UInt64(bitPattern: request.id), 2) {
+            "reports that lease \(request.id) has \(info.remainingTTL)s left"
         }
         stage.plan(in: 0) { [unowned self] in
             report(
                 leases.told(
-                    question.id,
+                    request.id,
                     left: info.remainingTTL,
                     of: info.grantedTTL,
-                    sent: question.sent,
+                    sent: request.sent,
                     by: server
                 )
             )
         }
     }
 
-    /// Records a newly committed entry.
     func noteCommitted(_ entry: Entry) {
-        let step = chronicle.note(entry)
+        let step = reference.note(entry)
         let isClients = step.map { World.isLeaseRequest($0.request.header.id) } ?? false
         if let step, step.outcome.error == nil {
             if step.request.hasLeaseGrant { stage.count(.leaseGranted) }

@@ -22,6 +22,11 @@ extension World {
         stage.planArrival(at: to, in: second) { [unowned self] in deliver(bytes, to: to) }
     }
 
+    /// Draws the delay of a message that is never duplicated; nil if it is lost.
+    func networkDelay(_ from: Int, _ to: Int) -> Int? {
+        stage.network.arrivals(from: from, to: to, isOnce: true, now: stage.now).0
+    }
+
     private func deliver(_ bytes: [UInt8], to index: Int) {
         guard let member = machines[index].member, !machines[index].isReopening else { return }
         do {
@@ -50,7 +55,7 @@ extension World {
         guard isRunning(left), isRunning(right), stage.network.areConnected(left, right) else {
             return
         }
-        let version = MemberConfiguration.announced
+        let version = ServerVersion(major: 3, minor: 6, patch: 0)
         for (here, there) in [(left, right), (right, left)] {
             machines[here].member?.peerConnected(machines[there].id)
             machines[here].member?.reportVersion(version, of: machines[there].id)

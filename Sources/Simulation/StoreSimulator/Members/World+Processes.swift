@@ -18,7 +18,7 @@ extension World {
         let taken = machine.taken
         try machine.start(at: now)
         guard let member = machine.member else { return }
-        chronicle.follow(member.keyspace.leaseRules)
+        reference.follow(member.keyspace.leaseRules)
         stage.count(.start)
         stage.note(.start, index, member.appliedIndex.rawValue) {
             "starts, applied index \(member.appliedIndex), last index \(machine.durable.lastIndex)"
@@ -80,7 +80,8 @@ extension World {
         abortTransfer(transfersOf: index, isSilent: tear != .everything)
         stage.nextRun(of: index)
         machines[index].crash(tear, seed: stage.generator.next())
-        stage.note(.end, index, UInt64(bitPattern: Int64(tear.hashOrder))) {
+        let mode = MemoryDisk.TornWriteMode.allCases.firstIndex(of: tear) ?? 0
+        stage.note(.end, index, UInt64(mode)) {
             tear == .everything ? "is killed" : "loses power (unsynced data kept: \(tear))"
         }
         history.processEnded(index)
@@ -98,21 +99,9 @@ extension World {
         processEnded?(index)
     }
 
-    /// Removes a machine permanently.
     package func removeMachine(_ index: Int) {
         crash(index)
         machines[index].isGone = true
-    }
-}
-
-extension MemoryDisk.TornWriteMode {
-    fileprivate var hashOrder: Int {
-        switch self {
-        case .nothing: 0
-        case .everything: 1
-        case .sectors: 2
-        case .bytes: 3
-        }
     }
 }
 
@@ -194,8 +183,8 @@ extension World {
         }
         machine.isBackendDue = false
         check(member, index, appliedBefore: before)
-        report(chronicle.check(turn.changes, of: machine.name))
-        report(writeLog.check(turn.loggedWrites, of: machine.name, chronicle))
+        report(reference.check(turn.changes, of: machine.name))
+        report(writeLog.check(turn.loggedWrites, of: machine.name, reference))
         publish(turn, member, index)
         if let log = turn.log {
             stage.note(.write, index, log.number, UInt64(log.batch.entries.count)) {
@@ -214,7 +203,7 @@ extension World {
         }
         if let release = turn.releaseLogBefore {
             stage.count(.logCut)
-            machine.enqueueRelease(before: release)
+            machine.queue.append(.release(before: release))
         }
         for message in turn.messages { send(message, from: index) }
         if turn.changes.contains(where: { $0.count > 1 }) {

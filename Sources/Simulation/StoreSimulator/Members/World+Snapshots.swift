@@ -14,7 +14,7 @@ import StorageDoubles
 // MARK: - Sending
 extension World {
     /// The idle timeout of a connection, in microseconds.
-    private static let patience = 5_000_000
+    private static let idleTimeout = 5_000_000
 
     /// Starts a snapshot transfer to a follower that needs compacted entries.
     func sendSnapshot(_ message: Message, from index: Int) {
@@ -76,17 +76,14 @@ extension World {
 
     private func sendPiece(_ transfer: SimulatedTransfer) {
         guard transfer.isSending, reaches(.sending, transfer.from) else { return }
-        let arrival = stage.network.arrivals(
-            from: transfer.from,
-            to: transfer.to,
-            isOnce: true,
-            now: stage.now
-        ).0
+        let arrival = networkDelay(transfer.from, transfer.to)
         guard stage.network.areConnected(transfer.from, transfer.to) else {
-            return abortTransfer(transfer, after: Self.patience)
+            return abortTransfer(transfer, after: Self.idleTimeout)
         }
         guard let arrival else {
-            if stage.generator.chance(0.2) { return abortTransfer(transfer, after: Self.patience) }
+            if stage.generator.chance(0.2) {
+                return abortTransfer(transfer, after: Self.idleTimeout)
+            }
             return stage.planArrival(at: transfer.from, in: 200_000) { [unowned self] in
                 sendPiece(transfer)
             }
@@ -125,7 +122,7 @@ extension World {
             // Unaffected: not connected yet, or the receiver already has the whole file.
             case .sealing where transfer.from != index, .loading where transfer.to != index: break
             case .over: break
-            default: abortTransfer(transfer, after: isSilent ? Self.patience : 1_000)
+            default: abortTransfer(transfer, after: isSilent ? Self.idleTimeout : 1_000)
             }
         }
     }
@@ -240,13 +237,8 @@ extension World {
     private func answer(_ transfer: SimulatedTransfer, isTaken: Bool) {
         release(transfer)
         transfer.progress = .over
-        let arrival = stage.network.arrivals(
-            from: transfer.to,
-            to: transfer.from,
-            isOnce: true,
-            now: stage.now
-        ).0
-        stage.planArrival(at: transfer.from, in: arrival ?? Self.patience) { [unowned self] in
+        let arrival = networkDelay(transfer.to, transfer.from)
+        stage.planArrival(at: transfer.from, in: arrival ?? Self.idleTimeout) { [unowned self] in
             tell(transfer, hasFailed: arrival == nil || !isTaken)
         }
     }
@@ -301,38 +293,38 @@ extension World {
 extension World {
     /// Arms a fault for a random step of a later snapshot transfer.
     func armTransferFault(_ generator: inout Generator) -> Bool {
-        let moment = generator.pick(TransferFault.TransferStep.allCases)
+        let step = generator.pick(TransferFault.TransferStep.allCases)
         let pieces = generator.below(8)
-        let fates: [TransferFault.FaultEffect] = [
+        let effects: [TransferFault.FaultEffect] = [
             .crash(generator.pick(MemoryDisk.TornWriteMode.allCases)),
             .powerLossInSync(generator.below(6)),
             .failedSync(generator.below(6)),
             .fullDisk(Int64(generator.below(60_000))),
         ]
         let isImpatient = generator.chance(0.3)
-        let fate = fates[generator.pick([0, 0, 1, 1, 2, 3])]
-        guard ambush == nil || isImpatient else { return false }
-        let isPiece = moment == .sending || moment == .receiving
-        ambush = TransferFault(
-            moment: moment,
+        let effect = effects[generator.pick([0, 0, 1, 1, 2, 3])]
+        guard transferFault == nil || isImpatient else { return false }
+        let isPiece = step == .sending || step == .receiving
+        transferFault = TransferFault(
+            step: step,
             count: isPiece ? pieces : 0,
-            fate: fate
+            effect: effect
         )
         return false
     }
 
     /// Reports that a machine reached this step. Returns false if a fault crashed it there.
-    func reaches(_ moment: TransferFault.TransferStep, _ index: Int) -> Bool {
-        guard ambush?.moment == moment, let fate = ambush?.fate else { return true }
-        if let count = ambush?.count, count > 0 {
-            ambush?.count = count - 1
+    func reaches(_ step: TransferFault.TransferStep, _ index: Int) -> Bool {
+        guard transferFault?.step == step, let effect = transferFault?.effect else { return true }
+        if let count = transferFault?.count, count > 0 {
+            transferFault?.count = count - 1
             return true
         }
-        ambush = nil
+        transferFault = nil
         stage.faultCounts[.snapshotCrash] += 1
-        stage.note(.fault, index, 40) { "gets fault \(fate) at snapshot stage \(moment)" }
+        stage.note(.fault, index, 40) { "gets fault \(effect) at snapshot stage \(step)" }
         let disk = machines[index].disk
-        switch fate {
+        switch effect {
         case .crash(let tear):
             crash(index, tear: tear)
             processEnded?(index)

@@ -11,15 +11,15 @@ extension World {
     /// Sets up the watch hub after a process starts, or after a member is reopened with a snapshot.
     func openWatches(_ member: Member, _ index: Int) {
         let machine = machines[index]
-        guard let post = machine.watches else {
+        guard let service = machine.watches else {
             machine.watches = SimulatedWatchService(newHub(member))
             return
         }
-        post.isCatchUpDue = false
+        service.isCatchUpDue = false
         if options.bugs.contains(.beginsWatchesAnew) {
-            recreateWatches(post, member)
+            recreateWatches(service, member)
         } else {
-            post.hub.restore(member.keyspace)
+            service.hub.restore(member.keyspace)
         }
         sendReplies(index)
     }
@@ -31,65 +31,61 @@ extension World {
         return WatchHub(revision: member.keyspace.revision, limits: limits)
     }
 
-    private func recreateWatches(_ post: SimulatedWatchService, _ member: Member) {
-        post.hub = newHub(member)
-        for connection in post.connections { connection.stream = post.hub.openStream() }
-        for connection in post.connections {
+    private func recreateWatches(_ service: SimulatedWatchService, _ member: Member) {
+        service.hub = newHub(member)
+        for connection in service.connections { connection.stream = service.hub.openStream() }
+        for connection in service.connections {
             for number in connection.begun.keys.sorted() {
                 guard var watch = connection.begun[number] else { continue }
                 watch.id = number
-                post.hub.create(watch, on: connection.stream)
+                service.hub.create(watch, on: connection.stream)
             }
         }
-        _ = post.hub.takeReplies()
+        _ = service.hub.takeReplies()
     }
 
     /// Breaks the watch connections of a process that exited. Clients notice at once unless
     /// `isSilent`.
     func endWatches(_ index: Int, isSilent: Bool) {
-        guard let post = machines[index].watches else { return }
+        guard let service = machines[index].watches else { return }
         machines[index].watches = nil
-        for connection in post.connections {
+        for connection in service.connections {
             connection.isOpen = false
             connection.client.lost(connection, after: isSilent ? 2_000_000 : 1_000)
         }
     }
 
-    /// Publishes a turn's changes to the watches.
     func publish(_ turn: Turn, _ member: Member, _ index: Int) {
-        guard let post = machines[index].watches else { return }
-        post.hub.publish(turn.changes, member.keyspace)
-        post.hub.prepare(turn.earlyChanges, member.keyspace)
+        guard let service = machines[index].watches else { return }
+        service.hub.publish(turn.changes, member.keyspace)
+        service.hub.prepare(turn.earlyChanges, member.keyspace)
         sendReplies(index)
     }
 
     private func catchUp(_ index: Int) {
         let machine = machines[index]
         // A member that is being reopened catches up afterwards.
-        guard let post = machine.watches, let member = machine.member, !machine.isReopening else {
+        guard let service = machine.watches, let member = machine.member, !machine.isReopening
+        else {
             return
         }
-        post.isCatchUpDue = false
+        service.isCatchUpDue = false
         stage.count(.watchSlice)
-        post.hub.catchUp(member.keyspace)
-        if options.bugs.contains(.losesEndOfSlice), post.hub.isBehind {
-            sendReplies(index, losing: true)
-        } else {
-            sendReplies(index)
-        }
+        service.hub.catchUp(member.keyspace)
+        sendReplies(index, losing: options.bugs.contains(.losesEndOfSlice) && service.hub.isBehind)
     }
 
     /// Sends the hub's replies, and schedules a catch-up if it is behind.
     private func sendReplies(_ index: Int, losing: Bool = false) {
-        guard let post = machines[index].watches else { return }
-        var replies = post.hub.takeReplies()
+        guard let service = machines[index].watches else { return }
+        var replies = service.hub.takeReplies()
         if losing, case .events? = replies.last?.content { replies.removeLast() }
         for reply in replies {
-            guard let connection = post.connection(reply.stream) else { continue }
+            guard let connection = service.connection(reply.stream) else { continue }
             send(reply, connection)
         }
-        guard post.hub.isBehind, !post.isCatchUpDue else { return }
-        post.isCatchUpDue = true
+        guard service.hub.isBehind, !service.isCatchUpDue else { return }
+        service.isCatchUpDue = true
         let delay = watchGenerator.below(2_000)
         stage.plan(for: index, in: delay) { [unowned self] in catchUp(index) }
     }
@@ -150,9 +146,9 @@ extension World {
 extension World {
     /// Connects a client with a member; nil when none runs there.
     func openWatchConnection(_ index: Int, _ client: WatchingClient) -> WatchConnection? {
-        guard let post = machines[index].watches, isRunning(index) else { return nil }
-        let connection = WatchConnection(index, post.hub.openStream(), client)
-        post.connections.append(connection)
+        guard let service = machines[index].watches, isRunning(index) else { return nil }
+        let connection = WatchConnection(index, service.hub.openStream(), client)
+        service.connections.append(connection)
         return connection
     }
 
@@ -160,12 +156,11 @@ extension World {
     func close(_ connection: WatchConnection) {
         guard connection.isOpen else { return }
         connection.isOpen = false
-        guard let post = machines[connection.machine].watches else { return }
-        post.hub.closeStream(connection.stream)
-        post.connections.removeAll { $0 === connection }
+        guard let service = machines[connection.machine].watches else { return }
+        service.hub.closeStream(connection.stream)
+        service.connections.removeAll { $0 === connection }
     }
 
-    /// Sends a client's request to the member.
     func ask(_ call: WatchConnection.Call, _ connection: WatchConnection) {
         stage.planArrival(at: connection.machine, in: 100) { [unowned self] in
             guard connection.isOpen else { return }
@@ -188,7 +183,7 @@ extension World {
 
     /// Lets the client read as many buffered replies as it wants.
     private func read(_ connection: WatchConnection) {
-        let count = min(connection.client.appetite, connection.unsent.count)
+        let count = min(connection.client.repliesPerRead, connection.unsent.count)
         let taken = connection.unsent.prefix(count)
         connection.unsent.removeFirst(count)
         machines[connection.machine].watches?.hub

@@ -23,7 +23,6 @@ package final class World {
     package internal(set) var readyMembers: [Int] = []
     /// The members that have learned of their removal.
     package internal(set) var removedMembers: [MemberID] = []
-    /// Messages for which this returns true are dropped.
     package var drops: ((Message) -> Bool)?
     /// Called when a process exits, to schedule its restart.
     var processEnded: ((Int) -> Void)?
@@ -36,11 +35,9 @@ package final class World {
     var knownMembership: Membership
 
     var pendingTurns: [Bool] = []
-    /// Snapshot transfers in progress.
     var transfers: [SimulatedTransfer] = []
-    var ambush: TransferFault?
+    var transferFault: TransferFault?
     var clockGenerator: Generator
-    /// The random source for the members' watch scheduling.
     var watchGenerator: Generator
     private var nextLeaseCall: UInt64 = 0
 
@@ -51,7 +48,7 @@ package final class World {
     var applied = AppliedStateChecker(interval: 128)
     var appliedOnce = AppliedOnceChecker()
     var memberships = MembershipChecker()
-    var chronicle: ReferenceHistory
+    var reference: ReferenceHistory
     var writeLog = WriteLogChecker()
     var leases = LeaseChecker()
     /// When a leader last became the primary lessor.
@@ -62,7 +59,7 @@ package final class World {
         stage = SimulationScheduler(seed, options.network, trace)
         clockGenerator = seed.generator(for: 3)
         watchGenerator = seed.generator(for: 6)
-        chronicle = try ReferenceHistory()
+        reference = try ReferenceHistory()
         let names = (1...options.members).map { "n\($0)" }
         let cluster = try InitialCluster(
             parsing: names.map { "\($0)=http://\($0):2380" }.joined(separator: ","),
@@ -143,9 +140,4 @@ package final class World {
         }
         return found?.index
     }
-}
-
-extension MemberConfiguration {
-    /// The version that simulated members report.
-    static let announced = ServerVersion(major: 3, minor: 6, patch: 0)
 }
