@@ -28,7 +28,6 @@ package enum Command: Hashable {
         }
     }
 
-    /// Whether this command changes the membership.
     var isReconfiguration: Bool {
         switch self {
         case .add, .promote, .remove: true
@@ -38,7 +37,6 @@ package enum Command: Hashable {
 }
 
 extension Command {
-    /// The encoding used in log entries.
     var bytes: [UInt8] { Array(text.utf8) }
 
     private var text: String {

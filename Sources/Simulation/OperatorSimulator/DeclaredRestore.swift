@@ -1,4 +1,3 @@
-/// A restore requested in the spec.
 struct DeclaredRestore {
     let id: String
     /// The path of a snapshot file.

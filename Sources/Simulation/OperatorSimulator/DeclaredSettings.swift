@@ -34,7 +34,6 @@ struct DeclaredSettings: Hashable {
     /// A flag that members reject at startup.
     static let nonsense = "nonsense"
 
-    /// Applies a random edit.
     mutating func change(_ generator: inout Generator) {
         isNonsense = false
         isRefused = false

@@ -7,7 +7,7 @@ import SimulationKit
 import Storage
 
 /// The election timeout in microseconds.
-private let patience = 1_500_000
+private let electionTimeout = 1_500_000
 
 // A round-based model of Raft. Terms, votes and logs follow Raft and are persisted; messages arrive
 // instantly or not at all.
@@ -24,7 +24,7 @@ extension MemberWorld {
             replica.missed = heard < replica.roster.quorum ? replica.missed + 1 : 0
             if replica.missed > 2, replica.isLeader { replica.leader = 0 }
             if process.active === replica, replica.isLeader { updateClusterVersion(replica) }
-        } else if stage.now - replica.heardAt > patience + stage.generator.below(2_000_000) {
+        } else if stage.now - replica.heardAt > electionTimeout + stage.generator.below(2_000_000) {
             // Only a member that campaigns forgets its leader, as in etcd's raft.
             if !replica.isLearner { replica.leader = 0 }
             campaign(replica)
@@ -110,7 +110,6 @@ extension MemberWorld {
         }
     }
 
-    /// Terminates a member that was removed from the cluster.
     private func expel(_ replica: Replica) {
         guard let process = process(of: replica) else { return }
         end(process, .code(66), SimulatedProcess.farewell)
@@ -223,7 +222,7 @@ extension MemberWorld {
             (candidate.lastTerm, candidate.lastIndex) < (peer.lastTerm, peer.lastIndex)
         }
         let willing = peers.filter { peer in
-            let hears = peer.leader != 0 && stage.now - peer.heardAt < patience
+            let hears = peer.leader != 0 && stage.now - peer.heardAt < electionTimeout
             return !isBehind(peer) && (isForced || !hears)
         }
         guard willing.count + 1 >= candidate.roster.quorum else { return }

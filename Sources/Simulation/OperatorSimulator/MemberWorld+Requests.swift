@@ -106,16 +106,14 @@ extension Replica {
 
     /// The members as this one knows them.
     package func memberList(clientURL: (SimulatedMembership.Member) -> String?) -> MemberList {
-        var entries: [MemberList.Entry] = []
-        for member in roster.members {
-            let entry = MemberList.Entry(
+        let entries = roster.members.map { member in
+            MemberList.Entry(
                 id: EtcdMemberID(member.id),
                 name: member.name,
                 isLearner: member.isLearner,
                 peerURLs: [member.url],
                 clientURLs: clientURL(member).map { [$0] } ?? []
             )
-            entries.append(entry)
         }
         return MemberList(clusterID: String(clusterID, radix: 16), entries: entries)
     }

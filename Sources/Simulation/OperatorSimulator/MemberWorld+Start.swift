@@ -1,7 +1,6 @@
 package import DiskIO
 import Planning
 
-/// The files that a simulated member creates when it starts.
 extension MemberWorld {
     /// Creates an empty backend file. A simulated member keeps all its state in the WAL.
     package func createDatabase(in data: String, on disk: any Disk) throws(DiskError) {

@@ -3,7 +3,6 @@ import Planning
 import Storage
 import StorageDoubles
 
-/// Checks on moved and deleted directories.
 extension OperatorChecker {
     func moves(_ from: String, to: String) {
         checkUse(of: from)

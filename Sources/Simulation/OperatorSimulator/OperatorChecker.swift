@@ -93,7 +93,6 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         newest = max(newest, generation)
     }
 
-    /// Whether the replica belongs to the newest cluster.
     func isOfNewest(_ replica: Replica) -> Bool { replica.clusterID == clusters.last }
 
     func raisesCorrupt() {

@@ -6,7 +6,6 @@ import SeededRandom
 import SimulationKit
 import StorageDoubles
 
-/// Injects the scheduled faults into an operator world.
 final class OperatorFaultInjector {
     private unowned let world: OperatorWorld
     private lazy var schedule = FaultSchedule(world.stage, rates) {
@@ -37,8 +36,6 @@ final class OperatorFaultInjector {
         schedule.start()
         if world.options.asksForConsent { onCall.approveRecoveries { [unowned self] in declare() } }
     }
-
-    private var isStopped: Bool { schedule.isStopped }
 
     /// Heals all faults except destroyed data and hung processes.
     func stop() {
@@ -93,7 +90,7 @@ final class OperatorFaultInjector {
         _ heal: @escaping () -> Void
     ) -> Bool {
         world.stage.plan(in: generator.seconds(seconds)) { [unowned self] in
-            if !isStopped { heal() }
+            if !schedule.isStopped { heal() }
         }
         return true
     }
@@ -393,7 +390,7 @@ final class OperatorFaultInjector {
             !world.visitors.contains { $0.id == voter.id }
         }
         if own.map(\.id) == [victim.id] { return false }
-        guard others.count(where: { world.answers($0, to: leader) }) == others.count,
+        guard others.allSatisfy({ world.answers($0, to: leader) }),
             (try? world.mayReconfigure(leader)) != nil
         else { return false }
         world.removedByOthers += 1
@@ -511,7 +508,7 @@ final class OperatorFaultInjector {
         world.declare(nil)
         let pause = generator.within(100...20_000) * 1_000
         world.stage.plan(in: pause) { [unowned self] in
-            if !isStopped { world.order(.delete) }
+            if !schedule.isStopped { world.order(.delete) }
         }
         return forWhile(30...400, &generator) { [unowned self] in declare() }
     }

@@ -11,7 +11,7 @@ package final class OperatorSimulation {
 
     private let options: Options
     private let world: OperatorWorld
-    private let mischief: OperatorFaultInjector
+    private let injector: OperatorFaultInjector
     private var clients: Generator
     private var writes = 0
 
@@ -23,7 +23,7 @@ package final class OperatorSimulation {
             options.operators
         )
         world.stage.ignored = options.ignored
-        mischief = OperatorFaultInjector(world, options.faults)
+        injector = OperatorFaultInjector(world, options.faults)
         clients = seed.generator(for: 5)
     }
 
@@ -42,7 +42,7 @@ package final class OperatorSimulation {
         world.delays = 1_000...options.operators.slowest
         world.startOperator()
         write()
-        mischief.start()
+        injector.start()
         phase("faults for \(options.duration)ms")
         world.run(atMost: options.duration * 1_000) { world.stage.isViolated }
         if !world.stage.isViolated { checkConvergence() }
@@ -72,20 +72,20 @@ package final class OperatorSimulation {
     }
 
     /// The convergence timeout. It is long because a cluster gets only one replacement an hour.
-    private static let patience = 10 * 3_600 * 1_000_000
+    private static let timeout = 10 * 3_600 * 1_000_000
     /// How long a converged cluster must go without a member being started or replaced.
     private static let quiet = 300 * 1_000_000
     /// The timeout if the convergence check is ignored.
-    private static let impatience = 600 * 1_000_000
+    private static let shortTimeout = 600 * 1_000_000
 
     private func checkConvergence() {
         phase("faults stop")
-        mischief.stop()
+        injector.stop()
         var next = 0
         var last = (process: world.lastProcess, ordinal: world.record?.nextOrdinal)
         var since = world.stage.now
         let matters = !options.ignored.contains(OperatorChecker.convergence)
-        let hasSettled = world.run(atMost: matters ? Self.patience : Self.impatience) {
+        let hasSettled = world.run(atMost: matters ? Self.timeout : Self.shortTimeout) {
             if world.stage.isViolated { return true }
             guard world.stage.now >= next else { return false }
             next = world.stage.now + 5_000_000
@@ -108,7 +108,7 @@ package final class OperatorSimulation {
             if let ready = status?.condition(.ready) { why += "; \(ready.message)" }
             return world.stage.report(
                 OperatorChecker.convergence,
-                "the cluster did not converge within \(Self.patience / 1_000_000)s (\(why)): "
+                "the cluster did not converge within \(Self.timeout / 1_000_000)s (\(why)): "
                     + "\(status?.phase ?? "?"), \(plan), " + members.joined(separator: ", ")
             )
         }
@@ -118,7 +118,7 @@ package final class OperatorSimulation {
     /// How the cluster differs from its spec, or nil if it has converged.
     private var unsettled: String? {
         let replicas = world.processes.compactMap(\.active)
-        guard replicas.count == mischief.replicas else {
+        guard replicas.count == injector.replicas else {
             return "\(replicas.count) members are running"
         }
         guard let leader = world.confirmedLeader else { return "no leader" }
@@ -132,7 +132,7 @@ package final class OperatorSimulation {
         guard world.withoutDatabase.isEmpty || replicas.count == 1 else {
             return "a member runs without its database"
         }
-        if let restore = mischief.restore, !record.hasRestored(restore.id) {
+        if let restore = injector.restore, !record.hasRestored(restore.id) {
             return "restore \(restore.id) has not completed"
         }
         let safety = (try? world.disk.list(world.root + "/backup/safety")) ?? []
@@ -140,12 +140,12 @@ package final class OperatorSimulation {
             return "the data that a restore replaced is not saved"
         }
         guard record.rollout == nil,
-            world.processes.allSatisfy({ mischief.settings.isIn($0.flags) }),
-            record.members.allSatisfy(mischief.settings.isHome)
+            world.processes.allSatisfy({ injector.settings.isIn($0.flags) }),
+            record.members.allSatisfy(injector.settings.isHome)
         else { return "the members' configuration does not match the spec" }
         let ids = Set(leader.roster.voters.map { EtcdMemberID($0.id) })
         guard record.members.allSatisfy(\.isVoter), ids == Set(record.members.compactMap(\.id)),
-            leader.roster.members.count == mischief.replicas
+            leader.roster.members.count == injector.replicas
         else { return "the membership does not match the cluster record" }
         guard leader.commit == leader.lastIndex,
             replicas.allSatisfy({ replica in

@@ -11,7 +11,6 @@ extension OperatorWorld {
         "http://127.0.0.1:\(2_380 + 100 * number)"
     }
 
-    /// Starts a cluster of `count` members.
     func startExternalCluster(_ count: Int) {
         let cluster = (0..<count).map { "guest\($0)=\(Self.guestPeerURL($0))" }
         for number in 0..<count {

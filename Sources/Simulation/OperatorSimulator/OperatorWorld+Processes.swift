@@ -15,9 +15,7 @@ extension OperatorWorld {
         processes.first { $0.clientURLs.contains(clientURL) }
     }
 
-    func isDeaf(_ data: String) -> Bool { deaf.contains(data) }
-
-    func portCheck(_ address: String, _ port: Int) -> PortCheck {
+    func portCheck(_ port: Int) -> PortCheck {
         let isTaken = strangePorts.contains(port) || processes.contains { $0.listens(on: port) }
         if isTaken, record?.slots.contains(where: { $0.clientPort == port }) != true {
             clientPorts.excuse(port)

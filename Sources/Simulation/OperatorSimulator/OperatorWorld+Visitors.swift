@@ -18,7 +18,6 @@ extension OperatorWorld {
         }
     }
 
-    /// Records that a user added an unmanaged voter.
     func recordAddedVoter(_ id: UInt64, at url: String, isStarted: Bool) {
         visitorCount += 1
         let data = isStarted ? "/visitors/\(visitorCount)/data" : nil
@@ -33,7 +32,6 @@ extension OperatorWorld {
         }
     }
 
-    /// The peer URL of the next unmanaged voter.
     var nextVisitorURL: String { "http://127.0.0.1:\(12_380 + 100 * visitorCount)" }
 
     private func runAddedVoters() {
@@ -75,11 +73,10 @@ extension OperatorWorld {
                 if rest.count(where: { answers($0, to: leader) }) > rest.count / 2 {
                     _ = propose(.remove(visitor.id), to: leader)
                 }
-            } else if let heir = leader.roster.voters.compactMap({ partner($0, of: leader) })
+            } else if let transferee = leader.roster.voters.compactMap({ partner($0, of: leader) })
                 .first(where: { $0.id != leader.id })
             {
-                _ = spread(leader)
-                campaign(heir, isForced: true)
+                transferLeadership(from: leader, to: transferee)
             }
         }
         if visitors.allSatisfy({ $0.data == nil }) { return }

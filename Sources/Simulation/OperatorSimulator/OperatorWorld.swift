@@ -138,17 +138,20 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
         }
     }
 
+    private func stateDirectory(of run: OperatorRun) throws(OperatorError) -> StateDirectory {
+        let mounts = MountTable(fstab: "", mountinfo: "")
+        return try StateDirectory(creating: "/state", mounts: mounts, on: SimulatedDisk(self, run))
+    }
+
     private func begin(_ next: OperatorRun) throws(OperatorError) {
         run = next
-        let disk = SimulatedDisk(self, next)
-        let mounts = MountTable(fstab: "", mountinfo: "")
-        let directory = try StateDirectory(creating: "/state", mounts: mounts, on: disk)
+        let directory = try stateDirectory(of: next)
         next.lock = try directory.lock(as: Int32(next.number))
         let (catalog, records) = try directory.remembered(at: monotonic(stage.now))
         next.catalog = catalog
         let ports = Ports(
             records: records,
-            check: { [unowned self] in portCheck($0, $1) },
+            check: { [unowned self] _, port in portCheck(port) },
             holder: { _ in "somebody" },
             ephemeral: 32_768...60_999
         )
@@ -288,12 +291,8 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
     /// no first operator is running.
     func tryAnotherOperator() -> Bool {
         guard run != nil else { return false }
-        let other = OperatorRun(number: -1)
         do throws(OperatorError) {
-            let disk = SimulatedDisk(self, other)
-            let mounts = MountTable(fstab: "", mountinfo: "")
-            let directory = try StateDirectory(creating: "/state", mounts: mounts, on: disk)
-            try directory.lock(as: 99).release()
+            try stateDirectory(of: OperatorRun(number: -1)).lock(as: 99).release()
             stage.report(
                 OperatorChecker.sharing,
                 "a second operator acquired the state directory lock"
@@ -311,7 +310,6 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
         taskExecutor.close()
     }
 
-    /// Issues a user command.
     func order(_ command: ClusterCommand) {
         guard let worker = run?.worker else { return }
         note(.ask, "`\(command.rawValue)` is requested")

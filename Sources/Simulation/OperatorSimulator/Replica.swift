@@ -132,7 +132,6 @@ package final class Replica {
         apply()
     }
 
-    /// Decodes the member and cluster IDs from WAL metadata.
     static func owner(_ metadata: [UInt8]) -> (member: UInt64, cluster: UInt64)? {
         guard let owner = try? ServerV2Metadata(serializedBytes: metadata) else { return nil }
         return (owner.nodeID, owner.clusterID)

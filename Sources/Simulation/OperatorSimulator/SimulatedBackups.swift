@@ -18,7 +18,7 @@ struct SimulatedBackups: BackupWork {
     func run(_ job: BackgroundJob) async throws(OperatorError) {
         let process = world.startHelper()
         defer { world.endHelper(process) }
-        await world.sleep(world.responseDelay())
+        await world.delay()
         let failure = await JobHost.$current.withValue(world.host(of: process)) {
             () -> OperatorError? in
             do throws(OperatorError) {

@@ -5,7 +5,6 @@ import Machine
 import Planning
 import SimulationKit
 
-/// The requests about authentication and users.
 extension SimulatedMembers: AuthRequests, UserRequests {
     var auth: any AuthRequests { self }
 

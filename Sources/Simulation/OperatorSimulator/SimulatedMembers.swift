@@ -62,7 +62,7 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
             probe.isWithinReach = !run.isDead
             return MemberProbeResult(probe: probe)
         }
-        if world.isDeaf(process.data) {
+        if world.deaf.contains(process.data) {
             return MemberProbeResult(probe: Probe(.unreachable, message: "timed out"))
         }
         if process.isOnHungDisk, process.terminatedAt == nil, let replica = process.replica {
@@ -208,7 +208,7 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
 
     func voter(_ url: String) throws(MemberError) -> Replica {
         guard !run.isDead, let process = world.listener(url), let replica = process.active,
-            !world.isDeaf(process.data), !process.isBusy(at: world.stage.now)
+            !world.deaf.contains(process.data), !process.isBusy(at: world.stage.now)
         else { throw MemberError(.notYet, "connection refused") }
         return replica
     }
@@ -241,7 +241,6 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
 }
 
 extension OperatorWorld {
-    /// The member list according to `replica`.
     fileprivate func list(of replica: Replica) -> MemberList {
         replica.memberList { member in
             visitors.first { $0.url == member.url && !member.name.isEmpty }?.clientURL

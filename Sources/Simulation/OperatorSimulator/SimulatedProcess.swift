@@ -1,6 +1,5 @@
 import DiskIO
 
-/// A simulated member process.
 package final class SimulatedProcess {
     /// What a member logs when it exits because it was removed.
     static let farewell = "the member has been permanently removed from the cluster"

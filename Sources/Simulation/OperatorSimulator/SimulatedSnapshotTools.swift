@@ -11,7 +11,7 @@ struct SimulatedSnapshotTools: SnapshotTools {
     let disk: SimulatedDisk
 
     func facts(of path: String) async throws(OperatorError) -> SnapshotFacts {
-        await world.sleep(world.responseDelay())
+        await world.delay()
         let story = try run { () throws(DiskError) in try read(path).story }
         return SnapshotFacts(hash: story.hash, hashRevision: story.revision, compactRevision: 0)
     }
@@ -45,7 +45,7 @@ struct SimulatedSnapshotTools: SnapshotTools {
     }
 
     func extractUsers(from path: String, as output: String) async throws(OperatorError) {
-        await world.sleep(world.responseDelay())
+        await world.delay()
         world.stage.count(.usersLogged)
         try run { () throws(DiskError) in try disk.replace(output, with: read(path).usersSegment) }
     }

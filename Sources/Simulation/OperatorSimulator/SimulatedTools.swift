@@ -16,13 +16,10 @@ package struct SimulatedTools: RecoveryTools, BinaryStore {
     private let willRestore: @Sendable (UInt64, [Command]) -> Void
 
     /// Takes the new cluster's ID and its snapshot, and returns its users.
-    package var restoredUsers:
-        @Sendable (UInt64, SimulatedSnapshot, SeedParameters) throws(OperatorError) -> AuthState? =
-            {
-                _,
-                _,
-                _ in nil
-            }
+    package typealias UserSource =
+        @Sendable (UInt64, SimulatedSnapshot, SeedParameters) throws(OperatorError) -> AuthState?
+
+    package var restoredUsers: UserSource = { _, _, _ in nil }
 
     /// The injected bug `SiteBug.keepsLeases`.
     var keepsLeases = false

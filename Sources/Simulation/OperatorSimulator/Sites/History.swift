@@ -93,7 +93,6 @@ final class TrueTimeline {
     }
 }
 
-/// The timelines of all sites.
 final class History {
     private unowned let stage: SimulationScheduler
     var timelines: [UInt64: TrueTimeline] = [:]

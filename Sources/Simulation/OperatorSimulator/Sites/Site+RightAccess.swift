@@ -130,9 +130,7 @@ extension Site {
 
     /// The undeclared access that a serving cluster still grants.
     var excessAccess: [String] {
-        guard !isStandby, machine.status?.condition(.ready)?.status == .true,
-            let state = leader?.story.auth
-        else { return [] }
+        guard !isStandby, isTrue(.ready), let state = leader?.story.auth else { return [] }
         return declaredUsers.sorted().compactMap { name in
             let held = state.access(of: name)
             guard let user = held.user, brokenUsers.isDisjoint(with: [name]) else { return nil }

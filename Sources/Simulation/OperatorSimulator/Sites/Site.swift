@@ -50,7 +50,6 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
     weak var followed: Site?
     /// The standby's status, and a lower bound on when it was written.
     var lastClaim: (status: StandbyStatus, after: Int)?
-    /// The status summary last written to the trace.
     var tracedStatus = ""
     /// The wall clock's offsets, and the simulation time at which each was set.
     var clockSteps: [(offset: Duration, at: Int)] = []
@@ -92,7 +91,6 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
     /// The users whose files are currently invalid or empty.
     var brokenUsers: Set<String> = []
     var mendedAt = 0
-    /// When each user was declared.
     private(set) var declaredAt: [String: Int] = [:]
     /// Saving credentials fails until this time.
     var credentialsFailUntil = 0
