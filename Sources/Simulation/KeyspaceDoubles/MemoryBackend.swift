@@ -9,16 +9,9 @@ package final class MemoryBackend: Backend {
         var visible = Tables()
         var isClosed = false
         var byteCount = 0
-        var failures: [BackendError.Kind] = []
     }
 
     private let state = Guarded(State())
-
-    /// Errors that the next commits throw instead of doing anything.
-    package var failures: [BackendError.Kind] {
-        get { state.withLock { $0.failures } }
-        set { state.withLock { $0.failures = newValue } }
-    }
 
     package init() {}
 
@@ -36,10 +29,6 @@ package final class MemoryBackend: Backend {
 
     package func commit(_ batch: WriteBatch) throws(BackendError) {
         try withOpen("commit") { state throws(BackendError) in
-            if !state.failures.isEmpty {
-                let kind = state.failures.removeFirst()
-                throw MemoryBackend.error(kind, "commit", "injected failure")
-            }
             var tables = state.committed
             try tables.apply(batch)
             state.committed = tables
@@ -143,7 +132,6 @@ private final class MemoryView: BackendView {
     }
 }
 
-/// One table per bucket.
 private struct Tables: Sendable {
     private var tables: [SortedTable] = Bucket.allCases.map { _ in SortedTable() }
 

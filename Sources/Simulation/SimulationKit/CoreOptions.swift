@@ -20,8 +20,6 @@ package struct CoreOptions: Sendable {
     /// Entries that stay in the log when a snapshot is taken.
     package var entriesKept: UInt64 = 10
 
-    package init() {}
-
     static func swarm(_ generator: inout Generator) -> CoreOptions {
         var options = CoreOptions()
         options.asyncStorage = generator.chance(0.7)

@@ -1,6 +1,5 @@
 import SeededRandom
 
-/// How a Kubernetes world behaves.
 package struct KubernetesOptions: Sendable, CustomStringConvertible {
     /// The initial `spec.replicas`.
     package var replicas = 3

@@ -1,6 +1,5 @@
 import SeededRandom
 
-/// Options of the operator world.
 package struct OperatorOptions: Sendable {
     /// The initial `spec.replicas`.
     package var replicas = 3
@@ -19,7 +18,6 @@ package struct OperatorOptions: Sendable {
     package var guests = 0
     /// Whether `quorumLoss.policy` is `Manual`.
     package var asksForConsent = false
-    /// The bug to inject.
     package var mistake: OperatorBug?
 
     static func swarm(_ generator: inout Generator) -> OperatorOptions {

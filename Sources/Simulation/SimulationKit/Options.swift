@@ -28,7 +28,6 @@ package struct Options: Sendable {
             }
         }
 
-        /// The world's coverage counters.
         package var occasions: [CoverageCounter] {
             switch self {
             case .members, .core: CoverageCounter.ofMembers

@@ -1,6 +1,5 @@
 import SeededRandom
 
-/// The result of a run.
 package struct Report: Hashable, Sendable {
     package let seed: UInt64
     /// The hash of the event trace.

@@ -1,6 +1,5 @@
 import SeededRandom
 
-/// Options of the sites world.
 package struct SiteOptions: Hashable, Sendable, CustomStringConvertible {
     package var isContinuous = true
     package var hasSecondStore = false

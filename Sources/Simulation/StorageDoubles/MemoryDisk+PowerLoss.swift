@@ -33,17 +33,15 @@ extension MemoryDisk {
         }
         for number in after.nodes.indices {
             guard var node = after.nodes[number] else { continue }
-            node.names = node.durableNames
             if !node.changes.isEmpty {
                 switch tear {
                 case .nothing: break
-                case .everything: node.changes.forEach { node.durableContent.apply($0) }
+                case .everything: node.durableContent = node.newest
                 case .sectors: node.tearBySectors(&chance)
                 case .bytes: node.tearByBytes(&chance)
                 }
             }
-            node.changes = []
-            node.content = node.durableContent
+            node.loseUnsynced()
             after.nodes[number] = node
         }
         return MemoryDisk(after.restarted())
@@ -62,8 +60,7 @@ extension MemoryTree {
 
 extension MemoryTree.Node {
     fileprivate mutating func tearBySectors(_ chance: inout PowerLossRandom) {
-        var newest = durableContent
-        changes.forEach { newest.apply($0) }
+        let newest = self.newest
         let size = chance.below(2) == 0 ? durableContent.count : newest.count
         var torn = [UInt8](repeating: 0, count: size)
         for start in stride(from: 0, to: size, by: 512) {

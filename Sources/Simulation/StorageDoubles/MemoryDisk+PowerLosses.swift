@@ -48,7 +48,6 @@ private struct PowerLoss: CustomStringConvertible {
     var description: String
 }
 
-/// A labelled outcome.
 private typealias Case<Value> = (label: String, value: Value)
 
 extension MemoryTree {
@@ -127,20 +126,21 @@ extension MemoryTree {
 }
 
 extension MemoryTree.Node {
-    fileprivate var newest: [UInt8] {
+    var newest: [UInt8] {
         changes.reduce(into: durableContent) { $0.apply($1) }
     }
 
-    fileprivate mutating func loseUnsynced() {
+    mutating func loseUnsynced() {
         names = durableNames
         changes = []
         content = durableContent
     }
 
     fileprivate func outcomes(_ grain: MemoryDisk.TearGranularity) -> [Case<[UInt8]>] {
+        let versions = self.versions
         var outcomes: [Case<[UInt8]>] = []
-        var before = durableContent
         for (number, change) in changes.enumerated() {
+            let before = versions[number]
             outcomes.append(("\(number) of \(changes.count) changes", before))
             if case .write(let offset, let bytes) = change {
                 for kept in cuts(offset, bytes.count, grain) {
@@ -149,10 +149,8 @@ extension MemoryTree.Node {
                     outcomes.append(("change \(number) cut at \(offset + kept)", cut))
                 }
             }
-            before.apply(change)
         }
-        outcomes.append(("all changes", before))
-        let versions = self.versions
+        outcomes.append(("all changes", versions[changes.count]))
         for newer in versions.indices {
             for older in 0..<newer {
                 for mixed in mixtures(of: versions[older], versions[newer]) {

@@ -24,7 +24,6 @@ package final class MemoryDisk: Disk {
     /// The number of file and directory syncs so far.
     package var syncs: Int { tree.withLock { $0.syncs } }
 
-    /// Whether the power has failed.
     package var isCrashed: Bool { tree.withLock { $0.isCrashed } }
 
     /// Starts recording the disk's state before each change and each sync.
@@ -182,7 +181,6 @@ package final class MemoryDisk: Disk {
     }
 }
 
-/// An open file of a `MemoryDisk`.
 private final class MemoryFile: DiskFile {
     let path: String
     private let disk: MemoryDisk

@@ -14,12 +14,7 @@ package struct Counts<Kind: CaseIterable & Equatable>: Hashable, Sendable {
     }
 
     private static func position(of kind: Kind) -> Int {
-        var position = 0
-        for other in Kind.allCases {
-            if other == kind { return position }
-            position += 1
-        }
-        return 0
+        Array(Kind.allCases).firstIndex(of: kind) ?? 0
     }
 }
 

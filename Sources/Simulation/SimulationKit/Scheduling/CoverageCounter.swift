@@ -4,7 +4,6 @@ package enum CoverageCounter: String, CaseIterable, Sendable {
     case start
     /// A machine's clock is too fast or too slow.
     case wrongClock
-    /// A node became leader.
     case leader
     /// A log was truncated.
     case logCut
@@ -35,7 +34,6 @@ package enum CoverageCounter: String, CaseIterable, Sendable {
     /// A watch's next revision was compacted.
     case watchCompacted
     case watchEvent
-    /// A watch received a progress notification.
     case watchProgress
     /// A client stopped reading, so its watch stream filled up.
     case watchStalled

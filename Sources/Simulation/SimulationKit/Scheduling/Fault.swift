@@ -29,7 +29,6 @@ package enum Fault: String, CaseIterable, Sendable {
     /// A bit of the synced log is flipped while the machine is down: the member must not start, or
     /// start with the right data.
     case bitRot
-    /// Leadership is transferred.
     case transfer
     /// A follower is told to forget its leader.
     case forgetLeader
@@ -43,11 +42,9 @@ package enum Fault: String, CaseIterable, Sendable {
 
     // Faults of the operator world.
 
-    /// The operator is killed.
     case operatorKill
     /// The operator crashes during one of its next disk writes.
     case operatorCrash
-    /// The whole machine loses power.
     case machinePowerLoss
     /// Another operator is started on the same directory.
     case secondOperator
@@ -257,14 +254,11 @@ package enum Fault: String, CaseIterable, Sendable {
 package struct FaultRates: Hashable, Sendable {
     private var intervals = Array(repeating: 0, count: Fault.allCases.count)
 
-    package init() {}
-
     package subscript(_ fault: Fault) -> Int {
         get { intervals[fault.position] }
         set { intervals[fault.position] = newValue }
     }
 
-    /// The enabled faults.
     package var active: [Fault] {
         Fault.allCases.filter { self[$0] > 0 }
     }

@@ -40,12 +40,6 @@ package struct Network {
         flakiness.append(0)
     }
 
-    var machineCount: Int { cuts.count }
-
-    func isCut(_ from: Int, _ to: Int) -> Bool {
-        cuts[from][to] > 0
-    }
-
     /// Whether messages pass in both directions.
     package func areConnected(_ left: Int, _ right: Int) -> Bool {
         cuts[left][right] == 0 && cuts[right][left] == 0
@@ -87,7 +81,7 @@ package struct Network {
         // Always drawn, so that a cut link does not shift later draws.
         let isLost = generator.chance(options.loss) || generator.chance(flakiness[from])
         let isDoubled = generator.chance(options.duplication)
-        if isCut(from, to) || isLost { return (nil, nil) }
+        if cuts[from][to] > 0 || isLost { return (nil, nil) }
         let first = delay(from, to, now)
         return (first, isDoubled && !isOnce ? delay(from, to, now) : nil)
     }

@@ -34,7 +34,6 @@ package final class SimulationScheduler {
     package var trace: Trace
     package var faultCounts = FaultCounts()
     package private(set) var occasions = Counts<CoverageCounter>()
-    /// The names of the checkers to ignore.
     package var ignored: [String] = []
     package var generator: Generator
 
