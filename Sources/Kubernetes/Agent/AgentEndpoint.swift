@@ -25,7 +25,12 @@ package struct AgentEndpoint: Sendable {
         during body: () async throws -> Void
     ) async throws {
         let report: @Sendable (String) -> Void = { logger.warning("\($0)") }
-        let own = try loadCertificates(from: certificates)
+        let own = try SnapshotTransfer.Certificates(
+            authority: Self.text(of: certificates + "/ca.crt"),
+            certificate: Self.text(of: certificates + "/tls.crt"),
+            key: Self.text(of: certificates + "/tls.key")
+        )
+        transfer.use(own)
         let server = try MutualTLSServer(
             port: AgentClient.port,
             authority: own.authority,
@@ -48,18 +53,6 @@ package struct AgentEndpoint: Sendable {
         defer { probes.stop() }
         logger.info("the agent of \(pod) is waiting for orders")
         try await body()
-    }
-
-    private func loadCertificates(
-        from directory: String
-    ) throws(OperatorError) -> SnapshotTransfer.Certificates {
-        let own = try SnapshotTransfer.Certificates(
-            authority: Self.text(of: directory + "/ca.crt"),
-            certificate: Self.text(of: directory + "/tls.crt"),
-            key: Self.text(of: directory + "/tls.key")
-        )
-        transfer.use(own)
-        return own
     }
 
     /// Responds on a dedicated thread, so that a long command or a hung volume delays nothing else.

@@ -3,7 +3,6 @@ package import ClusterAPI
 import Controller
 import Planning
 
-/// The member and the Pod that an agent runs for.
 package struct AgentIdentity: Sendable {
     let cluster: ClusterName
     let member: String
@@ -29,6 +28,12 @@ package struct AgentIdentity: Sendable {
             "a request for \(recipient.member) in Pod \(recipient.podUID) reached "
                 + "\(member) in Pod \(podUID)"
         )
+    }
+
+    func checkVolume(ownedBy owner: String?, isOf uid: String) throws(OperatorError) {
+        guard let owner, owner != uid else { return }
+        let what = "the volume of \(member) belongs to the cluster with uid \(owner), not \(uid)"
+        throw OperatorError(.foreign, what)
     }
 
     /// A member's arguments with the wildcard address as the host of its listen URLs. etcd listens

@@ -74,7 +74,7 @@ struct AgentVolume: Sendable {
 
     /// The path of a recovery's snapshot or a standby's staged data. Throws for any other name.
     func salvagedPath(_ name: String) throws(OperatorError) -> String {
-        if name == MemberCommand.stagedFile { return "\(directory.member(member).path)/\(name)" }
+        if name == MemberCommand.stagedFile { return "\(files.path)/\(name)" }
         if name == LastWrites.exportPath { return "\(directory.path)/\(name)" }
         let parts = name.split(separator: "/")
         // etcd's snapshot is the database in the copy of its data.
@@ -89,14 +89,7 @@ struct AgentVolume: Sendable {
         guard offset >= 0 else {
             throw OperatorError(.refused, "cannot read at offset \(offset)", at: path)
         }
-        let bytes: [UInt8]
-        do throws(DiskError) {
-            let file = try disk.open(path, .read)
-            defer { file.close() }
-            bytes = try file.read(at: offset, count: SnapshotChunk.maxSize)
-        } catch {
-            throw OperatorError(state: error)
-        }
+        let bytes = try onDisk { () throws(DiskError) in try disk.readChunk(of: path, at: offset) }
         var result = AgentCommandResult()
         result.chunk = SnapshotChunk(bytes)
         if bytes.count < SnapshotChunk.maxSize { result.sha256 = try sha256(of: path) }
@@ -106,7 +99,7 @@ struct AgentVolume: Sendable {
     /// Does not fsync: `seed` checks the hash.
     func writeSnapshot(_ chunk: SnapshotChunk, at offset: Int64) throws(OperatorError) {
         let path = receivedPath
-        do throws(DiskError) {
+        try onDisk { () throws(DiskError) in
             if offset == 0 {
                 try disk.createDirectory(path.parent)
                 try disk.removeAll(path)
@@ -119,13 +112,11 @@ struct AgentVolume: Sendable {
                 throw DiskError(.other, "append to", path, reason: reason)
             }
             try file.write(chunk.bytes, at: offset)
-        } catch {
-            throw OperatorError(state: error)
         }
     }
 
     func sha256(of path: String) throws(OperatorError) -> String {
-        do throws(DiskError) {
+        try onDisk { () throws(DiskError) -> String in
             let file = try disk.open(path, .read)
             defer { file.close() }
             var hasher = SHA256()
@@ -136,8 +127,6 @@ struct AgentVolume: Sendable {
                 hasher.update(data: piece)
                 offset += Int64(piece.count)
             }
-        } catch {
-            throw OperatorError(state: error)
         }
     }
 }

@@ -66,12 +66,10 @@ struct CommandLedger: Sendable {
 
     mutating func forgetStart() throws(OperatorError) {
         start = nil
-        do throws(DiskError) {
+        try onDisk { () throws(DiskError) in
             guard try disk.status(startFile) != nil else { return }
             try disk.remove(startFile)
             try disk.syncDirectory(volume)
-        } catch {
-            throw OperatorError(state: error)
         }
     }
 

@@ -10,9 +10,7 @@ struct JobMessages: Sendable {
     private let replacements: [(old: String, new: String)]
 
     init(mounts: WorkMounts) {
-        var pairs: [(old: String, new: String)] = Self.phrases
-        for copy in mounts.copies { pairs.append((copy.path, "Secret \(copy.reference.name)")) }
-        replacements = pairs
+        replacements = Self.phrases + mounts.copies.map { ($0.path, "Secret \($0.reference.name)") }
     }
 
     private static let phrases: [(old: String, new: String)] = [

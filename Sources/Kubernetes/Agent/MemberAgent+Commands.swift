@@ -13,13 +13,7 @@ extension MemberAgent {
     ) async throws(OperatorError) -> AgentCommandResult {
         try accept(request.recipient)
         // A stop must work even if the sentinel cannot be read.
-        if let owner = try? volume.owner(), owner != request.uid {
-            throw OperatorError(
-                .foreign,
-                "the volume of \(identity.member) belongs to the cluster with uid \(owner), "
-                    + "not \(request.uid)"
-            )
-        }
+        try identity.checkVolume(ownedBy: try? volume.owner(), isOf: request.uid)
         if case .start = request.order { try await etcd?.check(with: programs) }
         await collectExits()
         let finished: AgentCommandResult? = try ledger.withLock { ledger throws(OperatorError) in

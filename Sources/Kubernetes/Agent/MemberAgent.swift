@@ -13,7 +13,7 @@ package final class MemberAgent: Sendable {
     struct State: Sendable {
         /// When an operator last called, or else when the agent started.
         var lastContact: Duration
-        var lastUnaskedStart: Duration?
+        var lastAutoRestart: Duration?
         /// The last exits that no operator has acknowledged.
         var exits: [MemberExit] = []
         var exitCount = 0
@@ -36,7 +36,7 @@ package final class MemberAgent: Sendable {
     }
 
     /// How long without operator contact before the agent restarts its member on its own.
-    private static let silence = Duration.seconds(30)
+    private static let contactTimeout = Duration.seconds(30)
     private static let restartInterval = Duration.seconds(10)
     private static let keptExits = 16
 
@@ -103,7 +103,6 @@ package final class MemberAgent: Sendable {
         if case .running = processes.process(using: volume.files.data) { true } else { false }
     }
 
-    /// Throws if a request is for another agent.
     func accept(_ recipient: AgentRequest.Recipient, isContact: Bool = true) throws(OperatorError) {
         try identity.check(recipient)
         let now = clocks.monotonicNow()
@@ -245,7 +244,7 @@ package final class MemberAgent: Sendable {
     /// Negative once operators have been silent for long enough.
     var timeUntilUnattended: Duration {
         let lastContact: Duration = state.withLock { $0.lastContact }
-        return lastContact + Self.silence - clocks.monotonicNow()
+        return lastContact + Self.contactTimeout - clocks.monotonicNow()
     }
 
     private var isRestartDue: Bool {
@@ -255,14 +254,14 @@ package final class MemberAgent: Sendable {
         if let cause = known.lastCause, cause.saysDataIsLost || cause.saysItWasRemoved {
             return false
         }
-        if let last = known.lastUnaskedStart, now - last < Self.restartInterval { return false }
-        return now - known.lastContact >= Self.silence
+        if let last = known.lastAutoRestart, now - last < Self.restartInterval { return false }
+        return now - known.lastContact >= Self.contactTimeout
     }
 
     private func restart(_ start: CommandLedger.Start?) throws(OperatorError) {
         guard let start, start.podUID == identity.podUID, isRestartDue else { return }
         let now = clocks.monotonicNow()
-        state.withLock { $0.lastUnaskedStart = now }
+        state.withLock { $0.lastAutoRestart = now }
         guard let record = try volume.files.recordCopy(), volume.state(in: record) == .intact
         else { return }
         logger.warning("restarting the member, because no operator is in contact")

@@ -48,8 +48,7 @@ extension SecretCopy {
     }
 
     private func has(_ key: String, on disk: any Disk) throws(OperatorError) -> Bool {
-        let status = try onDisk { () throws(DiskError) in try disk.status("\(mountPath)/\(key)") }
-        return status != nil
+        try onDisk { () throws(DiskError) in try disk.status("\(mountPath)/\(key)") } != nil
     }
 
     /// A value that was made with `echo` ends in a newline.

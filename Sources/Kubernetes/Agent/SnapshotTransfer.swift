@@ -104,9 +104,7 @@ final class SnapshotTransfer: Sendable {
             let offset = Int64(request.dropFirst(TransferCommand.chunkPath.count)), offset >= 0
         else { return (404, Array("no such chunk".utf8)) }
         do throws(DiskError) {
-            let file = try disk.open(path, .read)
-            defer { file.close() }
-            return (200, try file.read(at: offset, count: SnapshotChunk.maxSize))
+            return (200, try disk.readChunk(of: path, at: offset))
         } catch {
             return (500, Array(error.description.utf8))
         }
@@ -168,5 +166,13 @@ final class SnapshotTransfer: Sendable {
             throw OperatorError(.state, "\(what): it ends after \(offset) of \(source.size) bytes")
         }
         return response.body
+    }
+}
+
+extension Disk {
+    func readChunk(of path: String, at offset: Int64) throws(DiskError) -> [UInt8] {
+        let file = try open(path, .read)
+        defer { file.close() }
+        return try file.read(at: offset, count: SnapshotChunk.maxSize)
     }
 }

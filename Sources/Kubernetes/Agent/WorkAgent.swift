@@ -25,7 +25,7 @@ package final class WorkAgent: Sendable {
     }
 
     /// How long without operator contact before the agent resumes the delta log on its own.
-    private static let silence = Duration.seconds(30)
+    private static let contactTimeout = Duration.seconds(30)
 
     let identity: AgentIdentity
     let logger: Logger
@@ -119,7 +119,6 @@ package final class WorkAgent: Sendable {
             try receiving.withLock { _ throws(OperatorError) in
                 try volume.keepSafetyBackup(of: record, sha256: sha256)
             }
-
         }
         return result
     }
@@ -127,13 +126,7 @@ package final class WorkAgent: Sendable {
     /// Throws if a request is for another agent or another cluster.
     private func accept(_ recipient: AgentRequest.Recipient, uid: String) throws(OperatorError) {
         try identity.check(recipient)
-        if let owner = volume.record?.uid, owner != uid {
-            throw OperatorError(
-                .foreign,
-                "the volume of \(identity.member) belongs to the cluster with uid \(owner), "
-                    + "not \(uid)"
-            )
-        }
+        try identity.checkVolume(ownedBy: volume.record?.uid, isOf: uid)
         let now = clocks.monotonicNow()
         state.withLock { $0.lastActivity = now }
     }
@@ -248,7 +241,6 @@ package final class WorkAgent: Sendable {
         try volume.directory.createDirectory(path)
     }
 
-    /// See `BackupDirectory.requestLastFlush`.
     func requestLastFlush(_ isWanted: Bool) {
         logFailure("cannot signal the delta log") { () throws(OperatorError) in
             try volume.directory.backups.requestLastFlush(isWanted)
@@ -263,7 +255,7 @@ package final class WorkAgent: Sendable {
     package func resumeIfUnattended() throws(OperatorError) {
         let now = clocks.monotonicNow()
         let isDue = state.withLock { state -> Bool in
-            guard now - state.lastActivity >= Self.silence else { return false }
+            guard now - state.lastActivity >= Self.contactTimeout else { return false }
             state.lastActivity = now
             return true
         }

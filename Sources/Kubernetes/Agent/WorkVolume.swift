@@ -129,7 +129,6 @@ struct WorkVolume: Sendable {
     }
 
     private func exists(_ path: String) throws(OperatorError) -> Bool {
-        let status = try onDisk { () throws(DiskError) in try disk.status(path) }
-        return status != nil
+        try onDisk { () throws(DiskError) in try disk.status(path) } != nil
     }
 }

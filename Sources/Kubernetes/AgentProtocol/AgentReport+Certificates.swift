@@ -3,7 +3,6 @@ import Cryptography
 import Encoding
 
 extension AgentReport {
-    /// The member's certificate files.
     package struct CertificateFiles: Hashable, Sendable, Codable {
         /// The directory that the member's flags must name.
         package var directory: String

@@ -34,7 +34,6 @@ package enum AgentRequest {
 
     package typealias Execute = Command<MemberCommand>
 
-    /// A command for a member's or a work Pod's agent, with its recipient and serial.
     package struct Command<Body: Sendable & Codable>: Sendable, Codable {
         package let recipient: Recipient
         package let uid: String

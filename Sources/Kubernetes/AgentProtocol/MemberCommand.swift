@@ -134,7 +134,6 @@ package struct AgentCommandResult: Sendable, Codable {
     }
 }
 
-/// A part of a snapshot file.
 package struct SnapshotChunk: Sendable, Codable {
     package static let maxSize = 4 << 20
 

@@ -5,7 +5,6 @@ import NIOPosix
 import Synchronization
 import TLS
 
-/// Why a server cannot start.
 package struct ListenError: Error, Sendable, CustomStringConvertible {
     package let description: String
 }
@@ -74,7 +73,6 @@ final class Listener: Sendable {
     }
 }
 
-/// The open connections of one listener.
 private final class Clients: Sendable {
     private static let limit = 64
 

@@ -2,7 +2,6 @@ import NIOCore
 import NIOHTTP1
 import TLS
 
-/// The method, limits and handler of a listener.
 struct Service: Sendable {
     typealias Response = (status: Int, body: [UInt8])
 
