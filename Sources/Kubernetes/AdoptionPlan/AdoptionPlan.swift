@@ -123,8 +123,8 @@ private struct PlanBuilder {
     // MARK: - The spec
 
     private func decoded() throws -> (cluster: EtcdCluster, warnings: [String]) {
-        let metadata: Object = ["name": .string(name.name), "namespace": .string(name.namespace)]
-        let object: Object = ["metadata": metadata, "spec": draft.spec]
+        var object = Object.named(name.name, in: name.namespace)
+        object["spec"] = draft.spec
         let result = EtcdCluster.decode(served: object.tree)
         guard let cluster = result.resource else {
             let problems = result.errors.map { "\($0.path): \($0.message)" }
@@ -188,10 +188,9 @@ private struct PlanBuilder {
             draft.spec["engine"] = [
                 "type": "etcd", "etcd": ["image": .string(image), "version": version],
             ]
-        } else {
-            let known = EtcdVersion.embedded.contains { $0.line == line }
+        } else if EtcdVersion.embedded.contains(where: { $0.line == line }) {
             // For an unknown version, `checkVersions` reports the problem.
-            if known { draft.spec["engine", "embedded", "compatibility"] = .string(line) }
+            draft.spec["engine", "embedded", "compatibility"] = .string(line)
         }
     }
 

@@ -180,12 +180,8 @@ package struct CleanUp: Sendable {
             patch(.etcdClusters, record.name, removal, "to remove spec.adopt")
         }
         for kind in ["RoleBinding", "Role"] {
-            let plural = kind.lowercased() + "s"
-            let resource = APIResource(
-                group: "rbac.authorization.k8s.io",
-                plural: plural,
-                kind: kind
-            )
+            let group = "rbac.authorization.k8s.io"
+            let resource = APIResource(group: group, plural: kind.lowercased() + "s", kind: kind)
             guard let found = try await namespace.get(resource, "\(record.name)-adoption"),
                 found.label(MetadataKey.cluster) == record.name
             else { continue }

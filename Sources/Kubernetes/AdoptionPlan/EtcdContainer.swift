@@ -29,12 +29,6 @@ struct EtcdContainer: Sendable {
         return result
     }
 
-    private init(container: Object, pod: Object, namespace: Namespace) {
-        self.container = container
-        self.pod = pod
-        self.namespace = namespace
-    }
-
     func isOn(_ flag: String) -> Bool {
         ["true", "t", "1", "yes"].contains(flags[flag]?.lowercased())
     }

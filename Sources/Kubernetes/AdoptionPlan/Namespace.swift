@@ -2,7 +2,6 @@ import Controller
 import Essentials
 import KubernetesAPI
 
-/// Reads the objects in a StatefulSet's namespace.
 struct Namespace: Sendable {
     let name: String
     let api: any APIServer

@@ -138,7 +138,7 @@ struct OriginalRelease {
     }
 
     func selectsPods(_ selector: Object) -> Bool {
-        selector["matchLabels"].stringFields.allSatisfy { adoption.podLabels[$0.key] == $0.value }
+        adoption.podLabels.includes(selector["matchLabels"].stringFields)
     }
 
     // MARK: - For the plan

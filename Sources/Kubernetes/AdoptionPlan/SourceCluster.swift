@@ -3,7 +3,6 @@ package import KubernetesAPI
 import KubernetesModel
 package import Planning
 
-/// The user's options for an adoption.
 package struct AdoptionOptions: Sendable {
     /// The cluster's name; nil for the StatefulSet's.
     package var name: String?
@@ -21,7 +20,6 @@ package struct AdoptionOptions: Sendable {
 
 /// A StatefulSet that runs etcd, as far as Kubernetes' objects describe it.
 package struct SourceCluster: Sendable {
-    /// The state that the members report.
     package struct Report: Sendable {
         package var list: MemberList
         package var versions: [EtcdVersion]

@@ -1,4 +1,3 @@
-/// A failed request to the API server.
 package struct APIError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The HTTP status, or 0 without a usable response: a write may then have been applied.
     package let status: Int

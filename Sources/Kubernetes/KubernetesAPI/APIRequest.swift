@@ -12,7 +12,6 @@ package struct APIRequest: Sendable, CustomStringConvertible {
     /// Empty for a list.
     package let name: String
     package var body = Object.null
-    /// Whether the request is for the status subresource.
     package var isStatus = false
     /// Query parameters, not yet percent-encoded.
     package var query: [String: String] = [:]

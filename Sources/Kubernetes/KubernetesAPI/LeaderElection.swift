@@ -41,8 +41,7 @@ package final class LeaderElection: Sendable {
     package func acquire() async -> Bool {
         while !Task.isCancelled {
             await withTimeout(timing.retryPeriod * 2) { await self.acquireOrRenew() }
-            let wasElected = candidate.withLock { $0.wasElected }
-            if wasElected { return true }
+            if candidate.withLock({ $0.wasElected }) { return true }
             try? await Task.sleep(for: timing.retryPeriod)
         }
         return false
@@ -85,10 +84,9 @@ package final class LeaderElection: Sendable {
             let time = Timestamp(milliseconds: Int64(Date().timeIntervalSince1970 * 1000))
             let next: Object? = candidate.withLock { $0.observe(current, now: sentAt, time: time) }
             guard let next else { return }
-            var lease: Object = stored ?? .null
+            var lease = stored ?? .named(name, in: namespace)
             lease["spec"] = next
             if stored == nil {
-                lease["metadata"] = ["namespace": .string(namespace), "name": .string(name)]
                 try await server.create(.leases, lease)
             } else {
                 try await server.update(.leases, lease)

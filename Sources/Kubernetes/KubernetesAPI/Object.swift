@@ -55,7 +55,6 @@ package enum Object: Hashable, Sendable {
     package var items: [Object] { if case .list(let items) = self { items } else { [] } }
     /// The fields of a map; empty for any other value.
     package var fields: [String: Object] { if case .map(let map) = self { map } else { [:] } }
-    /// The fields of a map that are strings.
     package var stringFields: [String: String] { fields.compactMapValues { $0.stringValue } }
 }
 
@@ -93,8 +92,6 @@ extension Object: ExpressibleByStringInterpolation, ExpressibleByIntegerLiteral,
     package init(arrayLiteral items: Object...) { self = .list(items) }
 
     package init(dictionaryLiteral fields: (String, Object)...) {
-        var map: [String: Object] = [:]
-        for (key, value) in fields { map[key] = value }
-        self = .map(map)
+        self = .map(Dictionary(fields) { _, last in last })
     }
 }

@@ -14,14 +14,12 @@ struct ObjectParser {
     private var offset = 0
 
     static func parse(_ bytes: [UInt8]) throws(Invalid) -> Object {
-        var parser = ObjectParser(bytes)
+        var parser = ObjectParser(bytes: bytes)
         let object = try parser.value(depth: 0)
         parser.skipSpace()
         guard parser.offset == bytes.count else { throw parser.invalid }
         return object
     }
-
-    private init(_ bytes: [UInt8]) { self.bytes = bytes }
 
     private var invalid: Invalid { Invalid(offset: offset) }
 

@@ -69,8 +69,18 @@ package struct ClusterContext: Sendable {
         self.clocks = clocks
         self.logger = logger
         let encoder = RequestEncoder()
-        connectAgent = { connect($0, $1, $2, $3, encoder) }
-        connectWork = { connect($0, $1, $2, $3, encoder) }
+        let connect: Connector<AgentClient> = { recipient, podIP, hostName, credentials in
+            AgentClient(
+                podIP: podIP,
+                hostName: hostName,
+                podUID: recipient.podUID,
+                member: recipient.member,
+                credentials: credentials,
+                encoder: encoder
+            )
+        }
+        connectAgent = connect
+        connectWork = connect
     }
 
     var podDefaults: PodDefaults {
@@ -82,19 +92,9 @@ package struct ClusterContext: Sendable {
     }
 }
 
-private func connect(
-    _ recipient: AgentRequest.Recipient,
-    _ podIP: String,
-    _ hostName: String,
-    _ credentials: AgentClient.Credentials,
-    _ encoder: RequestEncoder
-) -> AgentClient {
-    AgentClient(
-        podIP: podIP,
-        hostName: hostName,
-        podUID: recipient.podUID,
-        member: recipient.member,
-        credentials: credentials,
-        encoder: encoder
-    )
+extension Logger {
+    /// Runs `body`, and only logs its failure.
+    func warnOnFailure(_ message: String, _ body: () async throws -> Void) async {
+        do { try await body() } catch { warning("\(message)", metadata: ["error": "\(error)"]) }
+    }
 }

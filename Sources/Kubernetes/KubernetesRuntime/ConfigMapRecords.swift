@@ -370,12 +370,10 @@ package final class ConfigMapRecords: Records {
     }
 
     package func saveUnfinishedSteps(_ entries: [JournalEntry]) async {
-        do throws(OperatorError) {
+        await logger.warnOnFailure("cannot save the unfinished steps") {
             var journal = try await journalStore.load()
             journal.unfinished = entries
             try await journalStore.save(journal, common)
-        } catch {
-            logger.warning("cannot save the unfinished steps", metadata: ["error": "\(error)"])
         }
     }
 }

@@ -88,10 +88,8 @@ package final class DataDeletion: Sendable {
         if let last = known.advancedAt, now - last < Self.interval { return }
         state.withLock { $0.advancedAt = now }
         for namespace in known.unlisted {
-            do throws(APIError) {
+            await logger.warnOnFailure("cannot find pending deletions") {
                 try await holdUnwatchedDeletions(in: namespace, isWatched)
-            } catch {
-                logger.warning("cannot find pending deletions", metadata: ["error": "\(error)"])
             }
         }
         let labeled = state.withLock { $0.labeled }

@@ -63,11 +63,7 @@ final class JournalStore: Sendable {
         kept.stored = object
         object["data", "journal.jsonl"] = .string(text)
         object["data", "unfinished.jsonl"] = .string(Self.encode(kept.unfinished))
-        do throws(APIError) {
-            try await api.apply(.configMaps, object)
-        } catch {
-            throw OperatorError(.state, error.description)
-        }
+        try await requesting { try await api.apply(.configMaps, object) }
         cache.withLock { $0 = kept }
     }
 
@@ -81,11 +77,7 @@ final class JournalStore: Sendable {
     }
 
     private static func encode(_ entries: [JournalEntry]) -> String {
-        var bytes: [UInt8] = []
-        for entry in entries {
-            bytes += JSON.encode(entry, pretty: false)
-            bytes.append(UInt8(ascii: "\n"))
-        }
+        let bytes = entries.flatMap { JSON.encode($0, pretty: false) + [UInt8(ascii: "\n")] }
         return String(decoding: bytes, as: UTF8.self)
     }
 

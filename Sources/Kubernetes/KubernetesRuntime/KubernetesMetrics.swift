@@ -4,7 +4,6 @@ package import KubernetesAPI
 import KubernetesModel
 import OperatorMetrics
 
-/// The metrics of one operator replica.
 package enum KubernetesMetrics {
     /// - Parameter resources: The EtcdClusters. Only the leader reports them, so that a sum over
     ///   replicas counts each once.

@@ -112,7 +112,6 @@ package struct KubernetesOperator: Sendable {
         }
     }
 
-    /// The cached objects of all three kinds.
     private var objects: [Object] { supervisor.resources + supervisor.users + supervisor.backups }
 
     private func overview() -> Overview {

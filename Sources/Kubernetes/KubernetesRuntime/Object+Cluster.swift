@@ -4,13 +4,10 @@ import KubernetesAPI
 import KubernetesModel
 
 extension Object {
-    /// The name of this EtcdCluster.
     var clusterName: ClusterName { ClusterName(namespace: namespace, name: name) }
 
-    /// The cluster that this Pod or PVC is labeled with.
     var labeledCluster: ClusterName? {
-        let name = self["metadata", "labels", MetadataKey.cluster].stringValue
-        return name.map { ClusterName(namespace: namespace, name: $0) }
+        label(MetadataKey.cluster).map { ClusterName(namespace: namespace, name: $0) }
     }
 
     var creationTime: Timestamp? {

@@ -30,10 +30,8 @@ package struct ResourceSpecs: SpecProvider {
 
     package func current(at now: Duration) async -> DeclaredSpec? {
         guard let object = resource(), !records.isSuperseded else { return nil }
-        do throws(OperatorError) {
+        await logger.warnOnFailure("cannot check the cluster record") {
             try await records.checkIfDue()
-        } catch {
-            logger.warning("cannot check the cluster record", metadata: ["error": "\(error)"])
         }
         if records.isSuperseded { return nil }
         await flushStatus()

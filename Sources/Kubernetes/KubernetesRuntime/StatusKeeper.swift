@@ -94,11 +94,9 @@ package final class StatusKeeper: APIServer {
         guard await known.turn.acquire() else { return }
         defer { known.turn.release() }
         guard let latest = entry(uid) else { return }
-        do throws(APIError) {
+        await logger.warnOnFailure("cannot complete a status") {
             _ = try await write(latest.wanted, without: [], unlessItIs: latest.stored)
             if entry(uid)?.gaps.isEmpty == true { entries.withLock { $0[uid]?.hasEvent = false } }
-        } catch {
-            logger.warning("cannot complete a status", metadata: ["error": "\(error)"])
         }
     }
 
@@ -157,10 +155,8 @@ package final class StatusKeeper: APIServer {
         entries.withLock { $0[uid]?.hasEvent = true }
         let warning = OutdatedCRDWarning.text(for: gaps)
         logger.warning("\(warning)", metadata: ["request": "\(request.description)"])
-        do throws(APIError) {
+        await logger.warnOnFailure("cannot record an event") {
             try await server.create(.events, event(about: request.body, warning))
-        } catch {
-            logger.warning("cannot record an event", metadata: ["error": "\(error)"])
         }
     }
 

@@ -78,9 +78,8 @@ final class Supervisor: Sendable {
             )
         }
         let label = MetadataKey.cluster
-        var namespaces: [String?] = []
-        for namespace in Set(configuration.namespaces) { namespaces.append(namespace) }
-        if namespaces.isEmpty { namespaces.append(nil) }
+        let watched = Set(configuration.namespaces)
+        let namespaces: [String?] = watched.isEmpty ? [nil] : watched.map { $0 }
         scopes = namespaces.map { namespace in
             Scope(
                 clusters: informer(.etcdClusters, namespace),
@@ -162,10 +161,8 @@ final class Supervisor: Sendable {
     /// The cached EtcdClusters.
     var resources: [Object] { scopes.flatMap { $0.clusters.objects } }
 
-    /// The cached EtcdUsers.
     var users: [Object] { scopes.flatMap { $0.users.objects } }
 
-    /// The cached EtcdBackups.
     var backups: [Object] { scopes.flatMap { $0.backups.objects } }
 
     private var allWorkers: [ClusterName: Running] { workers.withLock { $0 } }
@@ -207,9 +204,8 @@ final class Supervisor: Sendable {
                 finished.open()
                 self.changed.ring()
             }
-            let uid = entry.resource.uid
             let running = Running(
-                uid: uid,
+                uid: entry.resource.uid,
                 worker: worker,
                 runtime: runtime,
                 task: task,

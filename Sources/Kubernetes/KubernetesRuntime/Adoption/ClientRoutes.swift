@@ -29,6 +29,8 @@ final class ClientRoutes: Sendable {
         reader = ObjectReader(context: context)
     }
 
+    private var api: any APIServer { context.api }
+
     /// The monotonic time since which the Services have needed no change for this stage.
     func routedSince(for stage: Adoption.Stage) -> Duration? {
         state.withLock { $0.ensured?.stage == stage ? $0.routedSince : nil }
@@ -79,18 +81,14 @@ final class ClientRoutes: Sendable {
         // Each throws if an object with this name does not belong to the cluster.
         _ = try await reader.find(.services, alias, record)
         let slice = try await reader.find(.endpointSlices, alias, record)
-        let (api, namespace) = (context.api, record.namespace)
+        let namespace = record.namespace
         do throws(APIError) {
             let services = try await api.list(.services, namespace: namespace)
             let isDeclared = record.accepted.spec.adopt != nil
             // The operator may no longer read the StatefulSet. A failed read only delays a warning.
             var firstPod: Object?
             if adoption.stage == .complete {
-                firstPod = try? await api.get(
-                    .pods,
-                    namespace: namespace,
-                    name: adoption.podName(0)
-                )
+                firstPod = try? await reader.read(.pods, adoption.podName(0))
             }
             let warning = adoption.warning(
                 about: services,
@@ -103,7 +101,7 @@ final class ClientRoutes: Sendable {
             for service in services {
                 let desired = adoption.desired(
                     service,
-                    in: objects.record,
+                    in: record,
                     selector: objects.incarnationLabels
                 )
                 var patch = desired.patch(from: service)
@@ -148,13 +146,9 @@ final class ClientRoutes: Sendable {
         names.append(spec.auth.rootPassword.secretKeyRef?.name)
         names += spec.pod.volumes.map { Object($0)["secret", "secretName"].stringValue }
         for name in Set(names.compactMap { $0 }).sorted() {
-            let secret = try await context.api.get(
-                .secrets,
-                namespace: record.namespace,
-                name: name
-            )
+            let secret = try await api.get(.secrets, namespace: record.namespace, name: name)
             guard let secret, secret.withKeepAnnotations != secret else { continue }
-            try await context.api.update(.secrets, secret.withKeepAnnotations)
+            try await api.update(.secrets, secret.withKeepAnnotations)
             await journal("Annotate", "Secret", name, for: adoption)
         }
     }

@@ -20,7 +20,7 @@ struct StatefulSetSource: AdoptionSource {
                 remedy: "correct spec.adopt.statefulSet"
             )
         }
-        let check = AdoptionCheck(for: cluster, api: runtime.context.api)
+        let check = AdoptionCheck(for: cluster, api: api)
         let adoption = try await check.adoption(of: statefulSet)
         // An empty patch shows now whether the StatefulSet can be scaled later.
         try await patch(name, [:])
@@ -40,8 +40,7 @@ struct StatefulSetSource: AdoptionSource {
                 observed.replicas = try await read(adoption.statefulSet)?.replicas ?? 0
             }
             for member in adoption.members {
-                let pod = try await runtime.reader.read(.pods, member.name, namespace: namespace)
-                guard let pod else { continue }
+                guard let pod = try await runtime.reader.read(.pods, member.name) else { continue }
                 observed.pods.insert(member.name)
                 guard let host = MemberURL(member.clientURL)?.host else { continue }
                 addresses[host] = pod["status", "podIP"].stringValue
@@ -64,15 +63,12 @@ struct StatefulSetSource: AdoptionSource {
         return true
     }
 
+    private var api: any APIServer { runtime.context.api }
     private var namespace: String { runtime.namespace }
 
     private func read(_ name: String) async throws(OperatorError) -> Object? {
         do throws(APIError) {
-            return try await runtime.context.api.get(
-                .statefulSets,
-                namespace: namespace,
-                name: name
-            )
+            return try await api.get(.statefulSets, namespace: namespace, name: name)
         } catch {
             throw failure(error)
         }
@@ -80,7 +76,6 @@ struct StatefulSetSource: AdoptionSource {
 
     private func patch(_ name: String, _ change: Object) async throws(OperatorError) {
         do throws(APIError) {
-            let api = runtime.context.api
             try await api.mergePatch(.statefulSets, namespace: namespace, name: name, change)
         } catch {
             throw failure(error)

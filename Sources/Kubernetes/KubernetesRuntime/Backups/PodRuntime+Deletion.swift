@@ -18,13 +18,9 @@ extension PodRuntime {
         if let stop = known.plannedStop, stop.incarnation == known.incarnation {
             writes = stop.stage == .withdrawing ? nil : stop.lastWrites
         }
-        do throws(OperatorError) {
-            try await work.send(
-                .startJob(job: .announce(StopJobRequest(.deleted, began: nil, writes)))
-            )
-        } catch {
-            context.warn("cannot tell the backup store that the cluster was deleted", error)
-        }
+        let job = BackgroundJob.announce(StopJobRequest(.deleted, began: nil, writes))
+        let failure = "cannot tell the backup store that the cluster was deleted"
+        await context.logger.warnOnFailure(failure) { try await work.send(.startJob(job: job)) }
         return known.deletionWarning
     }
 }

@@ -4,7 +4,6 @@ import Controller
 import PKI
 import Planning
 
-/// Where a snapshot is read or written.
 enum SnapshotHolder {
     case member(String)
     case work
@@ -58,10 +57,8 @@ extension PodRuntime {
         } catch {
             result = .failure(error)
         }
-        do throws(OperatorError) {
+        await context.logger.warnOnFailure("cannot withdraw the offer of a snapshot") {
             _ = try await send(.withdraw, to: source)
-        } catch {
-            context.warn("cannot withdraw the offer of a snapshot", error)
         }
         return try result.get().required(\.sha256)
     }

@@ -13,7 +13,7 @@ final class WorkPod: Sendable {
     private let records: ConfigMapRecords
     private let shared: SharedObjects
     private let work = Mutex(WorkState())
-    private let sequence = Mutex<UInt64>(0)
+    private let sequence = Atomic<UInt64>(0)
 
     init(_ context: ClusterContext, records: ConfigMapRecords, shared: SharedObjects) {
         self.context = context
@@ -91,12 +91,7 @@ final class WorkPod: Sendable {
     private func missingClaims(of mounts: WorkMounts) async throws(OperatorError) -> Set<String> {
         var missing: Set<String> = []
         for claim in mounts.claims where claim.isOptional {
-            let found = try await reader.read(
-                .claims,
-                claim.name,
-                namespace: context.name.namespace
-            )
-            if found == nil { missing.insert(claim.name) }
+            if try await reader.read(.claims, claim.name) == nil { missing.insert(claim.name) }
         }
         return missing
     }
@@ -105,14 +100,11 @@ final class WorkPod: Sendable {
     /// just wait. The agent reports a missing key.
     private func missingMount(of mounts: WorkMounts) async throws(OperatorError) -> OperatorError? {
         let namespace = context.name.namespace
-        var needed: [(APIResource, String)] = []
-        for secret in mounts.secrets where !secret.isOptional {
-            needed.append((.secrets, secret.name))
-        }
-        for claim in mounts.claims where !claim.isOptional { needed.append((.claims, claim.name)) }
+        var needed = mounts.secrets.filter { !$0.isOptional }.map { (APIResource.secrets, $0.name) }
+        needed += mounts.claims.filter { !$0.isOptional }.map { (.claims, $0.name) }
         let fields = mounts.localSpec.standby == nil ? "spec.backup" : "spec.backup or spec.standby"
         for (resource, name) in needed {
-            if try await reader.read(resource, name, namespace: namespace) != nil { continue }
+            if try await reader.read(resource, name) != nil { continue }
             return OperatorError(
                 .notFound,
                 "\(resource.kind) \(name) does not exist in namespace \(namespace)",
@@ -172,8 +164,7 @@ final class WorkPod: Sendable {
         let (now, wall) = (context.clocks.monotonicNow(), context.clocks.wallNow())
         var state = work.withLock { $0 }
         state.update(report, evidence, of: record, at: now, wall: wall)
-        var blocker: String?
-        if let absence = state.absence, !absence.isTransient { blocker = absence.message }
+        let blocker = state.absence.flatMap { $0.isTransient ? nil : $0.message }
         let wasReported = state.isAbsenceReported
         state.isAbsenceReported = blocker != nil
         let updated = state
@@ -222,10 +213,7 @@ final class WorkPod: Sendable {
         guard known.isReachable, let agent = known.agent else {
             throw OperatorError(.control, known.absence?.message ?? "the cluster has no work Pod")
         }
-        let number = sequence.withLock { last -> UInt64 in
-            last += 1
-            return last
-        }
+        let number = sequence.add(1, ordering: .sequentiallyConsistent).newValue
         let serial = MemberCommand.Serial(epoch: records.epoch, sequence: number)
         return try await agent.sendWork(order, uid: known.clusterUID, serial: serial)
     }

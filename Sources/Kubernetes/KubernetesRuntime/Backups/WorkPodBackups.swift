@@ -23,10 +23,8 @@ package struct WorkPodBackups: BackupWork, BackupReader {
     }
 
     package func cancelFetch() async {
-        do throws(OperatorError) {
+        await runtime.context.logger.warnOnFailure("cannot cancel the fetch of a snapshot") {
             try await runtime.work.send(.cancelFetch)
-        } catch {
-            runtime.context.warn("cannot cancel the fetch of a snapshot", error)
         }
     }
 

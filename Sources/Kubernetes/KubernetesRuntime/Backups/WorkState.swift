@@ -3,7 +3,6 @@ import ClusterAPI
 import Controller
 import Planning
 
-/// The observed state of the work Pod.
 struct WorkState: Sendable {
     /// The UID of the cluster for which the Pod was last observed.
     var clusterUID = ""

@@ -53,7 +53,6 @@ package final class Informer: Sendable {
         self.logger = logger
     }
 
-    /// Whether the first list has been loaded.
     package var hasSynced: Bool { state.withLock { $0.hasSynced } }
 
     /// All cached objects, in no order.

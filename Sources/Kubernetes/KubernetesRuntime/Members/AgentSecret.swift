@@ -1,7 +1,6 @@
 import AgentProtocol
 import ClusterAPI
 import Controller
-import FoundationEssentials
 import KubernetesAPI
 import PKI
 
@@ -48,7 +47,6 @@ struct AgentSecret: Sendable {
         } catch {
             throw OperatorError(.state, error.description, at: "Secret \(cluster.name)-agent")
         }
-        let encoded: [String: String] = files.mapValues { Data($0.utf8).base64EncodedString() }
-        return .strings(encoded)
+        return .secretData(files)
     }
 }

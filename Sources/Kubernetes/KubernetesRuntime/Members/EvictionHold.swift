@@ -52,7 +52,7 @@ final class EvictionHold: Sendable {
                 let pod =
                     record.member(name)?.adopted == nil
                     ? try await reader.find(.pods, name, record)
-                    : try await reader.read(.pods, name, namespace: record.namespace)
+                    : try await reader.read(.pods, name)
                 if evicted[name] != nil || pod?.isTerminating != false { leaving = name }
             }
         }

@@ -15,7 +15,7 @@ final class MemberAgents: Sendable {
     private let records: ConfigMapRecords
     private let shared: SharedObjects
     private let entries = Mutex<[String: MemberEntry]>([:])
-    private let sequence = Mutex<UInt64>(0)
+    private let sequence = Atomic<UInt64>(0)
 
     init(_ context: ClusterContext, records: ConfigMapRecords, shared: SharedObjects) {
         self.context = context
@@ -75,7 +75,7 @@ final class MemberAgents: Sendable {
             evidence.pod = try await reader.pod(name, of: record)
             evidence.claim = try await reader.claim(of: name, record)
             if evidence.hasNoVolume, let node = records.nodes[name] {
-                let found = try await reader.read(.nodes, node, namespace: nil)
+                let found = try await context.api.read(.nodes, node, in: nil)
                 evidence.lastNode = found.map { NodeView($0) }
                 evidence.deletedNode = found == nil ? node : nil
             }
@@ -88,16 +88,16 @@ final class MemberAgents: Sendable {
 
     /// Keyed by member. Pods without an agent are left out.
     func readTraces(from pods: [PodView]) async -> [String: TraceResponse] {
-        await ask(pods) { agent throws(OperatorError) in try await agent.trace() }
+        await query(pods) { agent throws(OperatorError) in try await agent.trace() }
     }
 
     func readTraceSummaries(
         from pods: [PodView]
     ) async -> [String: Result<TraceSummary, OperatorError>] {
-        await ask(pods) { agent throws(OperatorError) in try await agent.traceSummary() }
+        await query(pods) { agent throws(OperatorError) in try await agent.traceSummary() }
     }
 
-    private func ask<Reply: Sendable>(
+    private func query<Reply: Sendable>(
         _ pods: [PodView],
         _ request: @escaping @Sendable (any AgentConnection) async throws(OperatorError) -> Reply
     ) async -> [String: Result<Reply, OperatorError>] {
@@ -140,7 +140,7 @@ final class MemberAgents: Sendable {
 
     // MARK: - Commands
 
-    var hasSentOrders: Bool { sequence.withLock { $0 > 0 } }
+    var hasSentOrders: Bool { sequence.load(ordering: .sequentiallyConsistent) > 0 }
 
     /// Sends a command to an agent that responded when it was last observed.
     func send(_ order: MemberCommand, to member: String, uid: String) async throws(OperatorError)
@@ -151,10 +151,7 @@ final class MemberAgents: Sendable {
         guard known.evidence.report != nil, let agent = known.agent else {
             throw OperatorError(.control, "cannot reach \(member): \(known.absence.message)")
         }
-        let number = sequence.withLock { last -> UInt64 in
-            last += 1
-            return last
-        }
+        let number = sequence.add(1, ordering: .sequentiallyConsistent).newValue
         var serial = MemberCommand.Serial(epoch: records.epoch, sequence: number)
         serial.revision = records.revisions?.latest
         do throws(OperatorError) {

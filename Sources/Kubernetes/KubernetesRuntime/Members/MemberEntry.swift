@@ -22,7 +22,7 @@ struct MemberEntry: Sendable {
     var slowSyncs = 0
     /// The copy of the record that its volume is known to have.
     var copy: ClusterRecord?
-    var serviceExit = ServiceDrain()
+    var drain = ServiceDrain()
     private var silentSince: Duration?
     private var fencedSince: Duration?
     private var slowSyncTotal = 0
@@ -35,7 +35,7 @@ struct MemberEntry: Sendable {
 
     mutating func update(_ found: MemberEvidence, at now: Duration, wall: Timestamp) {
         noteMemoryKill(in: found.pod, at: now)
-        if let report = found.report, report.processID == nil { serviceExit = ServiceDrain() }
+        if let report = found.report, report.processID == nil { drain = ServiceDrain() }
         evidence = found
         let isSilent = found.report == nil && found.pod?.container.isRunning == true
         silentSince = isSilent ? (silentSince ?? now) : nil

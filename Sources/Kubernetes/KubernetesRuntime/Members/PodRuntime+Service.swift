@@ -8,14 +8,12 @@ extension PodRuntime {
         guard evidence.report?.canLeaveService == true,
             others.contains(where: { agents[$0].evidence.pod?.isReady == true })
         else { return nil }
-        do throws(OperatorError) {
+        await context.logger.warnOnFailure("cannot take \(member) out of the client Service") {
             try await send(.leaveService(duration: ServiceDrain.orderDuration), to: member)
-        } catch {
-            context.warn("cannot take \(member) out of the client Service", error)
         }
         let now = context.clocks.monotonicNow()
         let isReady = evidence.pod?.isReady == true
-        agents.update(member) { $0.serviceExit.noteLeaveCommand(at: now, isPodReady: isReady) }
-        return agents[member].serviceExit.isOver ? nil : "\(member) to leave the client Service"
+        agents.update(member) { $0.drain.noteLeaveCommand(at: now, isPodReady: isReady) }
+        return agents[member].drain.isOver ? nil : "\(member) to leave the client Service"
     }
 }

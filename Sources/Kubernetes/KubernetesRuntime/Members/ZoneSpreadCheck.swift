@@ -4,7 +4,6 @@ import Synchronization
 
 /// Finds the members' zones, and whether one zone's failure would needlessly cost the quorum.
 package final class ZoneSpreadCheck: Sendable {
-
     private let context: ClusterContext
     private let reader: ObjectReader
 

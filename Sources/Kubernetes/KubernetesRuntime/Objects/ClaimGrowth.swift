@@ -6,7 +6,6 @@ import Synchronization
 /// Expands a cluster's PVCs to the size that `VolumeSizes` gives them. A failure is retried every
 /// minute, since an administrator may allow expansion or raise a quota later.
 final class ClaimGrowth: Sendable {
-    /// A PVC and its size requirements.
     struct SizeRequest: Sendable {
         let claim: ClaimView
         let sizes: VolumeSizes

@@ -4,7 +4,6 @@ package import KubernetesAPI
 import KubernetesModel
 import Planning
 
-/// Builds the Services and the NetworkPolicy.
 extension ClusterObjects {
     /// The chart sets this label on the operator's Pods.
     private static let operatorLabels = ["app.kubernetes.io/component": "etcd-operator"]
@@ -68,7 +67,6 @@ extension ClusterObjects {
         return port
     }
 
-    /// - Parameter operatorNamespace: Where the operator's Pods run.
     package func networkPolicy(operatorNamespace: String) -> Object {
         func ports(_ numbers: [Int]) -> Object {
             .list(numbers.map { ["protocol": "TCP", "port": .integer(Int64($0))] })

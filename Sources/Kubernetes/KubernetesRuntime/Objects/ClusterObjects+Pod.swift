@@ -4,7 +4,6 @@ package import KubernetesAPI
 import KubernetesModel
 import Planning
 
-/// Builds a member's Pod.
 extension ClusterObjects {
     static let required = "requiredDuringSchedulingIgnoredDuringExecution"
 
@@ -140,13 +139,10 @@ extension ClusterObjects {
             data["persistentVolumeClaim", "claimName"] = .string(claimName(of: member))
         }
         // The CA's key and the operator's must stay out of the Pod.
-        var items: [Object] = []
-        for key in ["ca.crt", "tls.crt", "tls.key"] {
-            items.append(["key": .string(key), "path": .string(key)])
-        }
+        let keys: [Object] = ["ca.crt", "tls.crt", "tls.key"]
         var agent: Object = ["name": "agent"]
         agent["secret", "secretName"] = .string(secretName)
-        agent["secret", "items"] = .list(items)
+        agent["secret", "items"] = .list(keys.map { ["key": $0, "path": $0] })
         return [data, agent]
     }
 
@@ -170,10 +166,7 @@ extension ClusterObjects {
         // No record says which settings the previous work Pod had.
         if name == record.workPodName { return contexts(record.applied.spec.pod) != [nil, nil] }
         let member = record.member(name)
-        let launches: [MemberLaunchConfig] = [member?.launch, member?.next, member?.lastGood]
-            .compactMap {
-                $0
-            }
+        let launches = [member?.launch, member?.next, member?.lastGood].compactMap(\.self)
         let specs: [EtcdCluster] = [record.applied, record.rollout?.target].compactMap { $0 }
         return Set(launches.map { contexts($0.pod) } + specs.map { contexts($0.spec.pod) }).count
             > 1
@@ -221,9 +214,7 @@ extension ClusterObjects {
         if !apart.isEmpty { spec["affinity", "podAntiAffinity", required] = .list(apart) }
         // Node affinity alone must not let two members share a node.
         guard spec["affinity", "podAntiAffinity"].isNull else { return spec }
-        let byZone: Object = [
-            "weight": 100, "podAffinityTerm": term(NodeView.zoneLabel),
-        ]
+        let byZone: Object = ["weight": 100, "podAffinityTerm": term(NodeView.zoneLabel)]
         var rules: Object = [:]
         var preferred = [byZone]
         let byNode = term("kubernetes.io/hostname")

@@ -85,9 +85,7 @@ package struct ClusterObjects: Sendable {
         var labels = clusterLabels
         labels["app.kubernetes.io/name"] = "etcd"
         labels["app.kubernetes.io/managed-by"] = "etcd-operator"
-        var result: Object = [:]
-        result["metadata", "name"] = .string(name)
-        result["metadata", "namespace"] = .string(record.namespace)
+        var result = Object.named(name, in: record.namespace)
         result["metadata", "labels"] = .strings(labels)
         CommonMetadata(record.accepted.spec, under: settings).apply(to: &result)
         if record.isEphemeral { result["metadata", "ownerReferences"] = [owner] }

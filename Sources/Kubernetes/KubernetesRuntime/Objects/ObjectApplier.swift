@@ -219,10 +219,8 @@ package final class ObjectApplier: Sendable {
 
     /// A failure is only logged, since the change has been made.
     func appendToJournal(_ entry: JournalEntry) async {
-        do throws(OperatorError) {
+        await logger.warnOnFailure("cannot write the journal") {
             try await journal?.appendToJournal(entry)
-        } catch {
-            logger.warning("cannot write the journal", metadata: ["error": "\(error)"])
         }
     }
 }

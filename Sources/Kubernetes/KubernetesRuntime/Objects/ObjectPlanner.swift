@@ -51,25 +51,25 @@ extension ObjectState {
     fileprivate func upkeep() -> [ObjectAction] {
         let wanted = record.podNames
         let leftovers = members.keys.filter { !wanted.contains($0) }.sorted()
-        let (all, count) = (tenants, record.managedMembers.count)
+        let (all, count) = (plannedMembers, record.managedMembers.count)
         // Ordered by priority for scarce resources. A restore needs the work Pod before its seeds.
         return leftovers.flatMap(removeLeftover) + all.prefix(count).flatMap(maintain)
             + workUpkeep() + all.dropFirst(count).flatMap(maintain)
     }
 
     /// The members, followed by seeds and replaced members.
-    private var tenants: [PlannedMember] {
-        var tenants = record.managedMembers.map { member in
-            var tenant = PlannedMember(
+    private var plannedMembers: [PlannedMember] {
+        var all = record.managedMembers.map { member in
+            var planned = PlannedMember(
                 member: member,
                 record: record,
                 isNew: !member.launched && !member.hasLog
             )
-            if record.wantsNoPod(for: member.name) { tenant.vacancy = "the seed needs its room" }
-            return tenant
+            if record.wantsNoPod(for: member.name) { planned.vacancy = "the seed needs its room" }
+            return planned
         }
         if let next = record.clusterWithSeed {
-            tenants += next.members.filter { record.member($0.name) == nil }.map { member in
+            all += next.members.filter { record.member($0.name) == nil }.map { member in
                 let vacancy = rival(of: member.name).map { "\($0) may need its room" }
                 return PlannedMember(member: member, record: next, isNew: true, vacancy: vacancy)
             }
@@ -78,13 +78,13 @@ extension ObjectState {
             var former = record
             former.incarnation = old.incarnation
             former.members = old.members
-            tenants += old.members.map {
+            all += old.members.map {
                 PlannedMember(member: $0, record: former, isNew: false, isReplaced: true)
             }
         }
-        guard record.wantsNoPods else { return tenants }
-        for index in tenants.indices { tenants[index].vacancy = "the cluster is stopped" }
-        return tenants
+        guard record.wantsNoPods else { return all }
+        for index in all.indices { all[index].vacancy = "the cluster is stopped" }
+        return all
     }
 
     /// The name of an unscheduled Pod that has priority over this seed's Pod.
@@ -126,38 +126,39 @@ extension ObjectState {
         return [ObjectAction(.trashClaim(claim, at: now), for: name, because: "it was never used")]
     }
 
-    private func maintain(_ tenant: PlannedMember) -> [ObjectAction] {
-        let name = tenant.member.name
+    private func maintain(_ planned: PlannedMember) -> [ObjectAction] {
+        let name = planned.member.name
         guard let found = members[name] else { return [] }
         guard let pod = found.pod else {
-            return mayCreate && tenant.vacancy == nil ? create(tenant, on: found.claim) : []
+            return mayCreate && planned.vacancy == nil ? create(planned, on: found.claim) : []
         }
         if pod.isTerminating { return [] }
-        if !pod.isServingVoter, let why = reasonToDelete(pod, found, of: tenant) {
+        if !pod.isServingVoter, let why = reasonToDelete(pod, found, of: planned) {
             return [ObjectAction(.deletePod(pod), for: name, because: why)]
         }
-        let settings = template(of: tenant.member, in: tenant.record).settings
+        let settings = template(of: planned.member, in: planned.record).settings
         var metadata = outdatedMetadata(of: pod, with: settings)
-        let voter = String(objects(tenant.record).isVoter(name))
+        let voter = String(objects(planned.record).isVoter(name))
         if pod.labels[MetadataKey.voter] != voter {
             metadata["labels", MetadataKey.voter] = .string(voter)
         }
         return patches(for: pod, metadata, on: found.claim)
     }
 
-    private func create(_ tenant: PlannedMember, on claim: ClaimView?) -> [ObjectAction] {
-        let name = tenant.member.name
-        let pod = createPod(name, like: tenant.member, in: tenant.record, because: "it has no Pod")
+    private func create(_ planned: PlannedMember, on claim: ClaimView?) -> [ObjectAction] {
+        let name = planned.member.name
+        let why = "it has no Pod"
+        let pod = createPod(name, like: planned.member, in: planned.record, because: why)
         if let claim {
             if claim.isTerminating { return [] }
-            if tenant.isNew, claim.isLost || isMisconfigured(claim, of: name) {
+            if planned.isNew, claim.isLost || isMisconfigured(claim, of: name) {
                 let why = "it is unusable and holds no data"
                 return [ObjectAction(.deleteClaim(claim), for: name, because: why)]
             }
-            return claim.isLost || claim.isTrashed && !tenant.isReplaced ? [] : [pod]
+            return claim.isLost || claim.isTrashed && !planned.isReplaced ? [] : [pod]
         }
         // An empty volume must never take the place of a launched member's.
-        guard tenant.isNew else { return [] }
+        guard planned.isNew else { return [] }
         var new = objects(record).claim(of: name, .members(of: record), need: volumeNeed)
         if let revision {
             new["metadata", "annotations", MetadataKey.revision] = .string(String(revision))
@@ -165,29 +166,29 @@ extension ObjectState {
         return [ObjectAction(.createClaim(new), for: name, because: "\(name) is new"), pod]
     }
 
-    private func reasonToDelete(_ pod: PodView, _ found: Member, of tenant: PlannedMember)
+    private func reasonToDelete(_ pod: PodView, _ found: Member, of planned: PlannedMember)
         -> String?
     {
         if pod.hasEnded { return "it has ended" }
         guard let claim = found.claim, !claim.isGoing else {
             // In any other case, deleting the Pod would delete the data.
-            return tenant.isNew || !pod.container.hasStarted ? "its PVC is deleted or lost" : nil
+            return planned.isNew || !pod.container.hasStarted ? "its PVC is deleted or lost" : nil
         }
-        if let vacancy = tenant.vacancy {
-            return found.isIdle || tenant.isNew || !pod.container.isRunning ? vacancy : nil
+        if let vacancy = planned.vacancy {
+            return found.isIdle || planned.isNew || !pod.container.isRunning ? vacancy : nil
         }
-        if tenant.isNew, isMisconfigured(claim, of: pod.name) {
+        if planned.isNew, isMisconfigured(claim, of: pod.name) {
             return "spec.storage has changed before its PVC was bound"
         }
-        if tenant.isNew, pod.nodeName == nil, claim.isUnbound,
+        if planned.isNew, pod.nodeName == nil, claim.isUnbound,
             pod.isSpreadOverZones != (record.accepted.spec.zoneSpread == .required)
         {
             return "spec.zoneSpread has changed before it was scheduled"
         }
         // The start step replaces the other outdated Pods. A new member's does not wait for that:
         // its anti-affinity may keep the others from being scheduled.
-        let canStart = pod.container.isRunning && !found.isUnusable && !tenant.isNew
-        guard !canStart, isOutdated(pod, of: tenant.member, in: tenant.record) else { return nil }
+        let canStart = pod.container.isRunning && !found.isUnusable && !planned.isNew
+        guard !canStart, isOutdated(pod, of: planned.member, in: planned.record) else { return nil }
         return "its template has changed"
     }
 

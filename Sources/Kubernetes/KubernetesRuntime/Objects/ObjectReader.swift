@@ -61,16 +61,12 @@ struct ObjectReader: Sendable {
     ) async throws(OperatorError) -> Object? {
         let cached = cache.first { $0.name == name && $0.label(MetadataKey.uid) == record.uid }
         if let cached { return cached }
-        guard let found = try await read(resource, name, namespace: namespace) else { return nil }
+        guard let found = try await read(resource, name) else { return nil }
         if found.label(MetadataKey.uid) == record.uid { return found }
         throw OperatorError(foreign: resource, name, uid: record.uid)
     }
 
-    func read(
-        _ resource: APIResource,
-        _ name: String,
-        namespace: String?
-    ) async throws(OperatorError) -> Object? {
+    func read(_ resource: APIResource, _ name: String) async throws(OperatorError) -> Object? {
         try await context.api.read(resource, name, in: namespace)
     }
 }

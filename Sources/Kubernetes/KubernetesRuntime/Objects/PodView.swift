@@ -6,7 +6,6 @@ import KubernetesModel
 ///
 /// Admission webhooks add and reorder containers and volumes, so ours are found by name.
 package struct PodView: Hashable, Sendable {
-    /// The status of one container.
     struct Container: Hashable, Sendable {
         let name: String
         let isRunning: Bool

@@ -61,7 +61,6 @@ final class SharedObjects: Sendable {
             if isOwn, record.accepted.spec.networkPolicy.isEnabled {
                 let policy = objects.networkPolicy(operatorNamespace: context.operatorNamespace)
                 wanted.append((.networkPolicies, policy))
-
             }
         }
         if let budget { wanted.append((.disruptionBudgets, budget)) }
@@ -108,7 +107,7 @@ final class SharedObjects: Sendable {
         }
         let (api, namespace) = (context.api, record.namespace)
         // A user's own object may have this name.
-        if let found = try await reader.read(resource, name, namespace: namespace),
+        if let found = try await reader.read(resource, name),
             found.label(MetadataKey.uid) == record.uid
         {
             try await requesting {

@@ -125,7 +125,7 @@ struct WorkObjects: Sendable {
         let claims: [String] = storeClaims.map { $0.isReadOnly ? "\($0.name):ro" : $0.name }
         var parts: [String] = [template.fingerprint, claims.joined(separator: ",")]
         parts.append(record.accepted.spec.backup.serviceAccountName ?? "")
-        for secret in mounts.secrets { parts.append(secret.name) }
+        parts += mounts.secrets.map(\.name)
         if mounts.needsAzureIdentity { parts.append(Self.azureIdentityLabel) }
         return String(sha256(of: parts.joined(separator: "\n")).prefix(16))
     }
@@ -183,9 +183,7 @@ struct WorkObjects: Sendable {
         for (key, value) in environment.sorted(by: { $0.key < $1.key }) {
             variables.append(["name": .string(key), "value": .string(value)])
         }
-        var arguments = container["args"].items
-        arguments.append("--work")
-        container["args"] = .list(arguments)
+        container["args"] = .list(container["args"].items + ["--work"])
         container["env"] = .list(variables)
         container["volumeMounts"] = .list(volumeMounts)
         container["ports"] = .null

@@ -83,10 +83,8 @@ struct PodMemberData: MemberData, PodPort {
         _ = try await send(.exportChanges(after: revision), to: member)
         let path = LastWrites.exportPath
         let digest = try await runtime.copySnapshot(path, from: .member(member), to: [.work])
-        do throws(OperatorError) {
-            _ = try await send(.clearRecoveryWork, to: member)
-        } catch {
-            context.warn("cannot delete the copy of the last writes", error)
+        await context.logger.warnOnFailure("cannot delete the copy of the last writes") {
+            try await send(.clearRecoveryWork, to: member)
         }
         return LastWrites.File(path: LastWrites.receivedPath, sha256: digest)
     }

@@ -17,7 +17,6 @@ private struct PodVolumes: Volumes {
     var seedBuilder: any SeedBuilder { PodSeeds(runtime: runtime) }
 }
 
-/// What the ports on a cluster's Pods share.
 protocol PodPort {
     var runtime: PodRuntime { get }
 }

@@ -86,12 +86,7 @@ extension PodReader {
     /// A placeholder record for building the Pods and the Secret. Nil if the cluster is paused.
     private func draftRecord(uid: String) async throws(OperatorError) -> ClusterRecord? {
         let name = context.name
-        guard
-            let object = try await runtime.reader.read(
-                .etcdClusters,
-                name.name,
-                namespace: runtime.namespace
-            ),
+        guard let object = try await runtime.reader.read(.etcdClusters, name.name),
             let cluster = EtcdCluster.decode(served: object.tree).resource
         else { throw OperatorError(.state, "the EtcdCluster is deleted or invalid") }
         if cluster.spec.paused { return nil }

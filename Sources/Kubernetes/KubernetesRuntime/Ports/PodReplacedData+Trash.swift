@@ -46,7 +46,7 @@ extension PodReplacedData {
         let names = old.members.map(\.name)
         let what = "the data of \(names.joined(separator: ", ")) is damaged or was deleted"
         var failure = OperatorError(.damaged, what, at: runtime.location)
-        func passOver(_ error: OperatorError) throws(OperatorError) {
+        func skipOrThrow(_ error: OperatorError) throws(OperatorError) {
             guard error.code != .damaged else { return }
             if isPatient { throw error }
             failure = error
@@ -58,14 +58,14 @@ extension PodReplacedData {
             do throws(OperatorError) {
                 ends[name] = try await runtime.volumes.reader.walEnd(of: name)
             } catch {
-                try passOver(error)
+                try skipOrThrow(error)
             }
         }
         for name in DeferredSafetyBackup.rank(names, by: ends) where ends[name] != nil {
             do throws(OperatorError) {
                 return (name, try await save(name, of: old, in: record))
             } catch {
-                try passOver(error)
+                try skipOrThrow(error)
             }
         }
         throw failure

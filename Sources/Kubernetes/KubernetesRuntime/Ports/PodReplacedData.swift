@@ -43,10 +43,8 @@ struct PodReplacedData: ReplacedData, PodPort {
     func retire(_ member: String, as record: ClusterRecord) async {
         await agents.inspect(member, in: record)
         guard isReachable(member) else { return }
-        do throws(OperatorError) {
+        await context.logger.warnOnFailure("cannot mark an old member's data as retired") {
             try await send(.retire(record: record), to: member)
-        } catch {
-            context.warn("cannot mark an old member's data as retired", error)
         }
     }
 

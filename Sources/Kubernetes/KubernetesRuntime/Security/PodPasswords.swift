@@ -83,6 +83,8 @@ struct PasswordSecrets: PasswordStore {
         let values: [String: String?] = [
             "username": users.root.name, "password": users.root.password,
         ]
-        try await runtime.secrets.ensure(rootName, has: values, of: record)
+        // `update` compares with the Secret as it was last read.
+        _ = try await runtime.secrets.own(rootName, of: record)
+        try await runtime.secrets.update(rootName, with: values, of: record)
     }
 }

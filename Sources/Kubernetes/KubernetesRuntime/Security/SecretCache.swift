@@ -90,17 +90,6 @@ final class SecretCache: Sendable {
         }
     }
 
-    /// Reads the Secret and then sets these keys. For values that do not depend on its current
-    /// content.
-    func ensure(
-        _ name: String,
-        has values: [String: String?],
-        of record: ClusterRecord
-    ) async throws(OperatorError) {
-        _ = try await own(name, of: record)
-        try await update(name, with: values, of: record)
-    }
-
     /// Sets these keys, and removes those whose value is nil. Fails if the Secret has changed since
     /// it was last read or written.
     func update(
@@ -181,7 +170,10 @@ final class SecretCache: Sendable {
 }
 
 extension Object {
-    /// The value of a key of this Secret.
+    static func secretData(_ files: [String: String]) -> Object {
+        .strings(files.mapValues { Data($0.utf8).base64EncodedString() })
+    }
+
     func secretText(_ key: String) -> String? {
         guard let encoded = self["data", key].stringValue, let bytes = Data(base64Encoded: encoded)
         else { return nil }

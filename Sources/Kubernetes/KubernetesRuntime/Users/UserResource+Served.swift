@@ -11,7 +11,6 @@ extension APIResource {
 }
 
 extension Object {
-    /// The cluster of this EtcdUser.
     var userCluster: ClusterName {
         ClusterName(namespace: namespace, name: self["spec", "cluster"].stringValue ?? "")
     }

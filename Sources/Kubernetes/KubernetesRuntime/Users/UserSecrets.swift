@@ -1,6 +1,5 @@
 package import ClusterAPI
 package import Controller
-import FoundationEssentials
 import KubernetesAPI
 import KubernetesModel
 package import Planning
@@ -68,7 +67,7 @@ package final class UserSecrets: UserStore {
         guard let name = known ?? user.status?.secretName, name != user.secretName else {
             return nil
         }
-        let secret = try await runtime.reader.read(.secrets, name, namespace: runtime.namespace)
+        let secret = try await runtime.reader.read(.secrets, name)
         return secret?.labels[MetadataKey.user] == user.metadata.name ? secret : nil
     }
 
@@ -87,9 +86,7 @@ package final class UserSecrets: UserStore {
             "controller": true,
         ]
         secret["metadata", "ownerReferences"] = [owner]
-        secret["data"] = .strings(
-            credentials.files.mapValues { Data($0.utf8).base64EncodedString() }
-        )
+        secret["data"] = .secretData(credentials.files)
         try await requesting {
             if known == nil {
                 try await runtime.context.api.create(.secrets, secret)
@@ -128,9 +125,7 @@ package final class UserSecrets: UserStore {
     /// Throws if the Secret does not belong to this EtcdUser.
     private func read(_ name: String, of user: UserResource) async throws(OperatorError) -> Object?
     {
-        guard
-            let secret = try await runtime.reader.read(.secrets, name, namespace: runtime.namespace)
-        else { return nil }
+        guard let secret = try await runtime.reader.read(.secrets, name) else { return nil }
         if secret.labels[MetadataKey.user] == user.metadata.name { return secret }
         throw OperatorError(
             .foreign,
