@@ -7,7 +7,6 @@ import SimulationKit
 import Storage
 import StorageDoubles
 
-/// The members' processes.
 extension KubernetesWorld: MemberWorld {
     var lag: Double { options.lag }
     var isFull: Bool { false }

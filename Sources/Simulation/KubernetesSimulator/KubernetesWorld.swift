@@ -41,7 +41,6 @@ final class KubernetesWorld: @unchecked Sendable {  // because one thread drives
     var leaseFreeAt = 0
     private var operatorCount = 0
 
-    /// The end time of each temporary fault.
     var faultEnds: [Fault: Int] = [:]
     /// Set while `Fault.lostSeed` waits for one of several seeds to be built.
     var loseSeed: ((SimulatedVolume) -> Void)?

@@ -82,10 +82,7 @@ extension KubernetesChecker {
     }
 
     private func checkQuorum(of voters: [SimulatedMembership.Member], after event: String) {
-        var out: [String] = []
-        for voter in voters {
-            if let how = disrupted[voter.id] { out.append("\(voter.name) \(how)") }
-        }
+        let out = voters.compactMap { voter in disrupted[voter.id].map { "\(voter.name) \($0)" } }
         let left = voters.count - out.count
         guard left <= voters.count / 2, world.stage.now >= excusedUntil else { return }
         let causes = out.joined(separator: ", ")

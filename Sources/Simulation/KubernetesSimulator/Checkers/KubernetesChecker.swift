@@ -29,7 +29,6 @@ final class KubernetesChecker: @unchecked Sendable {  // because one thread driv
     /// Until this time, a disruption may be based on readiness that a fault has made stale.
     var excusedUntil = 0
 
-    /// When each member was last serving.
     var servedAt: [String: Int] = [:]
     var servingSince: [String: Int] = [:]
 

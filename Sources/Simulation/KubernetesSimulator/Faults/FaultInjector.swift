@@ -91,7 +91,6 @@ final class FaultInjector {
         return true
     }
 
-    /// Starts a fault that lasts for a while.
     private func begin(
         _ fault: Fault,
         lasting seconds: ClosedRange<Int> = 2...30,

@@ -15,7 +15,6 @@ final class SimulatedTenants {
         /// Whether the password comes from a Secret that is created late, instead of being
         /// generated.
         var providesPassword = false
-        /// The EtcdUser's UID.
         var uid = ""
         var generation: Int64 = 0
 

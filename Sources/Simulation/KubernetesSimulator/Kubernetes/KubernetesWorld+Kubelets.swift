@@ -58,8 +58,7 @@ extension KubernetesWorld {
             if running.agent?.wantsClients != false, !pod.hasSidecar { running.readyAt = stage.now }
             checker.memberServes(pod.name)
         }
-        var isReady = false
-        if let time = running.readyAt { isReady = stage.now - time < Self.readinessDelay }
+        let isReady = running.readyAt.map { stage.now - $0 < Self.readinessDelay } ?? false
         guard isReady != pod.isReady else { return }
         note(.write, "Pod \(pod.name) is \(isReady ? "ready" : "not ready")")
         store.edit(.pods, pod.name) { $0.setReady(isReady) }

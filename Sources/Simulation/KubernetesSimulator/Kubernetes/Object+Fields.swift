@@ -15,7 +15,6 @@ extension Object {
 
     var phase: String { self["status", "phase"].stringValue ?? "" }
 
-    /// Whether a Pod or Node is Ready.
     var isReady: Bool { condition("Ready")["status"].stringValue == "True" }
 
     mutating func setReady(_ isReady: Bool) {
@@ -25,24 +24,20 @@ extension Object {
 
     var nodeName: String? { self["spec", "nodeName"].stringValue }
 
-    /// The image of a Pod's first container.
     var image: String { self["spec", "containers"].items.first?["image"].stringValue ?? "" }
 
     /// Whether a Pod has a sidecar. Simulated sidecars always exit at once.
     var hasSidecar: Bool { self["spec", "containers"].items.count > 1 }
 
-    /// The name of a Pod's PVC.
     var claimName: String {
         let volume: Object = self["spec", "volumes"].items.first ?? .null
         return volume["persistentVolumeClaim", "claimName"].stringValue ?? ""
     }
 
-    /// The cluster record in a ConfigMap.
     var clusterRecord: ClusterRecord? {
         guard let text = self["data", "cluster.json"].stringValue else { return nil }
         return try? StateFile.decode(ClusterRecord.self, from: Array(text.utf8))
     }
 
-    /// Whether an operator has marked the record's ConfigMap as rolled back.
     var isMarkedRolledBack: Bool { !self["data", "rolledBack"].isNull }
 }

@@ -1,4 +1,3 @@
-/// A machine with a kubelet.
 final class SimulatedNode {
     enum State {
         case up

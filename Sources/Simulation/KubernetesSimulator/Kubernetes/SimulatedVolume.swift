@@ -2,7 +2,6 @@ import DiskIO
 import OperatorSimulator
 import StorageDoubles
 
-/// The volume of one PVC.
 final class SimulatedVolume {
     static let mountPath = "/var/lib/etcd"
     private static let membersPath = mountPath + "/clusters/default/db/members"

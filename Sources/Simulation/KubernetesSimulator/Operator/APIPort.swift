@@ -44,9 +44,7 @@ struct APIPort: APIServer {
     }
 
     private func failure(_ request: APIRequest, _ message: String) -> APIError {
-        var error = APIError(status: 0, message: message)
-        error.request = request.description
-        return error
+        APIError(status: 0, message: message).naming(request.description)
     }
 
     private func write(_ original: APIRequest) throws(APIError) -> Object {

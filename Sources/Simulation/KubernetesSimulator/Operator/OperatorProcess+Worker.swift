@@ -98,9 +98,8 @@ extension OperatorProcess {
     private func decide(_ observed: Observation) -> Plan {
         var seen = observed
         for index in seen.members.indices where world.options.bug == .ignoresReadiness {
-            (seen.members[index].receivesClients, seen.members[index].withoutClientsAt) = (
-                true, nil
-            )
+            seen.members[index].receivesClients = true
+            seen.members[index].withoutClientsAt = nil
         }
         var plan = Planning.plan(seen.expiredTrash.isEmpty ? seen : seen.withInventedBackup)
         plan.jobs.removeAll { $0.kind != .fetching }

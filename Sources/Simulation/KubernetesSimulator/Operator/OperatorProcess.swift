@@ -19,7 +19,6 @@ final class OperatorProcess: @unchecked Sendable {  // because one thread drives
     private(set) var isDeposed = false
     /// An `operatorCrash` or `deposedLeader` fault that fires after `mutations` more mutations.
     var pendingFault: (fault: Fault, mutations: Int)?
-    /// The current worker's record store.
     var records: ConfigMapRecords?
     var needsNewWorker = false
     /// The tasks to cancel when the operator dies.
