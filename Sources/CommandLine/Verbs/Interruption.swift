@@ -10,7 +10,7 @@ package struct Interruption: Sendable {
     private let arrival = SignalFlag()
 
     private final class SignalFlag: Sendable {
-        let hasCome = Atomic(false)
+        let isSet = Atomic(false)
     }
 
     /// From now on, SIGINT, SIGTERM and SIGHUP no longer kill the process. A signal that was
@@ -27,7 +27,7 @@ package struct Interruption: Sendable {
         for number in numbers {
             let source = DispatchSource.makeSignalSource(signal: number, queue: queue)
             source.setEventHandler { [arrival] in
-                arrival.hasCome.store(true, ordering: .relaxed)
+                arrival.isSet.store(true, ordering: .relaxed)
                 for number in numbers { _ = signal(number, SIG_DFL) }
                 continuation.yield(number)
                 // The handler keeps its source alive, for as long as the program runs.
@@ -49,7 +49,7 @@ package struct Interruption: Sendable {
     /// Waits for a signal, but no longer than this. Unlike a canceled `first`, it can be repeated.
     func comes(within time: Duration) async -> Bool {
         let end = ContinuousClock.now + time
-        while !arrival.hasCome.load(ordering: .relaxed) {
+        while !arrival.isSet.load(ordering: .relaxed) {
             guard .now < end else { return false }
             // Treat cancellation as an interruption.
             guard (try? await Task.sleep(for: .milliseconds(50))) != nil else { break }

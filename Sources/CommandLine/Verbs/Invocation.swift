@@ -98,10 +98,7 @@ struct Invocation {
         after verbs: [String],
         among commands: [any ParsableCommand.Type]
     ) -> CommandFailure {
-        var names: [String] = []
-        for command in commands where command.configuration.shouldDisplay {
-            names.append(command._commandName)
-        }
+        let names = commands.filter { $0.configuration.shouldDisplay }.map { $0._commandName }
         let completed = names.first { word.count > 1 && $0.hasPrefix(word) }
         let parent = ([root._commandName] + verbs).joined(separator: " ")
         var remedy = "run `\(parent) --help` to list commands"

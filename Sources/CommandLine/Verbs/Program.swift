@@ -26,8 +26,8 @@ package struct Program {
                 StatusLine.isForced.store(true, ordering: .relaxed)
             }
             var command = try Invocation(root: root, kind: kind).parse(Array(words))
-            if var waiting = command as? any AsyncParsableCommand {
-                try await waiting.run()
+            if var asynchronous = command as? any AsyncParsableCommand {
+                try await asynchronous.run()
             } else {
                 try command.run()
             }

@@ -1,12 +1,10 @@
 package import ArgumentParser
 
-/// Help for the argument that names a cluster.
 package let clusterHelp = ArgumentHelp(
     "The cluster: NAME, etcdcluster NAME, or etcdcluster/NAME.",
     valueName: "cluster"
 )
 
-/// Help for a cluster argument that may be omitted when the namespace has only one cluster.
 let optionalClusterHelp = ArgumentHelp(
     "The cluster: NAME, etcdcluster NAME, or etcdcluster/NAME.",
     discussion: "May be omitted if the namespace has only one cluster.",
@@ -16,7 +14,6 @@ let optionalClusterHelp = ArgumentHelp(
 /// Help for a cluster argument that other positional arguments follow.
 package let clusterNameHelp = ArgumentHelp("The cluster: NAME or etcdcluster/NAME.")
 
-/// Help for the argument of `logs`.
 package let logSourceHelp = ArgumentHelp(
     "MEMBER, CLUSTER, CLUSTER/MEMBER, member/MEMBER or etcdcluster/CLUSTER."
 )

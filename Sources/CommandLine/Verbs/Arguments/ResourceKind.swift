@@ -46,7 +46,6 @@ package enum ResourceKind: CaseIterable, ExpressibleByArgument {
         }
     }
 
-    /// Throws for an unknown kind.
     package init(checking name: String) throws {
         if let kind = ResourceKind(name) {
             self = kind

@@ -3,7 +3,6 @@ package import ArgumentParser
 package import ClusterAPI
 package import Controller
 
-/// The options that select what `restore` restores.
 package struct RestoreOptions: ParsableArguments {
     package init() {}
 
@@ -160,7 +159,6 @@ package struct RestoreOptions: ParsableArguments {
         let digits = Timestamp(seconds: wallNow().seconds).description.filter(\.isNumber)
         return id ?? "\(undo ? "undo" : "restore")-\(digits)"
     }
-
 }
 
 extension ClusterSpec.Restore {

@@ -28,7 +28,6 @@ package struct SinceOption: ParsableArguments {
     }
 }
 
-/// Parses the value of a duration option.
 package func duration(_ text: String, option: String) throws -> Duration {
     do throws(ValueError) {
         return try Duration(parsing: text)

@@ -57,7 +57,6 @@ package struct PlanCommand<Source: PlanSource>: AsyncParsableCommand {
 }
 
 extension [PlanReport] {
-    /// The human-readable report.
     package var text: String {
         let layout = Layout(width: Terminal.standardOutput.columns)
         return map { $0.text(layout) }.joined(separator: "\n\n")

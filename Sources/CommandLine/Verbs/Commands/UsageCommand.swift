@@ -33,7 +33,6 @@ package struct UsageCommand<Source: UsageSource>: AsyncParsableCommand {
     package func run() async throws { try await source.showUsage(options) }
 }
 
-/// The options of `usage`.
 package struct UsageOptions: ParsableArguments {
     package init() {}
 

@@ -9,7 +9,6 @@ package struct ClusterDescription {
     /// The local operator's process. Nil on Kubernetes, which has no process IDs or port slots.
     let operatorState: String?
     private let layout = Layout(width: Terminal.standardOutput.columns)
-    /// The number of most recent events to show.
     private let maxEvents = 12
 
     package init(_ cluster: EtcdCluster, events: [Event], operatorState: String?) {
@@ -21,7 +20,7 @@ package struct ClusterDescription {
     package var text: String {
         [
             heading, conditions, warnings, members, plan, backups, restores, dataLoss, spec,
-            happenings,
+            recentEvents,
         ]
         .filter { !$0.isEmpty }.joined(separator: "\n")
     }
@@ -171,7 +170,7 @@ package struct ClusterDescription {
                 restore.revision.map { "\($0)" } ?? "", restore.message,
             ])
         }
-        return layout.section("Restores", table.text(within: layout.inner.width))
+        return layout.section("Restores", table)
     }
 
     private var spec: String {
@@ -187,7 +186,7 @@ package struct ClusterDescription {
         return layout.section("Spec", FieldTree(.map(fields ?? [])).yaml)
     }
 
-    private var happenings: String {
+    private var recentEvents: String {
         guard !events.isEmpty else { return layout.section("Events", "none\n") }
         var table = Table(["TIME", "TYPE", "REASON", "MESSAGE"])
         for event in events.suffix(maxEvents) {

@@ -16,10 +16,7 @@ package enum OutputFormat: String, ExpressibleByArgument, CaseIterable {
 package struct OutputOptions: ParsableArguments {
     package init() {}
 
-    @Option(
-        name: [.customShort("o"), .customLong("output")],
-        help: "Output format."
-    )
+    @Option(name: [.customShort("o"), .customLong("output")], help: "Output format.")
     package var format = OutputFormat.table
 
     @Flag(help: "Do not print the header row of a table.")
@@ -88,17 +85,9 @@ extension OutputFormat {
 
     /// YAML for `.yaml`, otherwise JSON.
     package func document(of trees: [FieldTree], asList: Bool) -> String {
-        let root = asList || trees.isEmpty ? list(of: trees) : trees[0]
+        let items = FieldTree(.list(trees))
+        let list = FieldTree.map(["apiVersion": "v1", "kind": "List", "items": items])
+        let root = asList || trees.isEmpty ? list : trees[0]
         return self == .yaml ? root.yaml : root.json + "\n"
-    }
-
-    private func list(of trees: [FieldTree]) -> FieldTree {
-        FieldTree(
-            .map([
-                .init("apiVersion", FieldTree(.string("v1"))),
-                .init("kind", FieldTree(.string("List"))),
-                .init("items", FieldTree(.list(trees))),
-            ])
-        )
     }
 }

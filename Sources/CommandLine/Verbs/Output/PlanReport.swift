@@ -17,16 +17,14 @@ package struct PlanReport: Hashable {
 
     private var plan: PlanStatus? { cluster.status?.plan }
 
-    /// The abnormal conditions.
-    private var conditions: [Condition] {
-        (cluster.status?.conditions ?? []).filter { !$0.isAsItShouldBe }
+    private var abnormalConditions: [Condition] {
+        (cluster.status?.conditions ?? []).filter { !$0.isNormal }
     }
 
     private var members: [MemberStatus] {
         (cluster.status?.members ?? []).filter { $0.health != .healthy }
     }
 
-    /// The human-readable report.
     package func text(_ layout: Layout) -> String {
         let status = cluster.status
         var heading = [
@@ -43,8 +41,8 @@ package struct PlanReport: Hashable {
         let author = operatorID.map { "operator process \($0)" } ?? "no operator is running"
         heading += layout.pair("Last change", isLocal ? "\(change) (\(author))" : change)
         var sections = [heading]
-        if !conditions.isEmpty {
-            sections.append(layout.section("Abnormal conditions", Table(conditions)))
+        if !abnormalConditions.isEmpty {
+            sections.append(layout.section("Abnormal conditions", Table(abnormalConditions)))
         }
         if !members.isEmpty {
             var table = Table(["MEMBER", "HEALTH", "SINCE", "MESSAGE"])
@@ -69,8 +67,8 @@ extension PlanReport: Printable {
             cluster.metadata.name, cluster.standing, plan?.next ?? "",
             plan?.waitingFor ?? "", plan?.blockedBy ?? "", plan?.reason ?? "",
         ]
-        let wrong = conditions.map { "\($0.type.rawValue)=\($0.status.rawValue)" }
-        return wide ? basic + [wrong.joined(separator: ",")] : basic
+        let problems = abnormalConditions.map { "\($0.type.rawValue)=\($0.status.rawValue)" }
+        return wide ? basic + [problems.joined(separator: ",")] : basic
     }
 
     package var namespace: String { cluster.metadata.namespace }
@@ -102,7 +100,7 @@ extension PlanReport: Printable {
                 updated: cluster.status?.updated,
                 operatorRunning: isLocal ? (operatorID != nil) : nil,
                 plan: plan,
-                conditions: conditions,
+                conditions: abnormalConditions,
                 members: members
             )
         )
@@ -111,7 +109,7 @@ extension PlanReport: Printable {
 
 extension Condition {
     /// Whether the condition has its value for a healthy, idle cluster.
-    var isAsItShouldBe: Bool {
+    var isNormal: Bool {
         switch type {
         case .degraded, .progressing, .specMissing, .reconciling, .stalled: status == .false
         default: status == .true

@@ -76,7 +76,6 @@ package struct Terminal: Sendable {
         return Array(styled.utf8)
     }
 
-    /// The terminal width, or 80 if it is unknown.
     package var width: Int { screenWidth ?? 80 }
 
     /// The width from `COLUMNS`, or else of the terminal; nil if there is neither.
@@ -115,8 +114,8 @@ package struct Terminal: Sendable {
             }
             if written < 0, errno == EINTR { continue }
             if written < 0, errno == EAGAIN {
-                var place = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
-                _ = unsafe poll(&place, 1, -1)
+                var request = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
+                _ = unsafe poll(&request, 1, -1)
                 continue
             }
             if written < 0, descriptor == 1, errno != EPIPE {
@@ -127,9 +126,7 @@ package struct Terminal: Sendable {
         }
         return true
     }
-}
 
-extension Terminal {
     /// Reads a file or pipe to its end, up to `limit` bytes. Returns nil on an error, with `errno`
     /// set.
     package static func contents(of descriptor: Int32, atMost limit: Int) -> [UInt8]? {
@@ -145,9 +142,7 @@ extension Terminal {
         }
         return bytes
     }
-}
 
-extension Terminal {
     /// Reports on standard error that the command is waiting for the operator.
     package static func reportWaiting(_ what: String) {
         standardError.write("waiting: \(what)\n")
