@@ -5,6 +5,11 @@ import Verbs
 
 /// The options that are passed on to kubectl, and the calls that the plugin makes through it.
 struct Kubectl: ParsableArguments {
+    /// The arguments of `get` for the operator's own Pods.
+    static let operatorPods = [
+        "pods", "--all-namespaces", "--selector=app.kubernetes.io/component=etcd-operator",
+    ]
+
     @Option(name: .shortAndLong, help: "The namespace to use. Default: the context's.")
     var namespace: String?
 

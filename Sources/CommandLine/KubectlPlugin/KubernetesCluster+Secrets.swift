@@ -41,7 +41,6 @@ extension KubernetesCluster {
         try secret(user.secretName)
     }
 
-    /// Nil if the operator has none.
     func rootPassword(_ spec: ClusterSpec) throws -> String? {
         let name = "\(object.name)-root"
         // The operator makes no copy of a password that comes from this Secret.
@@ -94,16 +93,9 @@ extension KubernetesCluster {
         return access
     }
 
-    /// Empty if it does not exist.
-    private func secret(_ name: String) throws -> [String: String] {
-        try kubectl.secret(name)
-    }
-}
-
-extension Kubectl {
     /// The values by key; empty if the Secret does not exist.
-    func secret(_ name: String) throws -> [String: String] {
-        try get("secrets", name)["data"].stringFields.compactMapValues { encoded in
+    private func secret(_ name: String) throws -> [String: String] {
+        try kubectl.get("secrets", name)["data"].stringFields.compactMapValues { encoded in
             Data(base64Encoded: encoded).map { String(decoding: $0, as: UTF8.self) }
         }
     }

@@ -24,8 +24,7 @@ struct KubernetesCluster: ClusterHandle {
                 remedy: "run `kubectl get etcdclusters -A` to list clusters"
             )
         }
-        self.object = object
-        self.kubectl = kubectl
+        self.init(object: object, kubectl)
     }
 
     init(object: Object, _ kubectl: Kubectl) {

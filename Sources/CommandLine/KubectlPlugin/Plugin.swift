@@ -1,7 +1,6 @@
 import ArgumentParser
 import Verbs
 
-/// The kubectl plugin.
 package enum Plugin {
     /// Whether `etcd-operator` was started through a link that has the plugin's name.
     package static var isInvoked: Bool {

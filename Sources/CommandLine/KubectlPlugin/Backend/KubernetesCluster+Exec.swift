@@ -51,12 +51,9 @@ extension KubernetesCluster {
         return try await withTemporaryDirectory { folder in
             var paths: [String: String] = [:]
             for (name, text) in texts {
-                paths[name] = "\(folder)/\(name)"
-                try FileDisk().replace(
-                    "\(folder)/\(name)",
-                    with: Array(text.utf8),
-                    isDurable: false
-                )
+                let path = "\(folder)/\(name)"
+                try FileDisk().replace(path, with: Array(text.utf8), isDurable: false)
+                paths[name] = path
             }
             return try body(paths)
         }

@@ -30,7 +30,6 @@ extension KubernetesCluster {
             Terminal.standardError.write("warning: \(what): \(error)\n")
         }
         if let failure { throw failure }
-
     }
 
     private func read() throws -> KubernetesCluster {

@@ -107,10 +107,9 @@ final class PluginFleetUpgrade {
     /// may have rewritten the image of the member Pods.
     private static func operatorImage(_ kubectl: Kubectl) throws -> String {
         let remedy = "specify the operator's image with --operator-image"
-        let selector = "--selector=app.kubernetes.io/component=etcd-operator"
         let pods: [Object]
         do {
-            pods = try kubectl.object(["get", "pods", "--all-namespaces", selector])["items"].items
+            pods = try kubectl.object(["get"] + Kubectl.operatorPods)["items"].items
         } catch let failure as CommandFailure where failure.code == .failed {
             throw CommandFailure(.failed, "cannot find the operator: \(failure)", remedy: remedy)
         }

@@ -2,7 +2,6 @@ import Adapters
 import AdoptionPlan
 import ArgumentParser
 import ClusterAPI
-import Controller
 import KubernetesAPI
 import Verbs
 
@@ -174,33 +173,20 @@ struct PluginAdopt: AsyncParsableCommand {
         options.rootPassword = try Self.pair(rootPasswordSecret, option: "--root-password-secret")
         options.action = action
         let now = wallNow()
-        do {
-            let found = try await SourceCluster.read(
-                statefulSet,
-                options,
-                api: KubectlReader(kubectl)
-            )
-            return try await .make(
-                for: found,
-                try await found.report(through: kubectl, at: now),
-                at: now
-            )
-        } catch let error as OperatorError {
-            throw CommandFailure(error)
-        }
+        let found = try await SourceCluster.read(statefulSet, options, api: KubectlReader(kubectl))
+        return try await .make(
+            for: found,
+            try await found.report(through: kubectl, at: now),
+            at: now
+        )
     }
 
     private func operatorAccount(for namespace: String) throws -> (namespace: String, name: String)
     {
         let option = "--operator-service-account"
         if let given = try Self.pair(operatorServiceAccount, option: option) { return given }
-        let selector = "--selector=app.kubernetes.io/component=etcd-operator"
-        let pods = try kubectl.object(["get", "pods", "--all-namespaces", selector])["items"].items
-        do {
-            return try OperatorAccount.find(among: pods, watching: namespace)
-        } catch let error as OperatorError {
-            throw CommandFailure(error)
-        }
+        let pods = try kubectl.object(["get"] + Kubectl.operatorPods)["items"].items
+        return try OperatorAccount.find(among: pods, watching: namespace)
     }
 
     /// Nothing is created unless the API server accepts everything in a dry run.

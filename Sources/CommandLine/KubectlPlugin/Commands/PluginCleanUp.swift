@@ -33,12 +33,7 @@ struct PluginCleanUp {
     }
 
     func run(dryRun: Bool) async throws {
-        let plan: CleanUp
-        do {
-            plan = try await .make(after: adoption, of: record, api: KubectlReader(kubectl))
-        } catch let error as OperatorError {
-            throw CommandFailure(error)
-        }
+        let plan = try await CleanUp.make(after: adoption, of: record, api: KubectlReader(kubectl))
         for step in plan.steps {
             if !dryRun { try perform(step) }
             print(step.description.escapingControls() + (dryRun ? " (dry run)" : ""))

@@ -42,7 +42,7 @@ struct PluginReport: AsyncParsableCommand {
         guard try FileDisk().status(path) == nil else {
             throw CommandFailure(.failed, "\(path) already exists", remedy: "choose another --file")
         }
-        var report = ReportFiles(served)
+        var report = ReportFiles(cluster: served)
         try report.collect()
         try await withTemporaryDirectory { folder in
             try FileDisk().createDirectory("\(folder)/\(name)")
@@ -64,12 +64,8 @@ struct PluginReport: AsyncParsableCommand {
 /// The files of a report. One that cannot be read does not stop the others.
 private struct ReportFiles {
     private(set) var files: [String: String] = [:]
-    private let cluster: KubernetesCluster
+    let cluster: KubernetesCluster
     private let line = StatusLine()
-
-    init(_ cluster: KubernetesCluster) {
-        self.cluster = cluster
-    }
 
     mutating func collect() throws {
         defer { line.end() }
@@ -92,11 +88,8 @@ private struct ReportFiles {
         try addState("journal", key: "journal.jsonl") { $0.split(separator: "\n").map(String.init) }
         for pod in pods { try addLogs(of: pod, container: "member") { _ in true } }
 
-        let own = [
-            "pods", "--all-namespaces", "--selector=app.kubernetes.io/component=etcd-operator",
-        ]
         let tag = " cluster=\(cluster.name) "
-        for pod in try add("operator-pods", own) {
+        for pod in try add("operator-pods", Kubectl.operatorPods) {
             // The operator's log is about other teams' clusters too.
             try addLogs(of: pod, container: "operator") { line in
                 !line.contains(" cluster=") || line.contains(tag)
