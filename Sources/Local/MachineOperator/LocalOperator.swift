@@ -185,22 +185,22 @@ package final class LocalOperator: Sendable {
     private func supervise(_ group: MultiThreadedEventLoopGroup) async {
         // Two scans accept every file that has not just changed, so that no cluster's spec looks
         // missing at startup. If they hang, continue with the specs that were accepted earlier.
-        let hasLooked = Latch()
+        let hasScanned = Latch()
         Task {
             await BlockingTaskExecutor.run { for _ in 0..<2 { _ = self.specs.look() } }
-            hasLooked.open()
+            hasScanned.open()
         }
-        if await !hasLooked.wait(atMost: .seconds(5)), !Task.isCancelled {
+        if await !hasScanned.wait(atMost: .seconds(5)), !Task.isCancelled {
             logger.warning("cannot read the spec files yet; check for a hung disk")
         }
         await withDiscardingTaskGroup { tasks in
-            var told: Set<String> = []
-            reportSpecProblems(&told)
+            var reported: Set<String> = []
+            reportSpecProblems(&reported)
             startWorkers(group, &tasks)
             tasks.addTask { await LocalOperator.runOnOwnThread { await self.logRejections() } }
             for await _ in specs.changes {
                 specsChanged.ring()
-                reportSpecProblems(&told)
+                reportSpecProblems(&reported)
                 startWorkers(group, &tasks)
             }
         }
@@ -250,15 +250,15 @@ package final class LocalOperator: Sendable {
         }
     }
 
-    private func reportSpecProblems(_ told: inout Set<String>) {
+    private func reportSpecProblems(_ reported: inout Set<String>) {
         let problems = specs.current.problems
-        for problem in problems where !told.contains(problem) {
+        for problem in problems where !reported.contains(problem) {
             report.yield(.specProblem(problem))
             logger.warning("spec rejected", metadata: ["problem": "\(problem)"])
         }
         let notes = specs.current.notes
-        for note in notes where !told.contains(note) { report.yield(.specNote(note)) }
-        told = Set(problems + notes)
+        for note in notes where !reported.contains(note) { report.yield(.specNote(note)) }
+        reported = Set(problems + notes)
     }
 
     private func startWorkers(

@@ -3,7 +3,6 @@ import Libc
 import Machine
 package import OperatorMetrics
 
-/// The startup options of a local operator.
 package struct OperatorConfiguration: Hashable, Sendable {
     /// The directory for all persistent state. It is created if it does not exist.
     package var stateDirectory: String

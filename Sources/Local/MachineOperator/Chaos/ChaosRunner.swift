@@ -21,7 +21,6 @@ package struct ChaosRunner {
         runtime = LocalRuntime(root: directory.root, events: try FileEvents())
     }
 
-    /// The outcome of one injected fault.
     package struct Report: Hashable, Sendable, Codable {
         package let scenario: ChaosScenario
         package let members: [String]
@@ -61,7 +60,7 @@ package struct ChaosRunner {
         try runtime.adopt(ifOlderThan: .zero)
         let at = wallNow()
         let beginning = monotonicNow()
-        try strike(victims.map(\.name), scenario, at: at)
+        try inject(victims.map(\.name), scenario, at: at)
         var report = Report(scenario: scenario, members: victims.map(\.name), at: at)
         while report.healed == nil, monotonicNow() - beginning < limit, !Task.isCancelled {
             await watch.wait()
@@ -77,7 +76,7 @@ package struct ChaosRunner {
 
     /// Removes the data before it sends the signal, because the operator restarts an exited member
     /// at once.
-    private func strike(
+    private func inject(
         _ names: [String],
         _ scenario: ChaosScenario,
         at now: Timestamp
@@ -85,9 +84,9 @@ package struct ChaosRunner {
         if scenario.losesData {
             for name in names {
                 // Inside the member's directory, so that the rename stays on its disk.
-                let place = "\(cluster.member(name).path)/lost-\(now.fileName)"
+                let lost = "\(cluster.member(name).path)/lost-\(now.fileName)"
                 try onDisk { () throws(DiskError) in
-                    try directory.disk.rename(cluster.member(name).data, to: place)
+                    try directory.disk.rename(cluster.member(name).data, to: lost)
                 }
             }
         }
@@ -114,14 +113,14 @@ package struct ChaosRunner {
     }
 
     private func reaction(to fault: Report) throws(OperatorError) -> (Duration?, String?) {
-        func isMeant(_ time: Timestamp, _ text: String) -> Bool {
+        func isRelated(_ time: Timestamp, _ text: String) -> Bool {
             time >= fault.at && fault.members.contains { text.contains($0) }
         }
-        let words = try cluster.events().filter { isMeant($0.time, $0.message) }
+        let events = try cluster.events().filter { isRelated($0.time, $0.message) }
             .map { ($0.time, $0.message) }
-        let deeds = try cluster.journal().filter { isMeant($0.time, "\($0.step) \($0.reason)") }
+        let steps = try cluster.journal().filter { isRelated($0.time, "\($0.step) \($0.reason)") }
             .map { ($0.time, "\($0.step): \($0.reason)") }
-        guard let first = (words + deeds).min(by: { $0.0 < $1.0 }) else { return (nil, nil) }
+        guard let first = (events + steps).min(by: { $0.0 < $1.0 }) else { return (nil, nil) }
         return (first.0.since(fault.at), first.1)
     }
 }

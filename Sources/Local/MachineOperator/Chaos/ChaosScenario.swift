@@ -10,7 +10,6 @@ package enum ChaosScenario: String, CaseIterable, Sendable, Codable {
     case killAll = "kill-all"
     case loseMajority = "lose-majority"
 
-    /// A one-line description for the list of scenarios.
     package var summary: String {
         switch self {
         case .killFollower: "kill a follower with SIGKILL"

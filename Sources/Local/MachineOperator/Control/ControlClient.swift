@@ -148,7 +148,7 @@ package struct ControlClient: Sendable {
     /// Reports what the operator is waiting for. Never returns; throws once `limit` has passed.
     private func reportProgressUntilTimeout(of name: ClusterName) async throws -> ControlReply? {
         let start = ContinuousClock.now
-        var told = ""
+        var reported = ""
         while true {
             try await Task.sleep(for: .milliseconds(500))
             // An unreadable status is read again in the next iteration.
@@ -162,9 +162,9 @@ package struct ControlClient: Sendable {
                         + "`etcd-operator describe etcdcluster \(name.argument)`"
                 )
             }
-            if ContinuousClock.now - start > .seconds(2), doing != told {
+            if ContinuousClock.now - start > .seconds(2), doing != reported {
                 waiting(doing)
-                told = doing
+                reported = doing
             }
         }
     }

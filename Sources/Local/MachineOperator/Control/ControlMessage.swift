@@ -33,7 +33,6 @@ struct ControlReply: Hashable, Sendable, Codable {
     var failure: Failure?
     var warning: String?
 
-    /// Throws the operator's error, if there is one.
     func check() throws(OperatorError) {
         guard let failure else { return }
         throw OperatorError(

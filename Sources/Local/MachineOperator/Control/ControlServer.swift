@@ -52,7 +52,7 @@ struct ControlServer {
         do {
             // This process holds the state directory's lock, so an existing socket is stale.
             try FileDisk().createDirectory(path.parent)
-            try checkFolder()
+            try checkDirectory()
             let server = try await ServerBootstrap(group: group).bind(
                 unixDomainSocketPath: path,
                 cleanupExistingSocketFile: true
@@ -72,7 +72,7 @@ struct ControlServer {
 
     /// Rejects a socket directory that another user owns, since any user could have created it in
     /// /tmp.
-    private func checkFolder() throws(OperatorError) {
+    private func checkDirectory() throws(OperatorError) {
         guard owner(of: path.parent) != effectiveUser() else { return }
         throw OperatorError(
             .control,
@@ -111,10 +111,10 @@ struct ControlServer {
         if let request = try? JSON.decode(ReportRequest.self, from: line) {
             return JSON.encode(await report(request.cluster), pretty: false)
         }
-        return JSON.encode(await answer(line), pretty: false)
+        return JSON.encode(await execute(line), pretty: false)
     }
 
-    private func answer(_ line: ArraySlice<UInt8>) async -> ControlReply {
+    private func execute(_ line: ArraySlice<UInt8>) async -> ControlReply {
         let request: ControlRequest
         do {
             request = try JSON.decode(ControlRequest.self, from: line)

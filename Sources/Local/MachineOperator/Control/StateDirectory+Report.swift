@@ -5,7 +5,6 @@ package import Machine
 import NIOCore
 import NIOPosix
 
-/// The result of asking an operator for its report.
 package enum ReportResponse: Hashable, Sendable {
     case report(OperatorReport)
     /// An operator listens but did not respond in time.

@@ -6,7 +6,6 @@ import Machine
 import OperatorMetrics
 
 extension StateDirectory {
-    /// The metrics of a running operator.
     func metrics(_ current: OperatorReport, logger: Logger) throws(OperatorError) -> String {
         func warn(_ name: ClusterName, _ error: OperatorError) {
             logger.warning("cannot collect metrics for \(name)", metadata: ["error": "\(error)"])

@@ -2,7 +2,6 @@ package import ClusterAPI
 package import YAML
 
 extension FieldTree {
-    /// Converts a YAML document to the tree that resources are decoded from.
     package init(_ node: Node) {
         let mark = node.mark.map { SourceMark(line: $0.line, column: $0.column) }
         switch node.content {

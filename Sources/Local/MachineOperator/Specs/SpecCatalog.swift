@@ -9,7 +9,6 @@ import YAML
 /// Only a complete, stable and valid file changes what is accepted (safety rule 10, no implicit
 /// deletion; safety rule 37, stable inputs).
 package struct SpecCatalog: Sendable {
-    /// The result of reading one file in a scan.
     package enum FileReadResult: Hashable, Sendable {
         /// `age` is the time since the file's last change, by the wall clock.
         case content([UInt8], age: Duration)
@@ -17,7 +16,6 @@ package struct SpecCatalog: Sendable {
         case unreadable(String)
     }
 
-    /// An accepted declaration.
     package struct AcceptedSpec: Hashable, Sendable {
         package let declaration: Declaration
         package let file: String
@@ -50,7 +48,7 @@ package struct SpecCatalog: Sendable {
     private var declared: [ClusterName: AcceptedSpec] = [:]
     private var vanishedAt: [ClusterName: Duration] = [:]
     /// The times of the last scan, and of the first scan since the last long gap.
-    private var looked: (last: Duration, first: Duration)?
+    private var scanTimes: (last: Duration, first: Duration)?
     private var unreadable: [String: String] = [:]
     /// Files that exist but cannot be read.
     private var closed: Set<String> = []
@@ -181,7 +179,7 @@ package struct SpecCatalog: Sendable {
         skipped: [String] = [],
         at now: Duration
     ) {
-        looked = (now, isWatched(at: now) ? looked?.first ?? now : now)
+        scanTimes = (now, isWatched(at: now) ? scanTimes?.first ?? now : now)
         self.unreadable = unreadable
         self.folders = folders
         notes = skipped
@@ -245,8 +243,9 @@ package struct SpecCatalog: Sendable {
     private mutating func decide(_ now: Duration, _ broken: [String]) {
         problems = broken
         doubled = [:]
+        let sortedFiles = files.keys.sorted().compactMap { files[$0] }
         var claims: [ClusterName: [AcceptedSpec]] = [:]
-        for file in files.keys.sorted().compactMap({ files[$0] }) {
+        for file in sortedFiles {
             if file.isUnrelated, mayBeUnrelated(file.path) {
                 notes.append(SpecFile.skipNote(file.path, because: "not a Kubernetes manifest"))
                 continue
@@ -284,13 +283,13 @@ package struct SpecCatalog: Sendable {
                 rejectDuplicates(of: name, in: claimants.map(\.file), because: problem)
             }
         }
-        for file in files.keys.sorted().compactMap({ files[$0] }) {
+        for file in sortedFiles {
             problems += file.backups.filter { declared[$0.cluster] == nil }.map { backup in
                 "\(file.path): warning: backup \(backup.metadata.name) refers to cluster "
                     + "\(backup.cluster), which no file declares"
             }
         }
-        for file in files.keys.sorted().compactMap({ files[$0] }) {
+        for file in sortedFiles {
             problems += file.users.filter { declared[$0.cluster] == nil }.map { user in
                 "\(file.path): warning: user \(user.metadata.name) refers to cluster "
                     + "\(user.cluster), which no file declares"
@@ -324,17 +323,15 @@ package struct SpecCatalog: Sendable {
     private mutating func reject(_ path: String, because error: String, isReadable: Bool) {
         let known = declared.filter { $0.value.file == path }.map(\.key)
         let names = Set(known).union(files[path]?.names ?? []).sorted()
-        var clusters: [ClusterName?] = names
-        if names.isEmpty { clusters = [nil] }
-        for cluster in clusters {
-            let rejection = SpecRejection(
+        let clusters: [ClusterName?] = names.isEmpty ? [nil] : names
+        rejections += clusters.map { cluster in
+            SpecRejection(
                 file: path,
                 cluster: cluster,
                 error: error,
                 contents: texts.filter { isReadable && $0.key == path },
                 isInClusterStatus: isReadable && known.contains { $0 == cluster }
             )
-            rejections.append(rejection)
         }
     }
 
@@ -343,15 +340,14 @@ package struct SpecCatalog: Sendable {
         in paths: [String],
         because error: String
     ) {
-        for path in paths {
-            let rejection = SpecRejection(
+        rejections += paths.map { path in
+            SpecRejection(
                 file: path,
                 cluster: name,
                 error: error,
                 contents: texts.filter { paths.contains($0.key) },
                 isInClusterStatus: declared[name] != nil
             )
-            rejections.append(rejection)
         }
     }
 
@@ -434,7 +430,7 @@ package struct SpecCatalog: Sendable {
     package func missing(_ name: ClusterName, at now: Duration) -> SpecMissing? {
         guard let since = vanishedAt[name], let old = declared[name] else { return nil }
         // Only continuously watched time counts (safety rule 10, no implicit deletion).
-        let watchedSince = looked?.first ?? now
+        let watchedSince = scanTimes?.first ?? now
         let near = vanishedAt.values.filter { other in
             (other > since ? other - since : since - other) < SpecCatalog.together
         }
@@ -446,7 +442,7 @@ package struct SpecCatalog: Sendable {
     }
 
     private func isWatched(at now: Duration) -> Bool {
-        looked.map { now - $0.last <= SpecCatalog.longestGap } ?? false
+        scanTimes.map { now - $0.last <= SpecCatalog.longestGap } ?? false
     }
 
     private func isInUnreadableLocation(_ file: String) -> Bool {

@@ -83,10 +83,8 @@ package struct SpecChanges {
         let reference = manifest.reference
         let known = try record(of: reference)
         let declaring = try declaringFile(of: reference, known)
-        let path: String
-        if let declaring { path = declaring } else { path = try newFile(for: reference, known) }
-        var text: SpecText
-        if let existing = texts[path] { text = existing } else { text = try SpecText([], at: path) }
+        let path = if let declaring { declaring } else { try newFile(for: reference, known) }
+        var text = if let existing = texts[path] { existing } else { try SpecText([], at: path) }
         let old = text.objects.first { ObjectReference($0) == reference }
         let before = old.map { SpecFile($0, at: path) }
         let current = before?.effectiveCluster(known)
@@ -241,12 +239,7 @@ package struct SpecChanges {
     }
 
     private func overwrite(_ path: String, with bytes: [UInt8]) throws(OperatorError) {
-        let modified = OperatorError(
-            .refused,
-            "the file was modified during the edit",
-            at: path,
-            remedy: "try again"
-        )
+        let modified = SpecReplacement.concurrentEdit(of: path)
         guard bytes.isEmpty else {
             let replacement = try SpecReplacement(of: path)
             guard replacement.text == original[path] else { throw modified }

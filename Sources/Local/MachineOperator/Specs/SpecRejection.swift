@@ -105,10 +105,8 @@ package struct RejectionLog {
             reported.insert(rejection)
         }
         guard rejections != saved else { return }
-        do throws(DiskError) {
+        try onDisk { () throws(DiskError) in
             try directory.disk.replace(directory.rejectionPath, with: StateFile.encode(rejections))
-        } catch {
-            throw OperatorError(state: error)
         }
         saved = rejections
     }

@@ -13,7 +13,6 @@ package struct SpecReplacement {
     /// The file's content when it was read.
     package let text: [UInt8]
 
-    /// Reads the file that is to be replaced.
     package init(of path: String) throws(OperatorError) {
         guard let target = realPath(path) else {
             throw OperatorError(
@@ -59,12 +58,7 @@ package struct SpecReplacement {
             defer { close(descriptor) }
             try fill(descriptor, bytes)
             guard try SpecReplacement.read(target) == text else {
-                throw OperatorError(
-                    .refused,
-                    "the file was modified during the edit",
-                    at: target,
-                    remedy: "try again"
-                )
+                throw SpecReplacement.concurrentEdit(of: target)
             }
             guard unsafe rename(temporary, target) == 0 else {
                 throw SpecReplacement.failure("replace the file", target)
@@ -110,6 +104,11 @@ package struct SpecReplacement {
         } catch {
             throw OperatorError(.state, "cannot read the file: \(error.reason)", at: path)
         }
+    }
+
+    static func concurrentEdit(of path: String) -> OperatorError {
+        let what = "the file was modified during the edit"
+        return OperatorError(.refused, what, at: path, remedy: "try again")
     }
 
     private static func failure(_ what: String, _ path: String) -> OperatorError {
