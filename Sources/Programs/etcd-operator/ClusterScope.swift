@@ -30,7 +30,7 @@ struct ClusterScope: ParsableArguments {
 
     /// The named cluster; nil if no name was given.
     var one: ClusterName? {
-        get throws { words.isEmpty ? nil : namespace.name(try ResourceKind.name(in: words)) }
+        get throws { words.isEmpty ? nil : try namespace.name(in: words) }
     }
 
     func filter(_ labels: SelectorOption) throws -> ResourceFilter {

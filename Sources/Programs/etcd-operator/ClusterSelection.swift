@@ -42,11 +42,10 @@ struct ClusterSelection: ParsableArguments {
         _ body: (ClusterName) async throws -> Void
     ) async throws {
         guard words.isEmpty else {
-            let name = namespace.name(try ResourceKind.name(in: words))
+            let name = try namespace.name(in: words)
             return try await body(try directory.resource(name).name)
         }
-        var worst: CommandFailure?
-        var failed = 0
+        var failures = ObjectFailures()
         let filter = try ResourceFilter(namespace, allNamespaces: allNamespaces, labels)
         // A cluster whose labels cannot be read stays in the list, and fails below.
         let names = try created(in: directory).filter { name in
@@ -57,19 +56,10 @@ struct ClusterSelection: ParsableArguments {
             do {
                 if try filter.includes(name, in: directory) { try await body(name) }
             } catch {
-                let failure =
-                    (error as? OperatorError).map { CommandFailure($0) }
-                    ?? error as? CommandFailure ?? CommandFailure(.failed, "\(error)")
-                failure.tell(about: name)
-                failed += 1
-                if failure.code.rawValue > worst?.code.rawValue ?? 0 { worst = failure }
+                failures.add(error, about: name)
             }
         }
-        guard let worst else { return }
-        throw CommandFailure(
-            worst.code,
-            "failed for \(failed) of the clusters; see the errors above"
-        )
+        try failures.check("clusters")
     }
 
     /// The clusters that have been created, as opposed to only declared. Unreadable ones are

@@ -17,10 +17,9 @@ struct FileOptions: ParsableArguments {
     /// Reads the spec files and reports their warnings. Throws if any of them is invalid.
     static func validSpecs(at paths: [String]) throws -> [SpecFile] {
         let sources = try paths.flatMap { try SpecSource.files(at: $0) }
-        let files = try sources.map { SpecFile(path: $0.path, bytes: try $0.read()) }
-        var lines = files.flatMap(\.warnings)
+        let files = try sources.map { try $0.parse() }
         let errors = files.flatMap(\.errors)
-        lines += errors.dropLast()
+        let lines = files.flatMap(\.warnings) + errors.dropLast()
         for line in lines { Terminal.standardError.write(line + "\n") }
         if let last = errors.last { throw CommandFailure(.failed, lines: last) }
         return files

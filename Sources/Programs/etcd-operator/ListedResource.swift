@@ -53,6 +53,10 @@ extension ListedResource where Self: Resource {
 
     var labels: [String: String] { metadata.labels }
 
+    var namespace: String { metadata.namespace }
+
+    var reference: String { "\(Self.singular)/\(metadata.name)" }
+
     func isSelected(by name: ClusterName) -> Bool { name == identity }
 }
 
@@ -133,14 +137,12 @@ extension EtcdBackup: ListedResource {
     func cells(wide: Bool) -> [String] {
         var cells = [metadata.name, spec.cluster, status?.phase.rawValue ?? ""]
         cells.append(status?.revision.map { "\($0)" } ?? "")
-        let size = status?.size.map { Quantity(bytes: $0).rounded } ?? ""
-        cells.append(size.replacing(" ", with: ""))
+        cells.append(status?.size.map(sizeCell) ?? "")
         cells.append(status?.time.map { "\(Timestamp(seconds: $0.seconds))" } ?? "")
         if wide { cells += [status?.backup ?? "", status?.message ?? ""] }
         return cells
     }
-
-    var namespace: String { metadata.namespace }
-
-    var reference: String { "\(EtcdBackup.singular)/\(metadata.name)" }
 }
+
+/// A size as one word, for a table.
+func sizeCell(_ bytes: Int64) -> String { Quantity(bytes: bytes).rounded.replacing(" ", with: "") }

@@ -21,7 +21,7 @@ struct LogSelection {
             try !directory.clusters().contains(namespace.name(parts[0]))
         {
             let name = namespace.name(parts[1])
-            let siblings = try directory.clusters().filter { $0.namespace == name.namespace }
+            let siblings = try directory.clusters(in: name.namespace)
             let owner = try siblings.first { sibling in
                 try LogSelection.members(of: sibling, in: directory).contains(name.name)
             }
@@ -42,14 +42,14 @@ struct LogSelection {
             member = isKind ? nil : parts[1]
             let names = try LogSelection.members(of: cluster, in: directory)
             guard let member, !names.contains(member) else {
-                if names.isEmpty { throw LogSelection.nothing(cluster, directory) }
+                if names.isEmpty { throw LogSelection.noLogs(cluster, directory) }
                 return
             }
             let near = Suggestion.hint(for: member, among: names)
             throw CommandFailure(.notFound, "\(cluster.name) has no member \(member)\(near)")
         }
         let name = namespace.name(text)
-        let owners = try directory.clusters().filter { $0.namespace == name.namespace }
+        let owners = try directory.clusters(in: name.namespace)
             .filter { try LogSelection.members(of: $0, in: directory).contains(text) }
         let isCluster = try directory.clusters().contains(name)
         guard owners.count + (isCluster ? 1 : 0) < 2 else {
@@ -61,10 +61,11 @@ struct LogSelection {
             )
         }
         guard let owner = owners.first else {
-            cluster = isCluster ? name : try LogSelection.search(name, in: directory)
+            guard isCluster else { throw try LogSelection.notFound(name, in: directory) }
+            cluster = name
             member = nil
             if try LogSelection.members(of: cluster, in: directory).isEmpty {
-                throw LogSelection.nothing(cluster, directory)
+                throw LogSelection.noLogs(cluster, directory)
             }
             return
         }
@@ -88,7 +89,7 @@ struct LogSelection {
         }
     }
 
-    private static func nothing(
+    private static func noLogs(
         _ cluster: ClusterName,
         _ directory: StateDirectory
     ) -> any Error {
@@ -104,17 +105,16 @@ struct LogSelection {
         )
     }
 
-    /// Throws a not-found error that suggests similar cluster and member names.
-    private static func search(
-        _ name: ClusterName,
-        in directory: StateDirectory
-    ) throws -> ClusterName {
-        let siblings = try directory.clusters().filter { $0.namespace == name.namespace }
+    /// Suggests similar cluster and member names.
+    private static func notFound(_ name: ClusterName, in directory: StateDirectory) throws
+        -> CommandFailure
+    {
+        let siblings = try directory.clusters(in: name.namespace)
         let names = try siblings.flatMap { cluster in
             [cluster.name] + (try members(of: cluster, in: directory))
         }
         let near = Suggestion.hint(for: name.name, among: names)
-        throw CommandFailure(
+        return CommandFailure(
             .notFound,
             "cluster or member \(name.name) not found in namespace \(name.namespace) of "
                 + "\(directory.root)\(near)"

@@ -46,7 +46,7 @@ extension Manifest {
 }
 
 extension Terminal {
-    fileprivate func write(lines: [String]) {
+    func write(lines: [String]) {
         for line in lines { write(line.hasSuffix("\n") ? line : line + "\n") }
     }
 }
@@ -113,8 +113,8 @@ struct ObjectFailures {
         codes.append(failure.code)
     }
 
-    func check() throws {
+    func check(_ noun: String) throws {
         guard let code = codes.max(by: { $0.rawValue < $1.rawValue }) else { return }
-        throw CommandFailure(code, "failed for \(codes.count) of the objects; see the errors above")
+        throw CommandFailure(code, "failed for \(codes.count) of the \(noun); see the errors above")
     }
 }

@@ -36,7 +36,7 @@ struct SpecFileEdit: ParsableArguments {
         story: (SpecEdit) -> String
     ) throws {
         let directory = try state.open()
-        let name = namespace.name(try ResourceKind.name(in: words))
+        let name = try namespace.name(in: words)
         _ = try directory.resource(name)
         let file = try filename ?? source(of: name, in: directory)
         let replacement = try SpecReplacement(of: file)

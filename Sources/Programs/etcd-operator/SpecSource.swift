@@ -49,12 +49,13 @@ struct SpecSource {
     private var skipReason: String? {
         if SpecFile.isPrimary(path) { return nil }
         do {
-            let file = SpecFile(path: path, bytes: try read())
-            return file.isUnrelated ? "not a Kubernetes manifest" : nil
+            return try parse().isUnrelated ? "not a Kubernetes manifest" : nil
         } catch {
             return "\(error)"
         }
     }
+
+    func parse() throws -> SpecFile { SpecFile(path: path, bytes: try read()) }
 
     /// Reads until EOF, because the size of a pipe such as `<(helm template .)` is not known in
     /// advance.

@@ -7,7 +7,6 @@ import Machine
 import MachineOperator
 import Verbs
 
-/// `--state-dir`.
 struct StateOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
@@ -26,13 +25,11 @@ struct StateOptions: ParsableArguments {
         return environment("ETCD_OPERATOR_STATE_DIR") ?? OperatorConfiguration.defaultStateDirectory
     }
 
-    /// Opens the existing state directory.
     func open() throws(OperatorError) -> StateDirectory {
         try StateDirectory(existing: path)
     }
 }
 
-/// `--namespace`.
 struct NamespaceOptions: ParsableArguments {
     @Option(name: .shortAndLong, help: "The namespace to use.")
     var namespace: String = environment("ETCD_OPERATOR_NAMESPACE") ?? ClusterName.defaultNamespace
@@ -40,13 +37,19 @@ struct NamespaceOptions: ParsableArguments {
     func name(_ text: String) -> ClusterName {
         ClusterName(namespace: namespace, name: text)
     }
+
+    func name(in words: [String]) throws -> ClusterName { name(try ResourceKind.name(in: words)) }
 }
 
 extension StateDirectory {
+    func clusters(in namespace: String) throws(OperatorError) -> [ClusterName] {
+        try clusters().filter { $0.namespace == namespace }
+    }
+
     /// The cluster that `words` name or, if there are none, the namespace's only cluster.
     func cluster(named words: [String], _ namespace: NamespaceOptions) throws -> ClusterName {
-        if !words.isEmpty { return namespace.name(try ResourceKind.name(in: words)) }
-        let all = try clusters().filter { $0.namespace == namespace.namespace }
+        if !words.isEmpty { return try namespace.name(in: words) }
+        let all = try clusters(in: namespace.namespace)
         if all.count == 1 { return all[0] }
         let names = all.map(\.name).joined(separator: ", ")
         throw CommandFailure(

@@ -152,8 +152,6 @@ extension BackupScope: BackupSource {
 
     /// Stops reporting a backup as missing from the store. Returns whether it was being reported.
     private func forgetMissingBackup(_ backup: String, isDiscarded: Bool = false) throws -> Bool {
-        guard filename == nil else { return false }
-        let cluster = try state.open().cluster(try name)
-        return try cluster.backups.forget(backup, isDiscarded: isDiscarded)
+        try directory()?.backups.forget(backup, isDiscarded: isDiscarded) ?? false
     }
 }

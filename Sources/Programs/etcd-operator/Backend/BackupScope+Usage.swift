@@ -40,9 +40,7 @@ private struct PrefixUsage: Decodable, Printable {
     }
 
     func cells(wide: Bool) -> [String] {
-        let sizes = [liveBytes, historyBytes].map {
-            Quantity(bytes: $0).rounded.replacing(" ", with: "")
-        }
+        let sizes = [liveBytes, historyBytes].map(sizeCell)
         return [prefix.isEmpty ? "(none)" : reference, "\(keys)"] + sizes + ["\(recentWrites)"]
     }
 

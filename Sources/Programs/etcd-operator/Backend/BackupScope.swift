@@ -27,7 +27,7 @@ struct BackupScope: LocalBackend {
     @OptionGroup var state: StateOptions
 
     var name: ClusterName {
-        get throws { namespace.name(try ResourceKind.name(in: [cluster])) }
+        get throws { try namespace.name(in: [cluster]) }
     }
 
     /// The cluster as declared.
@@ -35,7 +35,7 @@ struct BackupScope: LocalBackend {
         get throws {
             let name = try name
             guard let filename else { return try state.open().resource(name) }
-            let file = SpecFile(path: filename, bytes: try SpecSource(path: filename).read())
+            let file = try SpecSource(path: filename).parse()
             guard file.errors.isEmpty else {
                 throw CommandFailure(.failed, lines: file.errors.joined(separator: "\n"))
             }
@@ -49,9 +49,7 @@ struct BackupScope: LocalBackend {
     var spec: ClusterSpec.Backup { get throws { try resource.spec.backup } }
 
     /// The cluster's UID; nil with --filename, or if the cluster has no record.
-    var uid: String? {
-        get throws { filename == nil ? try state.open().cluster(try name).record()?.uid : nil }
-    }
+    var uid: String? { get throws { try directory()?.record()?.uid } }
 
     func series() throws -> BackupSeries { try BackupSeries(of: try name, try spec) }
 

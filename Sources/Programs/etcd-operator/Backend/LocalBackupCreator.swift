@@ -31,7 +31,7 @@ struct LocalBackupCreator: LocalBackend, BackupCreator {
 
     func create(takingOver: Bool) async throws {
         let directory = try state.open()
-        let name = try directory.resource(namespace.name(try ResourceKind.name(in: [cluster]))).name
+        let name = try directory.resource(namespace.name(in: [cluster])).name
         let line = StatusLine()
         defer { line.end() }
         let job = try BackupJob(

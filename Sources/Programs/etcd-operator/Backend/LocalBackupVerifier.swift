@@ -37,7 +37,8 @@ struct LocalBackupVerifier: LocalBackend, BackupVerifier {
             return
         }
         let outcome =
-            scope.filename == nil ? try await here(moment, line) : try await elsewhere(moment, line)
+            scope.filename == nil
+            ? try await recordedDrill(moment, line) : try await standaloneDrill(moment, line)
         line.end()
         Terminal.standardOutput.write(
             """
@@ -49,7 +50,7 @@ struct LocalBackupVerifier: LocalBackend, BackupVerifier {
     }
 
     /// Runs the drill for a cluster in the state directory, and records the result for its status.
-    private func here(_ moment: PointInTime, _ line: StatusLine) async throws
+    private func recordedDrill(_ moment: PointInTime, _ line: StatusLine) async throws
         -> RestoreDrill.Outcome
     {
         let job = try DrillJob(
@@ -65,7 +66,7 @@ struct LocalBackupVerifier: LocalBackend, BackupVerifier {
     }
 
     /// Runs the drill from the backup store alone, without a state directory.
-    private func elsewhere(_ moment: PointInTime, _ line: StatusLine) async throws
+    private func standaloneDrill(_ moment: PointInTime, _ line: StatusLine) async throws
         -> RestoreDrill.Outcome
     {
         let past = try scope.past(moment)

@@ -46,7 +46,7 @@ extension LocalClusters: RolloutSource {
         guard let record = try cluster.record(), let stored = try cluster.resource(),
             let status = presence.current(stored).status
         else { return .waiting("waiting for the operator to create the cluster") }
-        let file = try specFile(at: record.source, in: directory)
+        let file = try directory.specFile(of: record)
         if let problem = try await refusal(of: file, record, directory) {
             // The file may be half written, so only the operator's verdict is final.
             guard let ready = status.condition(.ready), ready.reason == "SpecRejected" else {
@@ -54,22 +54,11 @@ extension LocalClusters: RolloutSource {
             }
             return .failed(ready.message)
         }
-        let isRead: Bool
-        if let declared = file?.cluster(for: record) {
-            isRead = declared == record.accepted
-        } else {
-            // The declaration was removed, or has moved to a file that is yet to be read.
-            isRead = status.condition(.specMissing)?.status != .false
+        guard record.hasAccepted(file, status) else {
+            return .waiting("waiting for the operator to read \(record.source)")
         }
-        guard isRead else { return .waiting("waiting for the operator to read \(record.source)") }
         let areRunning = status.members.compactMap(\.processID).allSatisfy(processExists)
         return RolloutProgress(record, status, isCurrent: presence.state == .working && areRunning)
-    }
-
-    /// Nil if the file is gone. An unreadable file is an error: it may hold a pending edit.
-    private func specFile(at path: String, in directory: StateDirectory) throws -> SpecFile? {
-        guard try directory.disk.status(path) != nil else { return nil }
-        return SpecFile(path: path, bytes: try SpecSource(path: path).read())
     }
 
     /// Why the operator would reject the file as it is now; nil if it would accept it.
@@ -84,5 +73,22 @@ extension LocalClusters: RolloutSource {
         guard let declaration else { return nil }
         let problems = try await Preview(directory).problems(of: declaration)
         return problems.first?.described(in: file.path)
+    }
+}
+
+extension StateDirectory {
+    /// Nil if the file is gone. An unreadable file is an error: it may hold a pending edit.
+    func specFile(of record: ClusterRecord) throws -> SpecFile? {
+        guard try disk.status(record.source) != nil else { return nil }
+        return try SpecSource(path: record.source).parse()
+    }
+}
+
+extension ClusterRecord {
+    /// False while the spec file holds an edit that the operator has not read.
+    func hasAccepted(_ file: SpecFile?, _ status: ClusterStatus) -> Bool {
+        if let declared = file?.cluster(for: self) { return declared == accepted }
+        // The declaration was removed, or has moved to a file that is yet to be read.
+        return status.condition(.specMissing)?.status != .false
     }
 }

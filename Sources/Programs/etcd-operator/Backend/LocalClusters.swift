@@ -22,7 +22,7 @@ struct LocalClusters: LocalBackend, ClusterSource {
     @OptionGroup var state: StateOptions
 
     func cluster(_ words: [String]) throws -> LocalCluster {
-        try LocalCluster(namespace.name(try ResourceKind.name(in: words)), in: try state.open())
+        try LocalCluster(namespace.name(in: words), in: try state.open())
     }
 
     func clusterOrMember(_ words: [String]) throws -> (cluster: LocalCluster, member: String?) {

@@ -27,11 +27,7 @@ struct LocalLogs: LocalBackend, LogSource {
             start: try shown.since.start,
             isPrevious: shown.previous
         )
-        var logs = MemberLogs(
-            options,
-            prefixes: selection.member == nil,
-            output: Terminal.standardOutput
-        )
+        var logs = MemberLogs(options, prefixes: selection.member == nil)
         guard shown.follow else {
             try checkLogExists(selection, cluster, isPrevious: shown.previous)
             try logs.read(selection.members(in: directory), of: cluster)

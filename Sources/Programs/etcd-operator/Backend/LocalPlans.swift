@@ -95,9 +95,7 @@ struct LocalPlans: LocalBackend, PlanSource {
             if format?.isTable ?? true { presence.tell(directory) }
             // A cluster that was deleted or does not exist yet has no plan.
             let all = try reports(in: directory, orNone: true)
-            let new = all.filter { report in
-                shown[report.cluster.name].map { !report.says($0) } ?? true
-            }
+            let new = all.filter { shown[$0.cluster.name]?.comparable != $0.comparable }
             shown = Dictionary(uniqueKeysWithValues: all.map { ($0.cluster.name, $0) })
             if new.isEmpty { return true }
             defer { isFirst = false }
@@ -122,16 +120,11 @@ struct LocalPlans: LocalBackend, PlanSource {
         let operatorID = OperatorPresence(directory).processID
         return clusters.map { PlanReport(cluster: $0, operatorID: operatorID) }
     }
-
 }
 
 extension PlanReport {
-    /// Whether the plans are equal, ignoring volatile fields such as the revision.
-    fileprivate func says(_ other: PlanReport) -> Bool {
-        told == other.told
-    }
-
-    private var told: PlanReport {
+    /// Without volatile fields such as the revision.
+    fileprivate var comparable: PlanReport {
         var cluster = cluster
         cluster.status?.updated = Timestamp(seconds: 0)
         cluster.status?.revision = nil

@@ -13,7 +13,6 @@ import Synchronization
 import Verbs
 
 struct LocalRestore: LocalBackend, RestoreTarget {
-
     /// For the kubectl plugin: prints `spec.restore` as JSON, instead of editing a file.
     @Flag(help: .private)
     var printRequest = false
@@ -36,11 +35,11 @@ private struct RestoreRun {
     let printRequest: Bool
 
     func run() async throws {
-        if let prefix = options.onlyPrefix { return try await restoreKeys(prefix) }
-        let name = file.namespace.name(try ResourceKind.name(in: file.words))
+        let name = try file.namespace.name(in: file.words)
         let state = try file.state.open()
         _ = try state.resource(name)
         let directory = state.cluster(name)
+        if let prefix = options.onlyPrefix { return try await restoreKeys(prefix, in: directory) }
         if let obstacle = try directory.record()?.obstacleToRestore {
             throw CommandFailure(.unsafe, "cannot restore: \(obstacle)")
         }
@@ -81,7 +80,7 @@ private struct RestoreRun {
                 Terminal.standardError.write("warning: cannot inspect \(path): \(error)\n")
             }
         }
-        try schedule(wanted, from: place(wanted), found, snapshot, directory) {}
+        try schedule(wanted, from: source(of: wanted), found, snapshot, directory) {}
     }
 
     /// The descriptor behind `-`, `/dev/stdin` or a shell's `<(...)`, which only this process has.
@@ -166,7 +165,7 @@ private struct RestoreRun {
         throw CommandFailure(.unsafe, "cannot undo: \(obstacle)")
     }
 
-    private func place(_ wanted: ClusterSpec.Restore) -> String {
+    private func source(of wanted: ClusterSpec.Restore) -> String {
         if let time = wanted.time { return "\(time)" }
         if let revision = wanted.revision { return "revision \(revision)" }
         if let timeline = wanted.timeline { return "the end of timeline \(timeline)" }
@@ -195,6 +194,12 @@ private struct RestoreRun {
         (wanted.file, wanted.backup) = (saved.file, saved.backup)
     }
 
+    private func past(at goal: PointInTime, in cluster: ClusterDirectory) throws -> PastSnapshot {
+        let spec = try cluster.resource()?.spec.backup ?? ClusterSpec.Backup()
+        let uid = try cluster.record()?.uid
+        return try PastSnapshot(at: goal, of: cluster.name, spec, uid: uid, cluster)
+    }
+
     /// Finds the backup to restore. Nil for a URL or a file; a file must exist.
     private func find(
         _ goal: PointInTime,
@@ -209,9 +214,7 @@ private struct RestoreRun {
             return nil
         }
         if goal.wanted.url != nil { return nil }
-        let spec = try directory.resource()?.spec.backup ?? ClusterSpec.Backup()
-        let uid = try directory.record()?.uid
-        let past = try PastSnapshot(at: goal, of: directory.name, spec, uid: uid, directory)
+        let past = try self.past(at: goal, in: directory)
         warn(of: past.outage)
         let label = Terminal.standardError.paint("warning:", .yellow)
         if let caveat = past.caveat { Terminal.standardError.write("\(label) \(caveat)\n") }
@@ -319,14 +322,8 @@ private struct RestoreRun {
     }
 
     /// Restores the keys under `prefix` by writing them to the running cluster.
-    private func restoreKeys(_ prefix: String) async throws {
-        let name = file.namespace.name(try ResourceKind.name(in: file.words))
-        let state = try file.state.open()
-        _ = try state.resource(name)
-        let cluster = state.cluster(name)
-        let spec = try cluster.resource()?.spec.backup ?? ClusterSpec.Backup()
-        let uid = try cluster.record()?.uid
-        let past = try PastSnapshot(at: options.goal, of: name, spec, uid: uid, cluster)
+    private func restoreKeys(_ prefix: String, in cluster: ClusterDirectory) async throws {
+        let past = try self.past(at: options.goal, in: cluster)
         let line = StatusLine()
         defer { line.end() }
         let keys = try await withTemporaryDirectory { folder in

@@ -54,7 +54,7 @@ struct AgentCommand: AsyncParsableCommand {
             podUID: podUID,
             podIP: podIP
         )
-        let logger = Logger(label: "agent") { StreamLogHandler(label: $0, stream: LogStream()) }
+        let logger = Logger.standardError("agent", level: .info)
         if work {
             let daemon = try WorkDaemon(identity, volume: volume, logger: logger)
             try await daemon.run(certificates: certificates) { await interruption.first() }

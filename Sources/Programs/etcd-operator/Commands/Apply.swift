@@ -64,7 +64,7 @@ struct Apply: AsyncParsableCommand {
                 failures.add(error, about: reference.name)
             }
         }
-        try failures.check()
+        try failures.check("objects")
     }
 
     /// Writes nothing unless every object passes the operator's checks.

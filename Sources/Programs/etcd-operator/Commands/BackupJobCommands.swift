@@ -8,6 +8,16 @@ import Planning
 
 // The subcommands of `backup` that the operator runs as jobs.
 
+struct JobOptions: ParsableArguments {
+    @Option var memberBinary: String?
+    @OptionGroup var namespace: NamespaceOptions
+    @OptionGroup var state: StateOptions
+
+    func directory(of cluster: String) throws -> ClusterDirectory {
+        try state.open().cluster(namespace.name(cluster))
+    }
+}
+
 struct BackupPrepare: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "prepare",
@@ -18,18 +28,16 @@ struct BackupPrepare: AsyncParsableCommand {
     @Argument var cluster: String
     @Option var restore: String
     @Flag var urlOfSpec = false
-    @Option var memberBinary: String?
-    @OptionGroup var namespace: NamespaceOptions
-    @OptionGroup var state: StateOptions
+    @OptionGroup var job: JobOptions
 
     func run() async throws {
         guard var wanted = ClusterSpec.Restore(argument: restore) else {
             throw ValidationError("invalid --restore value; this command is for internal use")
         }
-        let root = try state.open()
-        let name = namespace.name(cluster)
+        let root = try job.state.open()
+        let name = job.namespace.name(cluster)
         if urlOfSpec { wanted.url = try root.resource(name).spec.restore?.url }
-        try await RestoreJob(of: name, in: root, memberBinary: memberBinary).run(wanted)
+        try await RestoreJob(of: name, in: root, memberBinary: job.memberBinary).run(wanted)
     }
 }
 
@@ -42,14 +50,12 @@ struct BackupRewind: AsyncParsableCommand {
 
     @Argument var cluster: String
     @Option var order: String
-    @Option var memberBinary: String?
-    @OptionGroup var namespace: NamespaceOptions
-    @OptionGroup var state: StateOptions
+    @OptionGroup var job: JobOptions
 
     func run() async throws {
         let order = try JSON.decode(RewindJobRequest.self, from: Array(order.utf8))
-        let directory = try state.open().cluster(namespace.name(cluster))
-        try await RewindJob(of: directory, order, memberBinary: memberBinary).run()
+        let directory = try job.directory(of: cluster)
+        try await RewindJob(of: directory, order, memberBinary: job.memberBinary).run()
     }
 }
 
@@ -61,13 +67,11 @@ struct BackupCheckStore: ParsableCommand {
     )
 
     @Argument var cluster: String
-    @Option var memberBinary: String?
-    @OptionGroup var namespace: NamespaceOptions
-    @OptionGroup var state: StateOptions
+    @OptionGroup var job: JobOptions
 
     func run() throws {
-        let directory = try state.open().cluster(namespace.name(cluster))
-        try BackupJob(of: directory, memberBinary: memberBinary) { _ in }.look(catchesUp: true)
+        let directory = try job.directory(of: cluster)
+        try BackupJob(of: directory, memberBinary: job.memberBinary) { _ in }.look(catchesUp: true)
     }
 }
 
@@ -79,14 +83,12 @@ struct BackupFollow: AsyncParsableCommand {
     )
 
     @Argument var cluster: String
-    @Option var memberBinary: String?
-    @OptionGroup var namespace: NamespaceOptions
-    @OptionGroup var state: StateOptions
+    @OptionGroup var job: JobOptions
 
     func run() async throws {
-        let directory = try state.open()
-        let own = directory.cluster(namespace.name(cluster))
-        try await DeltaJob(of: own, in: directory, memberBinary: memberBinary).run()
+        let directory = try job.state.open()
+        let own = directory.cluster(job.namespace.name(cluster))
+        try await DeltaJob(of: own, in: directory, memberBinary: job.memberBinary).run()
     }
 }
 
@@ -99,13 +101,11 @@ struct BackupAnnounce: AsyncParsableCommand {
 
     @Argument var cluster: String
     @Option var order: String
-    @Option var memberBinary: String?
-    @OptionGroup var namespace: NamespaceOptions
-    @OptionGroup var state: StateOptions
+    @OptionGroup var job: JobOptions
 
     func run() async throws {
         let order = try JSON.decode(StopJobRequest.self, from: Array(order.utf8))
-        try await StopJob(of: try state.open().cluster(namespace.name(cluster)), order).run()
+        try await StopJob(of: try job.directory(of: cluster), order).run()
     }
 }
 
@@ -118,14 +118,16 @@ struct BackupStandBy: AsyncParsableCommand {
 
     @Argument var cluster: String
     @Option var order: String
-    @Option var memberBinary: String?
-    @OptionGroup var namespace: NamespaceOptions
-    @OptionGroup var state: StateOptions
+    @OptionGroup var job: JobOptions
 
     func run() async throws {
         let order = try JSON.decode(StandbyFetchRequest.self, from: Array(order.utf8))
-        let name = namespace.name(cluster)
-        let restore = try RestoreJob(of: name, in: try state.open(), memberBinary: memberBinary)
+        let name = job.namespace.name(cluster)
+        let restore = try RestoreJob(
+            of: name,
+            in: try job.state.open(),
+            memberBinary: job.memberBinary
+        )
         try await StandbyJob(order, using: restore).run()
     }
 }

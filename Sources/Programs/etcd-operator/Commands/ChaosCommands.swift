@@ -89,7 +89,7 @@ struct ChaosRun: AsyncParsableCommand {
 
     func run() async throws {
         let directory = try state.open()
-        let name = namespace.name(try ResourceKind.name(in: [cluster]))
+        let name = try namespace.name(in: [cluster])
         _ = try directory.resource(name)
         guard OperatorPresence(directory).processID != nil else {
             throw CommandFailure(

@@ -118,7 +118,7 @@ struct ControllerCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let logger = makeLogger()
+        let logger = Logger.standardError("etcd-operator", level: verbose ? .debug : .info)
         var variables: [String: String] = [:]
         for name in ["KUBERNETES_SERVICE_HOST", "KUBERNETES_SERVICE_PORT"] {
             variables[name] = environment(name)
@@ -172,13 +172,5 @@ struct ControllerCommand: AsyncParsableCommand {
             "\(variable) is not set",
             remedy: "set it from the Pod's metadata, as the Helm chart does"
         )
-    }
-
-    private func makeLogger() -> Logger {
-        var logger = Logger(label: "etcd-operator") {
-            StreamLogHandler(label: $0, stream: LogStream())
-        }
-        logger.logLevel = verbose ? .debug : .info
-        return logger
     }
 }

@@ -44,9 +44,7 @@ struct Crd: ParsableCommand {
             Terminal.standardOutput.write(trees.map(\.yaml).joined(separator: "---\n"))
         case .json:
             // A single document, as `kubectl get -o json` prints.
-            let items = FieldTree(.list(trees))
-            let list = FieldTree.map(["apiVersion": "v1", "kind": "List", "items": items])
-            Terminal.standardOutput.write((trees.count == 1 ? trees[0] : list).json + "\n")
+            print(OutputFormat.json.document(of: trees, asList: trees.count > 1), terminator: "")
         }
     }
 }

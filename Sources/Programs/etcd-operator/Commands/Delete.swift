@@ -85,7 +85,7 @@ struct Delete: AsyncParsableCommand {
                 failures.add(error, about: object.name)
             }
         }
-        try failures.check()
+        try failures.check("objects")
     }
 
     /// Returns the objects that existed. Edits no file if one of them cannot be deleted.

@@ -108,8 +108,7 @@ extension ClusterDirectory {
     fileprivate func discrepancies(_ presence: OperatorPresence) throws -> [Discrepancy] {
         guard let record = try record() else { return [] }
         // Ignore a missing spec file, which `describe` reports.
-        let text = try? SpecSource(path: record.source).read()
-        let file = text.map { SpecFile(path: record.source, bytes: $0) }
+        let file = try? SpecSource(path: record.source).parse()
         return Discrepancy.all(
             in: record,
             try resource().map(presence.correct)?.status,

@@ -26,7 +26,7 @@ struct Endpoints: ParsableCommand {
     }
 
     func run() throws {
-        let name = namespace.name(try ResourceKind.name(in: words))
+        let name = try namespace.name(in: words)
         let cluster = try state.open().resource(name)
         let endpoints = try cluster.publishedEndpoints()
         Terminal.standardOutput.write(endpoints.joined(separator: ",") + "\n")

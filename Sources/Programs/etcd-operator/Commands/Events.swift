@@ -71,7 +71,7 @@ struct EventListing {
         for name in filter.names { _ = try directory.resource(name) }
         var all = try filter.clusters(in: directory).flatMap { try directory.cluster($0).events() }
         all += try inScope(directory.specEvents())
-        return sorted(all).filter { isWanted($0) }
+        return shown(all)
     }
 
     func watch(_ output: OutputOptions, onlyNew: Bool = false) async throws {
@@ -98,13 +98,14 @@ struct EventListing {
             if isFirst, onlyNew { new = [] }
             isFirst = false
             if output.format.isTable { presence.tell(directory) }
-            let text = stream.text(of: sorted(new).filter { isWanted($0) })
-            return Terminal.standardOutput.write(text)
+            return Terminal.standardOutput.write(stream.text(of: shown(new)))
         }
     }
 
-    private func isWanted(_ event: Event) -> Bool {
-        types.kinds.contains(event.type) && start.map { event.time >= $0 } ?? true
+    /// The wanted events by time. Simultaneous ones keep their file order.
+    private func shown(_ events: [Event]) -> [Event] {
+        events.filter { types.kinds.contains($0.type) && $0.time >= start ?? $0.time }
+            .sorted { $0.time < $1.time }
     }
 
     private func inScope(_ specEvents: [Event]) throws -> [Event] {
@@ -113,13 +114,6 @@ struct EventListing {
             let name = parts.count == 2 ? ClusterName(namespace: parts[0], name: parts[1]) : nil
             return try filter.includes(name, in: directory)
         }
-    }
-
-    /// Sorts by time, keeping the file order of simultaneous events.
-    private func sorted(_ events: [Event]) -> [Event] {
-        events.enumerated().sorted { left, right in
-            (left.element.time, left.offset) < (right.element.time, right.offset)
-        }.map(\.element)
     }
 }
 

@@ -130,14 +130,14 @@ struct Get: AsyncParsableCommand {
             _ = try Kind.find(name, in: directory, OperatorPresence(directory, asking: true))
         }
         let changes = try StateWatch()
-        var news = ResourceChangeTracker<Kind>(output.format)
+        var tracker = ResourceChangeTracker<Kind>(output.format)
         var stream = PrintStream<Kind>(
             output.format,
             namespaces: allNamespaces,
             noHeaders: output.noHeaders
         )
         var note = OperatorPresenceNotifier()
-        var troubles: Set<String> = []
+        var reported: Set<String> = []
         var isFirst = true
         try await untilInterrupted(changes) {
             // The name of a backup or member does not identify its cluster.
@@ -150,13 +150,13 @@ struct Get: AsyncParsableCommand {
             let found = try Kind.all(in: directory, presence) { name, error in
                 // Report each error only once.
                 let failure = CommandFailure(error)
-                if troubles.insert("\(name): \(failure)").inserted { failure.tell(about: name) }
+                if reported.insert("\(name): \(failure)").inserted { failure.tell(about: name) }
             }.filter { $0.matches(filter) }
             if output.format.isTable, isFirst, found.isEmpty {
                 filter.reportNone(query.kind.noun, in: directory)
             }
             note.tell(presence, directory)
-            let changed = news.take(found)
+            let changed = tracker.take(found)
             defer { isFirst = false }
             if isFirst, watchOnly { return true }
             return Terminal.standardOutput.write(stream.text(of: changed))

@@ -95,14 +95,13 @@ struct Run: AsyncParsableCommand, ServiceCommand {
         configuration.servesStatusPage = page.statusPage
         // Interleaved debug logs would garble lines that are updated in place.
         let terminal = verbose ? Terminal.standardOutput.plain : Terminal.standardOutput
-        var display = RunDisplay(
-            report: RunReport(
-                stateOption: state.stateDir.map { "--state-dir \($0)" } ?? "",
-                stopsOnExit: stopOnExit,
-                terminal: terminal
-            ),
+        let report = RunReport(
+            stateDir: state.stateDir,
+            stopsOnExit: stopOnExit,
             terminal: terminal
         )
+        var display = RunDisplay(report: report, terminal: terminal)
+        let logger = Logger.standardError("etcd-operator", level: verbose ? .debug : .error)
         let local = try LocalOperator(configuration, logger: logger)
         let interruption = Interruption()
         try await withThrowingTaskGroup(of: Void.self) { group in
@@ -148,12 +147,10 @@ struct Run: AsyncParsableCommand, ServiceCommand {
                 "\(path): directory has no \(SpecFile.patterns) specs yet\n"
             )
         }
-        var files = try sources.map { SpecFile(path: $0.path, bytes: try $0.read()) }
+        var files = try sources.map { try $0.parse() }
         files.removeAll { $0.errors.isEmpty && $0.declarations.isEmpty && !$0.skipped.isEmpty }
         guard !files.isEmpty, files.allSatisfy({ !$0.errors.isEmpty }) else { return }
-        for problem in files.flatMap(\.errors) {
-            Terminal.standardError.write(problem.hasSuffix("\n") ? problem : problem + "\n")
-        }
+        Terminal.standardError.write(lines: files.flatMap(\.errors))
         throw CommandFailure(.failed, "no valid spec file to run; fix the errors above")
     }
 
@@ -164,13 +161,5 @@ struct Run: AsyncParsableCommand, ServiceCommand {
             .failed,
             "cannot execute member binary \(memberBinary): \(reason); check --member-binary"
         )
-    }
-
-    private var logger: Logger {
-        var logger = Logger(label: "etcd-operator") {
-            StreamLogHandler(label: $0, stream: LogStream())
-        }
-        logger.logLevel = verbose ? .debug : .error
-        return logger
     }
 }

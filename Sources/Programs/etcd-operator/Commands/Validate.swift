@@ -138,7 +138,7 @@ private struct ValidationResults {
     /// - Parameter refusals: The file's edits that running clusters would refuse.
     mutating func add(_ file: SpecFile, _ refusals: [String]) {
         (file.errors + refusals).forEach { fail($0) }
-        file.warnings.forEach { report($0) }
+        Terminal.standardError.write(lines: file.warnings)
         warnings += file.warnings.count
         for declaration in file.declarations {
             declarations.append((path: file.path, declaration: declaration))
@@ -182,7 +182,7 @@ private struct ValidationResults {
     }
 
     private mutating func warn(_ problems: [SpecProblem], in path: String) {
-        for problem in problems { report(problem.described(in: path)) }
+        Terminal.standardError.write(lines: problems.map { $0.described(in: path) })
         warnings += problems.count
     }
 
@@ -192,12 +192,8 @@ private struct ValidationResults {
     }
 
     private mutating func fail(_ problem: String) {
-        report(problem)
+        Terminal.standardError.write(lines: [problem])
         errors += 1
         if code == nil { code = .failed }
-    }
-
-    private func report(_ problem: String) {
-        Terminal.standardError.write(problem.hasSuffix("\n") ? problem : problem + "\n")
     }
 }

@@ -4,7 +4,6 @@ import ClusterAPI
 import Verbs
 
 struct Version: ParsableCommand {
-
     static let configuration = CommandConfiguration(
         commandName: "version",
         abstract: "Print the operator's release, commit and resource API version.",

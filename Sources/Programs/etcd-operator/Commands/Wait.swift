@@ -1,7 +1,6 @@
 import ArgumentParser
 import BackupJobs
 import ClusterAPI
-import DiskIO
 import Machine
 import MachineOperator
 import Planning
@@ -144,7 +143,7 @@ struct Wait: AsyncParsableCommand {
         guard rest.isEmpty || !allNamespaces else {
             throw ValidationError("--all-namespaces requires --all or --selector")
         }
-        return try rest.map { namespace.name(try ResourceKind.name(in: [$0])) }
+        return try rest.map { try namespace.name(in: [$0]) }
     }
 
     private func select(
@@ -197,13 +196,6 @@ struct Wait: AsyncParsableCommand {
         guard let record, !presence.rejections.contains(where: { $0.cluster == name }) else {
             return true
         }
-        // The spec file may hold an edit that the operator has not read yet.
-        var declared: EtcdCluster?
-        if try directory.disk.status(record.source) != nil {
-            let bytes = try SpecSource(path: record.source).read()
-            declared = SpecFile(path: record.source, bytes: bytes).cluster(for: record)
-        }
-        guard let declared else { return status.condition(.specMissing)?.status != .false }
-        return declared == record.accepted
+        return record.hasAccepted(try directory.specFile(of: record), status)
     }
 }

@@ -12,11 +12,11 @@ extension Backup: Printable {
     func cells(wide: Bool) -> [String] {
         let basic = [
             name, Timestamp(seconds: time.seconds).description, "\(revision)",
-            Quantity(bytes: object.size).rounded.replacing(" ", with: ""), causeText,
+            sizeCell(object.size), causeText,
         ]
         guard wide else { return basic + [timelineName] }
         return basic + [
-            Quantity(bytes: snapshot.size).rounded.replacing(" ", with: ""), "\(incarnation)",
+            sizeCell(snapshot.size), "\(incarnation)",
             "\(hash)", confirmedBy ?? "", keyID ?? "", timelineName,
         ]
     }

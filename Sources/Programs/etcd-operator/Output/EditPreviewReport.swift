@@ -5,7 +5,6 @@ import Verbs
 /// What a spec file would change about one cluster.
 struct EditPreviewReport {
     let wanted: EtcdCluster
-    /// The file with the edit.
     let file: String
     /// Nil if the cluster does not exist yet.
     let forecast: Forecast?
@@ -25,7 +24,6 @@ struct EditPreviewReport {
         return "\(time), plus the time to copy data"
     }
 
-    /// The human-readable report.
     func text(_ layout: Layout) -> String {
         var heading = [
             layout.pair("Name", wanted.metadata.name),

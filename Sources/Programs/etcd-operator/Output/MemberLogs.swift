@@ -25,7 +25,6 @@ struct MemberLogs {
         var lines: ArraySlice<Line> = []
         /// The latest timestamp. A line without one inherits it.
         var time: Timestamp?
-        var tail: Int?
         var hasGap = false
 
         /// Reads more lines, skipping those before `start`. False if none are available yet.
@@ -64,15 +63,14 @@ struct MemberLogs {
 
     private let options: Options
     private let prefixes: Bool
-    private let output: Terminal
+    private let output = Terminal.standardOutput
     private var sources: [Source] = []
     private var pending: [UInt8] = []
     private var canWrite = true
 
-    init(_ options: Options, prefixes: Bool, output: Terminal) {
+    init(_ options: Options, prefixes: Bool) {
         self.options = options
         self.prefixes = prefixes
-        self.output = output
     }
 
     /// Sets the members to follow. Known members keep their position, and those not listed are

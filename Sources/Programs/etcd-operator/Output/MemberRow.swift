@@ -64,8 +64,7 @@ struct MemberRow: ListedResource {
         var cells = [member.name, cluster.name, member.role.rawValue, member.health.rawValue]
         cells.append("\(member.restarts)")
         cells.append(member.revision.map { "\($0)" } ?? "")
-        let size = member.dbSize.map { Quantity(bytes: $0).rounded } ?? ""
-        cells.append(size.replacing(" ", with: ""))
+        cells.append(member.dbSize.map(sizeCell) ?? "")
         cells.append(member.version ?? "")
         guard wide else { return cells }
         let process: String = member.processID.map { "\($0)" } ?? ""

@@ -15,12 +15,13 @@ struct RunReport {
     private var root = ""
     private var statuses: [ClusterName: ClusterStatus] = [:]
     private var announced: Set<ClusterName> = []
+    /// Empty, or `--state-dir` with a leading space.
     let stateOption: String
     let stopsOnExit: Bool
     let terminal: Terminal
 
-    init(stateOption: String, stopsOnExit: Bool, terminal: Terminal) {
-        self.stateOption = stateOption
+    init(stateDir: String?, stopsOnExit: Bool, terminal: Terminal) {
+        stateOption = stateDir.map { " --state-dir \($0)" } ?? ""
         self.stopsOnExit = stopsOnExit
         self.terminal = terminal
     }
@@ -86,11 +87,10 @@ struct RunReport {
     /// The message for a cluster that has become ready: its endpoints, and commands to try.
     private func announcement(of name: ClusterName, _ status: ClusterStatus) -> [Line] {
         let endpoints = status.endpoints.joined(separator: ",")
-        let state = stateOption.isEmpty ? "" : " \(stateOption)"
         // `exec` supplies the certificates.
         let client =
             endpoints.contains("https://")
-            ? "etcd-operator exec \(name.argument)\(state) -- etcdctl"
+            ? "etcd-operator exec \(name.argument)\(stateOption) -- etcdctl"
             : "etcdctl --endpoints=\(endpoints)"
         return [
             "",
@@ -106,19 +106,19 @@ struct RunReport {
             "    \(client) put hello world",
             "",
             "  In another terminal:",
-            "    etcd-operator get etcdclusters -A\(state)",
-            "    etcd-operator describe etcdcluster \(name.argument)\(state)",
+            "    etcd-operator get etcdclusters -A\(stateOption)",
+            "    etcd-operator describe etcdcluster \(name.argument)\(stateOption)",
             "",
-            "  " + interruption(name, state),
+            "  " + interruption(name),
             "",
         ].map { Line(text: $0) }
     }
 
-    private func interruption(_ name: ClusterName, _ state: String) -> String {
+    private func interruption(_ name: ClusterName) -> String {
         stopsOnExit
             ? "Ctrl-C stops the operator and its members; their data is kept."
             : "Ctrl-C stops only the operator; members keep running until "
-                + "`etcd-operator down \(name.argument)\(state)`."
+                + "`etcd-operator down \(name.argument)\(stateOption)`."
     }
 
     private func shutdownLines(running: Int, stopped: Int) -> [Line] {
@@ -129,11 +129,10 @@ struct RunReport {
                 ? "No members are running." : "Stopped \(members); data is kept in \(root)."
             return [Line(text: what)]
         }
-        let state = stateOption.isEmpty ? "" : " \(stateOption)"
         let members = running == 1 ? "1 member keeps" : "\(running) members keep"
         return [
             Line(text: "The operator has stopped; \(members) running."),
-            Line(text: "  Stop members:     etcd-operator down --all -A\(state)"),
+            Line(text: "  Stop members:     etcd-operator down --all -A\(stateOption)"),
             Line(text: "  Resume managing:  run the same command again"),
         ]
     }

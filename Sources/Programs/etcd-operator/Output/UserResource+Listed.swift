@@ -39,15 +39,11 @@ extension UserResource: ListedResource {
 
     func cells(wide: Bool) -> [String] {
         let (ready, usage) = (status?.ready, status?.usage)
-        let size = usage.map { Quantity(bytes: $0.bytes).rounded.replacing(" ", with: "") }
+        let size = usage.map { sizeCell($0.bytes) }
         let cells = [
             metadata.name, spec.cluster, ready?.status.rawValue, ready?.reason,
             usage.map { "\($0.keys)" }, size,
         ]
         return (cells + (wide ? [ready?.message] : [])).map { $0 ?? "" }
     }
-
-    var namespace: String { metadata.namespace }
-
-    var reference: String { "\(Self.singular)/\(metadata.name)" }
 }
