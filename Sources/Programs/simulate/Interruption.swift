@@ -6,7 +6,6 @@ import Synchronization
 enum Interruption {
     private static let number = Atomic<Int32>(0)
 
-    /// The signal received, if any.
     static var signal: Int32? {
         let signal = number.load(ordering: .relaxed)
         return signal == 0 ? nil : signal

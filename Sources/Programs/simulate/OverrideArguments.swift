@@ -83,33 +83,26 @@ struct OverrideArguments: ParsableArguments {
             overrides.without.append(fault)
         }
         for name in bug {
-            if let mistake = OperatorBug(rawValue: name) {
-                guard overrides.mistake == nil || overrides.mistake == mistake else {
-                    throw ValidationError("only one operator bug can be injected; pass one --bug")
-                }
-                overrides.mistake = mistake
-                continue
-            }
-            if let bug = KubernetesBug(rawValue: name) {
-                guard overrides.kubernetesBug == nil || overrides.kubernetesBug == bug else {
-                    throw ValidationError("only one operator bug can be injected; pass one --bug")
-                }
-                overrides.kubernetesBug = bug
-                continue
-            }
-            if let bug = SiteBug(rawValue: name) {
-                guard overrides.siteBug == nil || overrides.siteBug == bug else {
-                    throw ValidationError("only one operator bug can be injected; pass one --bug")
-                }
-                overrides.siteBug = bug
-                continue
-            }
-            guard let planted = InjectedBugs.all.first(where: { $0.name == name }) else {
+            if let bug = OperatorBug(rawValue: name) {
+                try setOnce(&overrides.mistake, to: bug)
+            } else if let bug = KubernetesBug(rawValue: name) {
+                try setOnce(&overrides.kubernetesBug, to: bug)
+            } else if let bug = SiteBug(rawValue: name) {
+                try setOnce(&overrides.siteBug, to: bug)
+            } else if let injected = InjectedBugs.all.first(where: { $0.name == name }) {
+                overrides.bugs.insert(injected.bug)
+            } else {
                 throw ValidationError("unknown bug '\(name)'; see --help for the list")
             }
-            overrides.bugs.insert(planted.bug)
         }
         if let problem = overrides.problem { throw ValidationError(problem) }
         return overrides
+    }
+
+    private func setOnce<Bug: Equatable>(_ current: inout Bug?, to bug: Bug) throws {
+        guard current == nil || current == bug else {
+            throw ValidationError("only one operator bug can be injected; pass one --bug")
+        }
+        current = bug
     }
 }

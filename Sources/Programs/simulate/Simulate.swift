@@ -95,7 +95,8 @@ struct Simulate: ParsableCommand {
         let overrides = try changes.overrides()
         if role.worker {
             Interruption.leaveToParent()
-            Worker(overrides, tellsStory: role.story).run(first: first ?? 1, count: seeds ?? 1)
+            let worker = Worker(overrides: overrides, tellsStory: role.story)
+            worker.run(first: first ?? 1, count: seeds ?? 1)
             return
         }
         if let seed, trace {
@@ -120,7 +121,7 @@ struct Simulate: ParsableCommand {
         }
         Interruption.watch()
         let display = ProgressLine(total: plan.count, isShown: !json && seed == nil)
-        WorkerPool(plan, overrides).run { report in
+        WorkerPool(plan: plan, overrides: overrides).run { report in
             summary.add(report)
             if let violation = report.violation, keepGoing {
                 display.tell("VIOLATION in seed \(report.seed): \(violation)")

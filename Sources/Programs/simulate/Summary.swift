@@ -16,12 +16,12 @@ struct Summary {
 
     /// The faults and coverage counters of the selected world.
     private let kinds: [Fault]
-    private let chances: [CoverageCounter]
+    private let counters: [CoverageCounter]
 
     init(first: UInt64, _ kind: Options.Kind?) {
         self.first = first
         kinds = (kind ?? .members).faults
-        chances = (kind ?? .members).occasions
+        counters = (kind ?? .members).occasions
     }
 
     mutating func add(_ report: Report) {
@@ -33,7 +33,6 @@ struct Summary {
         if report.violation != nil { violated.append(report) }
     }
 
-    /// Records the total elapsed time.
     mutating func end() {
         seconds = elapsed
     }
@@ -45,7 +44,6 @@ struct Summary {
 
     private var virtualHours: Double { Double(virtualMicros) / 3.6e9 }
 
-    /// The text of the progress line.
     func progress(of total: UInt64) -> String {
         let count = total == .max ? "\(seeds)" : "\(seeds) of \(total)"
         let rate = Double(seeds) / max(0.001, elapsed)
@@ -60,15 +58,15 @@ struct Summary {
             "time        \(Self.round(virtualHours)) virtual hours in \(Self.round(seconds))s,"
                 + " \(Int(speed)) times as fast as real time",
             "operations  \(operations)",
+            "violations  \(violated.count)",
         ]
-        lines.append("violations  \(violated.count)")
         lines += violated.prefix(100).map { report in
             "  seed \(report.seed): \(report.violation.map { "\($0)" } ?? "")"
         }
         lines += ["", "faults injected"]
         lines += Self.table(kinds.map { ($0.rawValue, faults[$0]) })
         lines += ["", "coverage counters"]
-        lines += Self.table(chances.map { ($0.rawValue, occasions[$0]) })
+        lines += Self.table(counters.map { ($0.rawValue, occasions[$0]) })
         return lines.joined(separator: "\n")
     }
 
@@ -117,7 +115,7 @@ struct Summary {
                 uniqueKeysWithValues: kinds.map { ($0.rawValue, faults[$0]) }
             ),
             occasions: Dictionary(
-                uniqueKeysWithValues: chances.map { ($0.rawValue, occasions[$0]) }
+                uniqueKeysWithValues: counters.map { ($0.rawValue, occasions[$0]) }
             ),
             violations: finds.map { find in
                 Document.Violation(

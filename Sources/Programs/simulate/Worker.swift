@@ -9,13 +9,8 @@ import Simulator
 /// - `story LINE`: a line of the abridged trace, if requested.
 /// - `end REPORT`: the seed's result; see `Report.line`.
 struct Worker {
-    private let overrides: Overrides
-    private let tellsStory: Bool
-
-    init(_ overrides: Overrides, tellsStory: Bool) {
-        self.overrides = overrides
-        self.tellsStory = tellsStory
-    }
+    let overrides: Overrides
+    let tellsStory: Bool
 
     func run(first: UInt64, count: UInt64) {
         var seed = first

@@ -13,15 +13,10 @@ struct WorkerPool {
         var stopsAtViolation: Bool
     }
 
-    private let plan: Plan
-    private let overrides: Overrides
+    let plan: Plan
+    let overrides: Overrides
     /// The number of seeds that one worker process runs.
     private static let portion: UInt64 = 20
-
-    init(_ plan: Plan, _ overrides: Overrides) {
-        self.plan = plan
-        self.overrides = overrides
-    }
 
     /// Runs all seeds and passes each report to `body` in completion order.
     func run(_ body: (Report) -> Void) {

@@ -8,7 +8,7 @@ final class WorkerProcess {
     private let output = Pipe()
     private let errors = Pipe()
     private var unread: [UInt8] = []
-    private var complaint: [UInt8] = []
+    private var errorOutput: [UInt8] = []
     /// Reset whenever the process prints.
     private var watchdog: Watchdog
     private var timeout: Violation?
@@ -44,8 +44,8 @@ final class WorkerProcess {
     /// Returns the reports received so far. Sets `hasEnded` at end of file, and reports a seed that
     /// crashed the process as a violation.
     func read() -> [Report] {
-        complaint += Self.available(errorDescriptor) ?? []
-        if complaint.count > 1 << 16 { complaint.removeFirst(complaint.count - (1 << 16)) }
+        errorOutput += Self.available(errorDescriptor) ?? []
+        if errorOutput.count > 1 << 16 { errorOutput.removeFirst(errorOutput.count - (1 << 16)) }
         guard let bytes = Self.available(outputDescriptor) else { return finish() }
         if !bytes.isEmpty { watchdog = Watchdog(pid: process.processIdentifier) }
         unread += bytes
@@ -76,7 +76,7 @@ final class WorkerProcess {
 
     private func finish() -> [Report] {
         process.waitUntilExit()
-        complaint += Self.available(errorDescriptor) ?? []
+        errorOutput += Self.available(errorDescriptor) ?? []
         hasEnded = true
         try? output.fileHandleForReading.close()
         try? errors.fileHandleForReading.close()
@@ -99,7 +99,7 @@ final class WorkerProcess {
 
     /// The process's fatal error message or last line of standard error, else its exit status.
     private var reason: String {
-        let lines = String(decoding: complaint, as: UTF8.self).split(separator: "\n")
+        let lines = String(decoding: errorOutput, as: UTF8.self).split(separator: "\n")
         let fatal = lines.last { $0.contains("Fatal error") } ?? lines.last
         let how = process.terminationReason == .exit ? "exited with code" : "was killed by signal"
         return fatal.map(String.init) ?? "the worker process \(how) \(process.terminationStatus)"
