@@ -16,11 +16,6 @@ struct Compaction {
     var next: [UInt8]? = []
     /// Rows that have left the index and are not deleted yet.
     var obsolete = Heap<RecordKey>()
-
-    init(revision: Int64, scheduledIn: UInt64) {
-        self.revision = revision
-        self.scheduledIn = scheduledIn
-    }
 }
 
 package enum CompactionProgress: Hashable, Sendable {

@@ -7,12 +7,6 @@ struct CompactionSlice {
     /// The key at which the next slice resumes; nil if this slice reached the end.
     private(set) var next: [UInt8]?
 
-    init(revision: Int64, start: [UInt8], budget: Int) {
-        self.revision = revision
-        self.start = start
-        self.budget = budget
-    }
-
     mutating func run(_ page: IndexPage, isFirst: Bool) {
         guard page.isLeaf else {
             let first = isFirst ? page.child(of: start.span) : 0
@@ -25,19 +19,19 @@ struct CompactionSlice {
             return
         }
         let first = isFirst ? page.keys.search(start.span).position : 0
-        var doomed: [Int] = []
+        var obsolete: [Int] = []
         for position in first..<page.count {
             guard budget > 0 else {
                 next = Array(page.keys[position])
                 break
             }
-            if compact(&page.histories[position]) { doomed.append(position) }
+            if compact(&page.histories[position]) { obsolete.append(position) }
             if next != nil {
                 next = Array(page.keys[position])
                 break
             }
         }
-        for position in doomed.reversed() {
+        for position in obsolete.reversed() {
             page.keys.remove(at: position)
             page.histories.remove(at: position)
         }

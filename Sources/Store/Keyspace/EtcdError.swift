@@ -33,7 +33,6 @@ private enum Code {
 }
 
 extension EtcdError {
-    /// Prefixes the message with `etcdserver: `.
     private init(_ code: Int, _ text: String) {
         self.init(code: code, message: "etcdserver: " + text)
     }
@@ -233,23 +232,4 @@ extension EtcdError {
     package static func unsupported(_ command: String) -> EtcdError {
         EtcdError(Code.unimplemented, "\(command) is not supported")
     }
-
-    /// Every entry of etcd's table, for tests and for finding an error by its text.
-    package static let all: [EtcdError] = [
-        emptyKey, keyNotFound, valueProvided, leaseProvided, tooManyOps, duplicateKey,
-        invalidClientAPIVersion, invalidSortOption, compacted, futureRev, noSpace, watchCanceled,
-        leaseNotFound, leaseExist, leaseTTLTooLarge,
-        memberExist, peerURLExist, memberNotEnoughStarted, memberBadURLs, memberNotFound,
-        memberNotLearner, learnerNotReady, tooManyLearners, clusterIDMismatch,
-        requestTooLarge, tooManyRequests,
-        rootUserNotExist, rootRoleNotExist, userAlreadyExist, userEmpty, userNotFound,
-        roleAlreadyExist, roleNotFound, roleEmpty, authFailed, permissionNotGiven,
-        permissionDenied, roleNotGranted, permissionNotGranted, authNotEnabled, invalidAuthToken,
-        invalidAuthManagement, authOldRevision,
-        noLeader, notLeader, leaderChanged, notCapable, stopped, timeout, timeoutDueToLeaderFail,
-        timeoutDueToConnectionLost, timeoutWaitAppliedIndex, unhealthy, corrupt,
-        notSupportedForLearner, badLeaderTransferee, canceled, deadlineExceeded,
-        wrongDowngradeVersionFormat, invalidDowngradeTargetVersion, clusterVersionUnavailable,
-        downgradeInProcess, noInflightDowngrade,
-    ]
 }

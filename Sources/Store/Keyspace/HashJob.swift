@@ -18,8 +18,6 @@ package struct HashJob: Sendable {
         try run { body throws(BackendError) in try view.scan(.key, from: [], body) }
     }
 
-    /// Hashes the rows.
-    ///
     /// - Parameter scan: Scans the `key` bucket in order until the body returns false. It may see a
     ///   later commit than the keyspace did.
     func run(
@@ -56,7 +54,6 @@ package struct HashJob: Sendable {
     }
 }
 
-/// A checksum and what it covers.
 package struct KeyspaceHash: Hashable, Sendable {
     package let hash: UInt32
     /// The compacted revision at the time; -1 for none.

@@ -118,7 +118,6 @@ package final class Keyspace {
         buckets.entries(bucket)
     }
 
-    /// The value of a key of a small bucket.
     package func bucketValue(_ bucket: Bucket, _ key: [UInt8]) -> [UInt8]? {
         buckets[bucket, key]
     }

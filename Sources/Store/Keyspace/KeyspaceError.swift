@@ -3,7 +3,6 @@ import Encoding
 /// Why a keyspace cannot be opened on a backend.
 package enum KeyspaceError: Error, Hashable, Sendable, CustomStringConvertible {
     case backend(BackendError)
-    /// A row is malformed.
     case corrupt(bucket: Bucket, key: [UInt8], reason: String)
 
     package var description: String {

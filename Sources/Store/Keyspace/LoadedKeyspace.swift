@@ -49,7 +49,6 @@ struct LoadedKeyspace {
         }
     }
 
-    /// Decodes and validates a row of the `lease` bucket.
     static func lease(_ key: [UInt8], _ row: [UInt8]) throws(KeyspaceError) -> Lease {
         guard let lease = Lease(row: row), lease.id.rowKey == key else {
             throw .corrupt(bucket: .lease, key: key, reason: "not a lease record with this ID")

@@ -30,7 +30,6 @@ package struct RangeRecords: Sendable {
     /// An upper bound on the records in the response, before any is read.
     package var expectedRecords: Int { unread.count }
 
-    /// Reads all records at once.
     package func rows(_ keyspace: Keyspace) -> RangeRows {
         var rows = RangeRows(revision: current, count: count, more: hasMore)
         rows.take(unread.map(keyspace.record), for: request)

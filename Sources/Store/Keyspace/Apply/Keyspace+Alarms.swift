@@ -15,7 +15,6 @@ extension Keyspace {
             .sorted { ($0.alarm.rawValue, $0.memberID) < ($1.alarm.rawValue, $1.memberID) }
     }
 
-    /// Whether any member has an active alarm of this type.
     package func isRaised(_ alarm: AlarmType) -> Bool {
         alarms.contains { $0.alarm == alarm }
     }
@@ -30,10 +29,10 @@ extension Keyspace {
         case .get:
             response.alarms = alarms.filter { request.alarm == .none || $0.alarm == request.alarm }
         case .activate where request.alarm != .none:
-            if !isRaised { write(.alarm, Keyspace.row(of: alarm), []) }
+            if !isRaised { write(.alarm, alarm.row("alarm"), []) }
             response.alarms = [alarm]
         case .deactivate where isRaised:
-            write(.alarm, Keyspace.row(of: alarm), nil)
+            write(.alarm, alarm.row("alarm"), nil)
             response.alarms = [alarm]
         case .activate, .deactivate, .UNRECOGNIZED: break
         }
@@ -57,14 +56,6 @@ extension Keyspace {
         guard let version = buckets[.cluster, Array("clusterVersion".utf8)] else { return false }
         let numbers = String(decoding: version, as: UTF8.self).split(separator: ".")
         return !numbers.map { Int($0) ?? 0 }.lexicographicallyPrecedes([3, 6])
-    }
-
-    private static func row(of alarm: AlarmMember) -> [UInt8] {
-        do {
-            return try alarm.serializedBytes()
-        } catch {
-            fatalError("cannot encode alarm: \(error)")
-        }
     }
 }
 

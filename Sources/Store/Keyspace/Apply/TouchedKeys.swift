@@ -72,13 +72,8 @@ struct IntervalSet {
     }
 
     func contains(_ key: [UInt8]) -> Bool {
-        var low = 0
-        var high = intervals.count
-        while low < high {
-            let middle = (low + high) / 2
-            if key.precedes(intervals[middle].from) { high = middle } else { low = middle + 1 }
-        }
-        return low > 0 && key.precedes(intervals[low - 1].to)
+        let next = intervals.partitionPoint { !key.precedes($0.from) }
+        return next > 0 && key.precedes(intervals[next - 1].to)
     }
 
     mutating func formUnion(_ other: IntervalSet) {

@@ -4,11 +4,6 @@ struct Transaction {
     let base: Int64
     private(set) var changes: [Change] = []
 
-    init(base: Int64) {
-        self.base = base
-    }
-
-    /// The revision that the next change gets.
     var next: Revision { Revision(main: base + 1, sub: Int64(changes.count)) }
 
     /// The newest revision visible to reads within the transaction.

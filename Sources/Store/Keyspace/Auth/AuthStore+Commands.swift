@@ -2,7 +2,6 @@ package import EtcdProto
 internal import FoundationEssentials
 internal import SwiftProtobuf
 
-/// The result of an auth command.
 package enum AuthResponse: Hashable, Sendable {
     case done
     case status(isEnabled: Bool, revision: UInt64)

@@ -25,8 +25,6 @@ package struct AuthStore: Sendable {
     private(set) var grants: [Data: Grants] = [:]
     private var writes: [WriteBatch.Write] = []
 
-    package init() {}
-
     package init(rows: [Bucket: Rows]) throws(KeyspaceError) {
         for row in rows[.auth] ?? [] {
             if row.key == Self.enabledKey { isEnabled = row.value == [1] }
@@ -78,13 +76,13 @@ package struct AuthStore: Sendable {
         users[name] = user
         let merged = user.map { mergedGrants(of: $0) }
         grants[name] = merged
-        write(.authUsers, Array(name), user.map { Self.row($0) })
+        write(.authUsers, Array(name), user?.row("a user or role"))
     }
 
     /// Nil deletes the role.
     mutating func setRole(_ name: Data, _ role: AuthpbRole?) {
         roles[name] = role
-        write(.authRoles, Array(name), role.map { Self.row($0) })
+        write(.authRoles, Array(name), role?.row("a user or role"))
         for (key, user) in users where user.hasRole(name) {
             let merged = mergedGrants(of: user)
             grants[key] = merged
@@ -99,12 +97,15 @@ package struct AuthStore: Sendable {
         let permissions = user.roles.flatMap { role($0)?.keyPermission ?? [] }
         return Grants(isRoot: user.hasRole(Self.root.utf8), permissions)
     }
+}
 
-    private static func row(_ message: some SwiftProtobuf.Message) -> [UInt8] {
+extension SwiftProtobuf.Message {
+    /// - Parameter name: Describes the message if it cannot be encoded, which is fatal.
+    func row(_ name: String) -> [UInt8] {
         do {
-            return try message.serializedBytes()
+            return try serializedBytes()
         } catch {
-            fatalError("cannot encode a user or role: \(error)")
+            fatalError("cannot encode \(name): \(error)")
         }
     }
 }

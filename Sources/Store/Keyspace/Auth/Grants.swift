@@ -57,16 +57,8 @@ struct KeySet: Sendable {
 
     func covers(_ range: KeyRange) -> Bool {
         let wanted = Interval(range)
-        var (low, high) = (0, intervals.count)
-        while low < high {
-            let middle = (low + high) / 2
-            if wanted.from.precedes(intervals[middle].from) {
-                high = middle
-            } else {
-                low = middle + 1
-            }
-        }
-        return low > 0 && intervals[low - 1].reaches(wanted.to)
+        let next = intervals.partitionPoint { !wanted.from.precedes($0.from) }
+        return next > 0 && intervals[next - 1].reaches(wanted.to)
     }
 }
 

@@ -28,7 +28,6 @@ struct PendingWrites: Sendable {
         if bytes > excusedBytes { (excusedBytes, excusedBatch) = (bytes, open.number) }
     }
 
-    /// Removes the last `number` records.
     mutating func removeLast(_ number: Int) {
         for record in open.records.suffix(number) {
             open.byteCount -= record.value.count + PendingWrites.overhead
@@ -109,13 +108,8 @@ struct PendingWrites: Sendable {
 extension WriteBatch {
     fileprivate func record(_ revision: Revision) -> [UInt8]? {
         guard let first = records.first, first.key.revision <= revision else { return nil }
-        var low = 0
-        var high = records.count
-        while low < high {
-            let middle = (low + high) / 2
-            if records[middle].key.revision < revision { low = middle + 1 } else { high = middle }
-        }
-        guard low < records.count, records[low].key.revision == revision else { return nil }
-        return records[low].value
+        let found = records.partitionPoint { $0.key.revision < revision }
+        guard found < records.count, records[found].key.revision == revision else { return nil }
+        return records[found].value
     }
 }

@@ -15,7 +15,6 @@ package struct RecordValidator {
         }
     }
 
-    /// Validates the next row and returns its key and fields.
     mutating func check(
         _ key: Span<UInt8>,
         _ value: Span<UInt8>

@@ -9,13 +9,7 @@ package struct SortedTable: Sendable {
 
     /// The position of the first key that is not below the given one.
     package func lowerBound(_ key: [UInt8]) -> Int {
-        var low = 0
-        var high = keys.count
-        while low < high {
-            let middle = (low + high) / 2
-            if keys[middle].precedes(key) { low = middle + 1 } else { high = middle }
-        }
-        return low
+        keys.partitionPoint { $0.precedes(key) }
     }
 
     package subscript(key: [UInt8]) -> [UInt8]? {
@@ -40,13 +34,13 @@ package struct SortedTable: Sendable {
     }
 
     /// Removes all of the given keys, which are in ascending order.
-    package mutating func remove(ascending doomed: [[UInt8]]) {
-        guard let first = doomed.first else { return }
+    package mutating func remove(ascending obsolete: [[UInt8]]) {
+        guard let first = obsolete.first else { return }
         var kept = lowerBound(first)
         var next = 0
         for position in kept..<keys.count {
-            while next < doomed.count, doomed[next].precedes(keys[position]) { next += 1 }
-            if next < doomed.count, doomed[next] == keys[position] { continue }
+            while next < obsolete.count, obsolete[next].precedes(keys[position]) { next += 1 }
+            if next < obsolete.count, obsolete[next] == keys[position] { continue }
             keys.swapAt(kept, position)
             values.swapAt(kept, position)
             kept += 1
@@ -56,18 +50,31 @@ package struct SortedTable: Sendable {
     }
 }
 
+extension Array {
+    /// The number of leading elements that satisfy `holds`, by binary search. No later element may
+    /// satisfy it.
+    @inline(__always)
+    func partitionPoint(_ holds: (Element) -> Bool) -> Int {
+        var low = 0
+        var high = count
+        while low < high {
+            let middle = (low + high) / 2
+            if holds(self[middle]) { low = middle + 1 } else { high = middle }
+        }
+        return low
+    }
+}
+
 extension [UInt8] {
     /// Lexicographic byte order.
     package func precedes(_ other: [UInt8]) -> Bool { span.precedes(other.span) }
 }
 
 extension ArraySlice<UInt8> {
-    /// Lexicographic byte order.
     func precedes(_ other: ArraySlice<UInt8>) -> Bool { span.precedes(other.span) }
 }
 
 extension Span<UInt8> {
-    /// Lexicographic byte order.
     func precedes(_ other: Span<UInt8>) -> Bool {
         let common = Swift.min(count, other.count)
         for position in 0..<common where self[position] != other[position] {

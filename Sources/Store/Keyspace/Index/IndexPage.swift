@@ -16,7 +16,6 @@ final class IndexPage {
 
     init() {}
 
-    /// A branch over two pages.
     init(_ left: IndexPage, _ right: IndexPage) {
         children = [left]
         liveCounts = [left.liveCount]

@@ -47,7 +47,6 @@ package struct KeyHistory: Sendable {
         return packed
     }
 
-    /// Whether the key exists now.
     var isLive: Bool { version != 0 }
 
     /// The last revision, which may be a tombstone.
@@ -147,12 +146,6 @@ package struct KeyHistory: Sendable {
     /// How many of the older revisions are not above the given one.
     private func olderCount(upTo revision: Int64) -> Int {
         if main <= revision { return older.count }
-        var low = 0
-        var high = older.count
-        while low < high {
-            let middle = (low + high) / 2
-            if older[middle].main <= revision { low = middle + 1 } else { high = middle }
-        }
-        return low
+        return older.partitionPoint { $0.main <= revision }
     }
 }

@@ -20,7 +20,6 @@ private struct IndexFault: Error {
 }
 
 private struct IndexCheck {
-    /// A summary of a subtree.
     struct Contents {
         let first: ArraySlice<UInt8>
         let last: ArraySlice<UInt8>

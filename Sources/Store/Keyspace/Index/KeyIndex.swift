@@ -33,7 +33,7 @@ package struct KeyIndex {
     /// Marks a key as deleted; false when it does not exist.
     package mutating func delete(_ key: Span<UInt8>, _ revision: Revision) -> Bool {
         guard history(key)?.isLive == true else { return false }
-        change(root, key) { $0.delete(revision) }
+        change(key) { $0.delete(revision) }
         return true
     }
 
@@ -66,7 +66,7 @@ package struct KeyIndex {
         _ first: KeyHistory,
         _ body: (inout KeyHistory) -> Void
     ) -> KeyHistory {
-        var insertion = Insertion(history: first, liveDelta: 0, isNew: false, upper: nil)
+        var insertion = Insertion(history: first)
         KeyIndex.insert(root, key, &insertion, body)
         if let upper = insertion.upper { root = IndexPage(root, upper) }
         return insertion.history
@@ -76,8 +76,8 @@ package struct KeyIndex {
     private struct Insertion {
         /// Down: the history of a new key. Up: the key's history.
         var history: KeyHistory
-        var liveDelta: Int
-        var isNew: Bool
+        var liveDelta = 0
+        var isNew = false
         /// The page that was split off, for the parent to insert.
         var upper: IndexPage?
     }
@@ -114,18 +114,10 @@ package struct KeyIndex {
     }
 
     /// Changes the history of a key that is present.
-    private func change(
-        _ page: IndexPage,
-        _ key: Span<UInt8>,
-        _ body: (inout KeyHistory) -> Void
-    ) {
-        var insertion = Insertion(
-            history: KeyHistory(Revision(main: 0), version: 0, createRevision: 0),
-            liveDelta: 0,
-            isNew: false,
-            upper: nil
-        )
-        KeyIndex.insert(page, key, &insertion, body)
+    private func change(_ key: Span<UInt8>, _ body: (inout KeyHistory) -> Void) {
+        let unused = KeyHistory(Revision(main: 0), version: 0, createRevision: 0)
+        var insertion = Insertion(history: unused)
+        KeyIndex.insert(root, key, &insertion, body)
         guard !insertion.isNew else { fatalError("key to update is missing from the index") }
     }
 
@@ -138,7 +130,7 @@ package struct KeyIndex {
             fatalError("key to roll back is missing from the index")
         }
         if history.count > 1 {
-            change(root, key) { $0.undo(version: version, createRevision: createRevision) }
+            change(key) { $0.undo(version: version, createRevision: createRevision) }
         } else {
             KeyIndex.remove(root, key)
             shrinkRoot()
@@ -159,7 +151,6 @@ package struct KeyIndex {
         }
     }
 
-    /// Collapses roots that have a single child.
     private mutating func shrinkRoot() {
         while root.children.count == 1 { root = root.children[0] }
     }
@@ -182,7 +173,6 @@ package struct KeyIndex {
         return found
     }
 
-    /// A key and the revision of one of its versions.
     package struct Version {
         package let key: ArraySlice<UInt8>
         package let revision: Revision

@@ -38,7 +38,6 @@ extension Keyspace {
         return response
     }
 
-    /// Fails if the put names a lease that does not exist.
     func checkLease(_ request: PutRequest) throws(EtcdError) {
         guard request.lease == 0 || leases[LeaseID(request.lease)] != nil else {
             throw .leaseNotFound

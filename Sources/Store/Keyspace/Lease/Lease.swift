@@ -30,11 +30,7 @@ package struct Lease: Sendable {
         message.id = id.rawValue
         message.ttl = grantedTTL
         message.remainingTtl = remainingTTL
-        do {
-            return try message.serializedBytes()
-        } catch {
-            fatalError("cannot encode lease: \(error)")
-        }
+        return message.row("lease")
     }
 
     /// Nil if the row is not a valid lease.

@@ -10,12 +10,9 @@ package struct LeaseTable {
     }
 
     private var leases: [LeaseID: Lease] = [:]
-    private var places: [[UInt8]: LeaseAttachment] = [:]
+    private var attachments: [[UInt8]: LeaseAttachment] = [:]
 
-    package var count: Int { leases.count }
-
-    /// Whether no key is attached to any lease.
-    var isWithoutKeys: Bool { places.isEmpty }
+    var isWithoutKeys: Bool { attachments.isEmpty }
 
     package subscript(id: LeaseID) -> Lease? { leases[id] }
 
@@ -30,9 +27,8 @@ package struct LeaseTable {
         leases[id]?.remainingTTL = seconds
     }
 
-    /// Raises every granted TTL to at least `minimum`.
     mutating func raise(to minimum: Int64) {
-        for id in leases.keys { leases[id]?.grantedTTL.raise(to: minimum) }
+        for (id, lease) in leases { leases[id]?.grantedTTL = max(lease.grantedTTL, minimum) }
     }
 
     /// Removes a lease that has no keys any more.
@@ -44,39 +40,31 @@ package struct LeaseTable {
 
     // MARK: Keys
 
-    func lease(of key: [UInt8]) -> LeaseID? { places[key]?.lease }
-
     /// Attaches a key to a lease, replacing any earlier attachment. With 0 or an unknown lease, the
     /// key is only detached.
     mutating func attach(_ key: [UInt8], to lease: Int64) {
         let id = LeaseID(lease)
-        if let place = places[key] {
-            if place.lease == id { return }
-            detach(key, from: place)
+        if let attachment = attachments[key] {
+            if attachment.lease == id { return }
+            detach(key, from: attachment)
         }
         guard lease != 0, let position = leases[id]?.keys.count else { return }
-        places[key] = LeaseAttachment(lease: id, position: position)
+        attachments[key] = LeaseAttachment(lease: id, position: position)
         leases[id]?.keys.append(key)
     }
 
     mutating func detach(_ key: [UInt8]) {
-        if let place = places[key] { detach(key, from: place) }
+        if let attachment = attachments[key] { detach(key, from: attachment) }
     }
 
     /// Removes the key by moving the lease's last key into its slot.
-    private mutating func detach(_ key: [UInt8], from place: LeaseAttachment) {
-        places[key] = nil
-        guard let last = leases[place.lease]?.keys.popLast() else {
-            fatalError("lease \(place.lease) has no key to detach")
+    private mutating func detach(_ key: [UInt8], from attachment: LeaseAttachment) {
+        attachments[key] = nil
+        guard let last = leases[attachment.lease]?.keys.popLast() else {
+            fatalError("lease \(attachment.lease) has no key to detach")
         }
         guard last != key else { return }
-        leases[place.lease]?.keys[place.position] = last
-        places[last]?.position = place.position
-    }
-}
-
-extension Int64 {
-    fileprivate mutating func raise(to minimum: Int64) {
-        self = Swift.max(self, minimum)
+        leases[attachment.lease]?.keys[attachment.position] = last
+        attachments[last]?.position = attachment.position
     }
 }

@@ -3,10 +3,6 @@ struct HistoryBudget {
     var rows: Int
     var bytes = 1 << 20
 
-    init(rows: Int) {
-        self.rows = rows
-    }
-
     var isSpent: Bool { rows <= 0 || bytes <= 0 }
 }
 
@@ -50,7 +46,8 @@ extension Keyspace {
             }
         }
         for batch in pending.records where !isCut {
-            for record in batch[batch.position(of: last ?? start)...] {
+            let resumeKey = last ?? start
+            for record in batch[batch.partitionPoint({ $0.key < resumeKey })...] {
                 if let last, record.key <= last { continue }
                 guard take(record.key, record.value.span) else { break }
             }
@@ -65,18 +62,5 @@ extension PendingWrites {
     fileprivate func holdsAll(from row: RecordKey) -> Bool {
         guard let first = records.lazy.compactMap(\.first).first else { return false }
         return first.key <= row
-    }
-}
-
-extension [WriteBatch.Record] {
-    /// The index of the first record at or after `row`.
-    fileprivate func position(of row: RecordKey) -> Int {
-        var low = 0
-        var high = count
-        while low < high {
-            let middle = (low + high) / 2
-            if self[middle].key < row { low = middle + 1 } else { high = middle }
-        }
-        return low
     }
 }

@@ -1,7 +1,6 @@
 package import EtcdProto
 internal import FoundationEssentials
 
-/// The parameters of a watch.
 package struct Watch: Hashable, Sendable {
     /// 0 lets the stream choose.
     package var id: Int64

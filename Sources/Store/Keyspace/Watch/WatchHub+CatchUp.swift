@@ -1,4 +1,3 @@
-/// Catch-up of unsynced watchers.
 extension WatchHub {
     /// Whether `catchUp` has work to do.
     package var isBehind: Bool { !catchingUp.isEmpty && preparedChanges == 0 }
@@ -28,7 +27,7 @@ extension WatchHub {
                     let events = set.selection(for: watcher, keyspace, &eventsNumber, meter)
                 else { continue }
                 if hasRoom(watcher.stream, for: events) {
-                    tell(watcher, events, revision: revision)
+                    send(watcher, events, revision: revision)
                 } else {
                     dequeue(watcher)
                     stall(watcher)

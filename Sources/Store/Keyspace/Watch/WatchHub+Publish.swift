@@ -1,4 +1,3 @@
-/// Publishing of applied transactions.
 extension WatchHub {
     /// Sends the events of applied transactions. A watcher gets them in as few replies as
     /// `Limits.batchBytes` allows, as in etcd when it catches up.
@@ -66,7 +65,7 @@ extension WatchHub {
                 continue
             }
             // The header is the one that etcd sends with the last of these revisions.
-            tell(watcher, events, revision: events.lastRevision)
+            send(watcher, events, revision: events.lastRevision)
             watcher.next = events.lastRevision + 1
             if watcher.next <= newest { hasMore = true }
         }
@@ -101,7 +100,7 @@ extension WatchHub {
         set.note(event)
     }
 
-    func tell(_ watcher: Watcher, _ events: WatchEvents, revision: Int64) {
+    func send(_ watcher: Watcher, _ events: WatchEvents, revision: Int64) {
         reply(
             watcher.stream,
             watcher.id,

@@ -1,4 +1,3 @@
-/// Client requests.
 extension WatchHub {
     /// Creates a watch, and replies with a confirmation or the reason for rejecting it.
     ///

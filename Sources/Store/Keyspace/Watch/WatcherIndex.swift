@@ -22,7 +22,6 @@ struct WatcherIndex {
         }
     }
 
-    /// Calls `body` with each set that watches the key.
     func visit(_ key: Span<UInt8>, _ body: (WatcherSet) -> Void) {
         if !keys.isEmpty, let set = keys[[UInt8](copying: key)] { body(set) }
         ranges.visit(key, body)

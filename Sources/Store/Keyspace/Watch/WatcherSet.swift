@@ -51,7 +51,6 @@ final class WatcherSet {
 
     // MARK: Events
 
-    /// The size of the selection cache.
     private static let mostSelections = 8
 
     func note(_ event: WatchEvent) {
@@ -75,7 +74,8 @@ final class WatcherSet {
         _ meter: EventWorkTicker,
         mostBytes: Int = .max
     ) -> WatchEvents? {
-        let key = Selection(first: firstEvent(from: watcher.next), content: watcher.options.content)
+        let first = events.partitionPoint { $0.revision.main < watcher.next }
+        let key = Selection(first: first, content: watcher.options.content)
         guard key.first < events.count else { return nil }
         if let known = selections.first(where: { $0.0 == key }) { return known.1 }
         var list: [WatchEvent] = []
@@ -83,10 +83,10 @@ final class WatcherSet {
         for event in events[key.first...] where key.content.admits(event) {
             if size >= mostBytes, event.revision.main != list.last?.revision.main { break }
             let wantsPrevious = key.content.contains(.previous)
-            let told = wantsPrevious ? event.withPrevious(in: keyspace) : event.withoutPrevious
+            let sent = wantsPrevious ? event.withPrevious(in: keyspace) : event.withoutPrevious
             meter.count()
-            list.append(told)
-            size += told.size
+            list.append(sent)
+            size += sent.size
         }
         var selected: WatchEvents?
         if !list.isEmpty {
@@ -96,15 +96,5 @@ final class WatcherSet {
         if selections.count == WatcherSet.mostSelections { selections.removeFirst() }
         selections.append((key, selected))
         return selected
-    }
-
-    private func firstEvent(from revision: Int64) -> Int {
-        var low = 0
-        var high = events.count
-        while low < high {
-            let middle = (low + high) / 2
-            if events[middle].revision.main < revision { low = middle + 1 } else { high = middle }
-        }
-        return low
     }
 }
