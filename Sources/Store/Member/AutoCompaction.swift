@@ -17,22 +17,22 @@ package struct AutoCompaction {
     private let policy: Policy
     /// The time between two checks.
     private let interval: Tick
-    private var nextLook: Tick
-    private var isUnderWay = false
+    private var nextCheck: Tick
+    private var isInProgress = false
     /// The target revision of the last successful compaction.
     private var lastRevision: Int64 = 0
 
     // Periodic only.
     /// The revisions sampled during the last period, oldest first.
-    private var noted: [Int64] = []
-    private var notedMost = 0
+    private var samples: [Int64] = []
+    private var maxSamples = 0
     private var lastSuccess: Tick
     /// How long after the last compaction the next is due.
     private var pause: Tick
     private let pauseLater: Tick
 
     private static let hour: Int64 = 3_600_000
-    private static let looksPerPeriod: Int64 = 10
+    private static let checksPerPeriod: Int64 = 10
     private static let revisionInterval = 300_000
 
     package init(_ policy: Policy, now: Int, tickMilliseconds: Int) {
@@ -45,42 +45,42 @@ package struct AutoCompaction {
         switch policy {
         case .periodic(let period):
             let cycle = min(period, Self.hour)
-            interval = ticks(cycle / Self.looksPerPeriod)
+            interval = ticks(cycle / Self.checksPerPeriod)
             pause = ticks(period)
             pauseLater = ticks(cycle)
-            notedMost = pause / interval + 1
+            maxSamples = pause / interval + 1
         case .revision:
             interval = ticks(Int64(Self.revisionInterval))
             pause = 0
             pauseLater = 0
         }
-        nextLook = now + interval
+        nextCheck = now + interval
     }
 
     /// Returns the revision to compact to, if a compaction is due. Call at every tick.
     package mutating func revisionToCompact(at now: Int, current: Int64, isLeader: Bool) -> Int64? {
         // The first sample is taken at startup, before the first check.
-        if noted.isEmpty, notedMost > 0 { noted.append(current) }
-        guard now >= nextLook else { return nil }
-        nextLook = now + interval
+        if samples.isEmpty, maxSamples > 0 { samples.append(current) }
+        guard now >= nextCheck else { return nil }
+        nextCheck = now + interval
         let target: Int64?
         switch policy {
         case .periodic:
-            target = now - lastSuccess >= pause ? noted.first : nil
-            noted.append(current)
-            if noted.count > notedMost { noted.removeFirst() }
+            target = now - lastSuccess >= pause ? samples.first : nil
+            samples.append(current)
+            if samples.count > maxSamples { samples.removeFirst() }
         case .revision(let kept):
             target = current > kept ? current - kept : nil
         }
-        guard isLeader, !isUnderWay, let target, target != lastRevision else { return nil }
-        isUnderWay = true
+        guard isLeader, !isInProgress, let target, target != lastRevision else { return nil }
+        isInProgress = true
         pause = pauseLater
         return target
     }
 
     /// Records a compaction's result. A revision that was already compacted counts as success.
     package mutating func finished(_ revision: Int64, succeeded: Bool, at now: Int) {
-        isUnderWay = false
+        isInProgress = false
         guard succeeded else { return }
         lastSuccess = now
         lastRevision = revision

@@ -39,7 +39,6 @@ package enum CorruptionCheck {
         }.map(\.id)
     }
 
-    /// The result of comparing the members' hashes at a compaction.
     package struct Verdict: Hashable, Sendable {
         /// The members to raise an alarm for. ID 0 means the whole cluster: no hash has a majority.
         package let suspects: [MemberID]

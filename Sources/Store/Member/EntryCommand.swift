@@ -10,12 +10,12 @@ enum EntryCommand {
     /// A leader's first entry, or the replacement for a conf change proposed while one was pending.
     case empty
     case request(InternalRaftRequest)
-    case setAttributes(MemberAttributes, of: MemberID, id: UInt64)
-    case setClusterVersion(ServerVersion, id: UInt64)
+    case setAttributes(MemberAttributes, of: MemberID)
+    case setClusterVersion(ServerVersion)
     /// A v2 request that changes nothing.
-    case nothing(id: UInt64)
+    case nothing
     /// An entry that no compatible member writes.
-    case unknown(String, id: UInt64)
+    case unknown(String)
 
     init(decoding data: [UInt8]) {
         if data.isEmpty {
@@ -26,38 +26,36 @@ enum EntryCommand {
             serializedBytes: data,
             options: .logEntry
         ) {
-            self =
-                request.hasV2 ? EntryCommand(request.v2, id: request.header.id) : .request(request)
+            self = request.hasV2 ? EntryCommand(request.v2) : .request(request)
         } else if let request = try? ServerV2Request(serializedBytes: data) {
-            self = EntryCommand(request, id: 0)
+            self = EntryCommand(request)
         } else {
-            self = .unknown("neither a v3 nor a v2 request", id: 0)
+            self = .unknown("neither a v3 nor a v2 request")
         }
     }
 
-    private init(_ request: ServerV2Request, id: UInt64) {
-        let id = id == 0 ? request.id : id
+    private init(_ request: ServerV2Request) {
         switch request.method {
         case "SYNC", "QGET":
-            self = .nothing(id: id)
+            self = .nothing
         case "PUT":
-            self = EntryCommand(put: request.path, value: request.val, id: id)
+            self = EntryCommand(put: request.path, value: request.val)
         default:
-            self = .unknown("v2 \(request.method) of \(request.path)", id: id)
+            self = .unknown("v2 \(request.method) of \(request.path)")
         }
     }
 
-    private init(put path: String, value: String, id: UInt64) {
+    private init(put path: String, value: String) {
         let parts = path.split(separator: "/", omittingEmptySubsequences: false)
         if path == "/0/version", let version = ServerVersion(value) {
-            self = .setClusterVersion(version, id: id)
+            self = .setClusterVersion(version)
         } else if parts.count == 5, path.hasPrefix("/0/members/"), parts[4] == "attributes",
             let member = MemberID(hex: parts[3]),
             let attributes = try? MemberAttributes(json: Array(value.utf8))
         {
-            self = .setAttributes(attributes, of: member, id: id)
+            self = .setAttributes(attributes, of: member)
         } else {
-            self = .unknown("v2 PUT of \(path)", id: id)
+            self = .unknown("v2 PUT of \(path)")
         }
     }
 

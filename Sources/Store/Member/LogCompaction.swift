@@ -52,7 +52,6 @@ struct LogCompaction {
         }
     }
 
-    /// Counts an applied entry.
     mutating func note(_ entry: Entry) {
         bytes += entry.data.count + LogCompaction.overheadBytes
         let isFar = bytes - (marks.last?.bytes ?? 0) >= LogCompaction.bytesPerMark

@@ -2,7 +2,6 @@ package import EtcdProto
 import Keyspace
 import Logging
 
-/// Alarms that a member raises by itself.
 extension Member {
     /// Proposes an alarm for member `id`, or for the whole cluster if `id` is 0. Replies once the
     /// alarm is applied locally or the proposal fails.

@@ -4,7 +4,6 @@ import Logging
 import Raft
 
 extension Member {
-    /// Applies committed entries within the budget of a turn.
     func applyCommitted(within budget: inout Budget) {
         while !applyQueue.isEmpty, !budget.isSpent {
             if let command = unfinishedCommand {
@@ -49,8 +48,7 @@ extension Member {
         {
             return begin(request, at: entry, for: waiter, &budget)
         }
-        let command = EntryCommand(decoding: entry.data)
-        switch command {
+        switch EntryCommand(decoding: entry.data) {
         case .empty:
             keyspace.skip(index: entry.index.rawValue, term: entry.term.rawValue)
             if entry.term == raftStatus.term {
@@ -58,13 +56,13 @@ extension Member {
                 leases.promoteIfLeader()
             }
         case .request(let request): begin(request, at: entry, for: nil, &budget)
-        case .setAttributes(let attributes, let member, _):
+        case .setAttributes(let attributes, let member):
             setAttributes(attributes, of: member, at: entry)
-        case .setClusterVersion(let version, _):
+        case .setClusterVersion(let version):
             setClusterVersion(version, at: entry)
         case .nothing:
             keyspace.skip(index: entry.index.rawValue, term: entry.term.rawValue)
-        case .unknown(let reason, _):
+        case .unknown(let reason):
             logger.error(
                 "skipped unrecognized Raft entry",
                 metadata: ["index": "\(entry.index)", "why": "\(reason)"]
@@ -153,11 +151,7 @@ extension Member {
     private func applyToCluster(_ request: InternalRaftRequest, at entry: Entry) -> Bool {
         if request.hasClusterMemberAttrSet {
             let change = request.clusterMemberAttrSet
-            let attributes = MemberAttributes(
-                name: change.memberAttributes.name,
-                clientURLs: change.memberAttributes.clientUrls
-            )
-            setAttributes(attributes, of: MemberID(rawValue: change.memberID), at: entry)
+            setAttributes(change.attributes, of: MemberID(rawValue: change.memberID), at: entry)
             return true
         }
         if request.hasClusterVersionSet {

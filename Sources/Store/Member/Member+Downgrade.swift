@@ -72,9 +72,9 @@ extension Member {
             let target = ServerVersion(downgrade.target), lowest == target, highest == target
         else { return }
         logger.info("the cluster has been downgraded", metadata: ["version": "\(target)"])
-        upkeep.versionIsUnderWay = true
+        upkeep.isUpdatingVersion = true
         setDowngrade(Downgrade(isEnabled: false, target: "")) { [weak self] _ in
-            self?.upkeep.versionIsUnderWay = false
+            self?.upkeep.isUpdatingVersion = false
         }
     }
 

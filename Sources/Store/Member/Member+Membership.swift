@@ -189,9 +189,9 @@ extension Member {
     }
 
     private func refuse(_ proposed: ConfChange, at entry: Entry) {
-        var nobody = proposed
-        nobody.node = .none
-        confState = raft.apply(nobody)
+        var noOp = proposed
+        noOp.node = .none
+        confState = raft.apply(noOp)
         keyspace.skip(index: entry.index.rawValue, term: entry.term.rawValue)
     }
 

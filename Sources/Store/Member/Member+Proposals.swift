@@ -107,7 +107,6 @@ extension Member {
         for waiter in waiters.takeLeaderOnly() { fail(waiter, with: .leaderChanged) }
     }
 
-    /// Fails the proposals and reads whose deadline has passed.
     func expireRequests() {
         for waiter in waiters.takeExpired(at: now) {
             fail(waiter, with: timeoutError(since: waiter.since))

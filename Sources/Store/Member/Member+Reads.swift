@@ -22,8 +22,7 @@ extension Member {
     /// Starts a ReadIndex round for all waiting readers, unless one is in progress.
     func beginReadRound() {
         guard reads.isDue, canAskForReadIndex else { return }
-        var context: [UInt8] = []
-        context.append(bigEndian: requestIDs.next())
+        let context = requestIDs.next().bigEndianBytes
         reads.begin(context: context, at: now)
         raft.readIndex(context: context)
     }
@@ -40,15 +39,15 @@ extension Member {
 
     /// Resends the ReadIndex request after half a second, in case it or its response was lost.
     func repeatReadRound() {
-        let patience = configuration.ticks(milliseconds: 500)
-        guard let context = reads.takeRetry(at: now, after: patience) else { return }
+        let timeout = configuration.ticks(milliseconds: 500)
+        guard let context = reads.takeRetry(at: now, after: timeout) else { return }
         counters.slowReadIndexes += 1
         raft.readIndex(context: context)
     }
 
     /// Resends the ReadIndex request now that the new leader can respond.
     func repeatReadRoundForNewTerm() {
-        if let context = reads.question { raft.readIndex(context: context) }
+        if let context = reads.currentContext { raft.readIndex(context: context) }
     }
 
     func answerReads() {

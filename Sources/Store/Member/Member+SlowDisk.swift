@@ -161,13 +161,14 @@ extension Member {
             others.contains(progress.id.member) && connections[progress.id.member] != nil
         }
         if candidates.count > 1 { candidates.removeAll { $0.id == avoided } }
-        guard !raft.isTransferringLeadership, let heir = candidates.max(by: { $0.match < $1.match })
+        guard !raft.isTransferringLeadership,
+            let target = candidates.max(by: { $0.match < $1.match })
         else { return }
         logger.warning(
             "transferring leadership because of a slow disk",
-            metadata: ["to": "\(heir.id)", "why": "\(reason)"]
+            metadata: ["to": "\(target.id)", "why": "\(reason)"]
         )
         counters.slowDiskTransfers += 1
-        raft.transferLeadership(to: heir.id)
+        raft.transferLeadership(to: target.id)
     }
 }

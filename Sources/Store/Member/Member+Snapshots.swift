@@ -54,7 +54,6 @@ extension Member {
         leases.abandon()
     }
 
-    /// Asks the shell to send a snapshot to a follower.
     func requestSnapshot(_ message: Message) {
         let id = message.to.member
         // A transfer from an earlier term may still be running. Raft retries on the next heartbeat.

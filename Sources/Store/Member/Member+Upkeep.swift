@@ -2,17 +2,16 @@ import EtcdProto
 import Logging
 import Raft
 
-/// The state of a member's background tasks.
 struct BackgroundTasks {
     enum Publication {
         case needed
-        case underWay
+        case inProgress
         case done
     }
 
     /// The member's name and client URLs are published through the log once after each start.
     var publication = Publication.needed
-    var versionIsUnderWay = false
+    var isUpdatingVersion = false
     /// When the members' versions are compared next.
     var versionCheckDue: Tick = 0
 
@@ -23,7 +22,7 @@ struct BackgroundTasks {
 }
 
 extension Member {
-    /// Runs the background tasks. Called in every turn, so they need no timers.
+    /// Called in every turn, so the tasks need no timers.
     func runBackgroundTasks() {
         campaignIfAlone()
         guard knownLeader != .none else { return }
@@ -47,7 +46,7 @@ extension Member {
         guard upkeep.publication == .needed,
             membership.member(configuration.memberID) != nil
         else { return }
-        upkeep.publication = .underWay
+        upkeep.publication = .inProgress
         var request = InternalRaftRequest()
         request.clusterMemberAttrSet.memberID = configuration.memberID.rawValue
         request.clusterMemberAttrSet.memberAttributes.name = configuration.name
@@ -66,20 +65,20 @@ extension Member {
     /// On the leader, raises the cluster version to the lowest member version. If no version is set
     /// yet and a member does not respond, uses etcd's minimum, 3.0.0.
     private func decideClusterVersion() {
-        guard isLeader, !upkeep.versionIsUnderWay, now >= upkeep.versionCheckDue else { return }
+        guard isLeader, !upkeep.isUpdatingVersion, now >= upkeep.versionCheckDue else { return }
         upkeep.versionCheckDue = now + configuration.ticks(milliseconds: 500)
         guard let decided = versionToDecide() else { return }
-        upkeep.versionIsUnderWay = true
+        upkeep.isUpdatingVersion = true
         var request = InternalRaftRequest()
         request.clusterVersionSet.ver = decided.description
-        propose(request) { [weak self] _ in self?.upkeep.versionIsUnderWay = false }
+        propose(request) { [weak self] _ in self?.upkeep.isUpdatingVersion = false }
     }
 
     private func versionToDecide() -> ServerVersion? {
-        let patience = configuration.ticks(milliseconds: 5_000)
+        let timeout = configuration.ticks(milliseconds: 5_000)
         let current = membership.clusterVersion
         guard let (lowest, highest) = versions else {
-            guard current == nil, now - leaderSince >= patience else { return nil }
+            guard current == nil, now - leaderSince >= timeout else { return nil }
             return ServerVersion(major: 3, minor: 0)
         }
         guard let current else { return lowest }

@@ -1,7 +1,6 @@
 package import EtcdProto
 import Keyspace
 
-/// A member's startup configuration.
 package struct MemberConfiguration: Sendable {
     package var name: String
     package var memberID: MemberID
@@ -96,8 +95,6 @@ package struct MemberConfiguration: Sendable {
         package var keysPerTurn = 2_000
         /// The number of operations that triggers an early backend commit.
         package var operationsPerBatch = 10_000
-
-        package init() {}
     }
 
     /// etcd's request timeout: 5 s plus two election timeouts.

@@ -1,7 +1,7 @@
 package import EtcdProto
 package import Keyspace
 
-/// The checksum of a member's keyspace, as members tell it each other at `/members/hashkv`: in the
+/// The checksum of a member's keyspace, as members exchange it at `/members/hashkv`: in the
 /// JSON of Go's protobuf structs, where what is zero is left out:
 ///
 ///     {"header":{"cluster_id":1,"member_id":2,"revision":9,"raft_term":3},
@@ -75,11 +75,8 @@ extension PeerHash {
 }
 
 extension JSONWriter {
-    fileprivate mutating func fieldUnlessZero<Number: FixedWidthInteger>(
-        _ name: String,
-        _ number: Number
-    ) {
-        if number != 0 { field(name, whole: number) }
+    fileprivate mutating func fieldUnlessZero(_ name: String, _ number: some FixedWidthInteger) {
+        if number != 0 { field(name, number) }
     }
 }
 

@@ -2,7 +2,6 @@ import EtcdProto
 import FoundationEssentials
 import Keyspace
 
-/// The originator of a write.
 package enum WriteAuthor: Hashable, Sendable {
     case client(user: String, address: String)
     /// The leader, for a lease that has expired.

@@ -1,3 +1,4 @@
+import HeapModule
 package import Keyspace
 
 /// Tracks lease deadlines on the leader, in ticks.
@@ -52,14 +53,24 @@ package struct Lessor {
         var ttl: Int64 { group.ttl }
     }
 
+    /// Ties are broken by lease ID, so the order does not depend on insertion order.
+    private struct Timer: Comparable {
+        let tick: Tick
+        let lease: LeaseID
+
+        static func < (left: Timer, right: Timer) -> Bool {
+            (left.tick, left.lease) < (right.tick, right.lease)
+        }
+    }
+
     private let rules: Rules
     private var now: Int = 0
     /// Overdue ticks that `advance` has not received yet.
     private var late: Int = 0
     private var entries: [LeaseID: Entry] = [:]
-    private var due = TickHeap()
+    private var due = Heap<Timer>()
     private var expired = FairQueue<Group, LeaseID>()
-    private var checkpoints = TickHeap()
+    private var checkpoints = Heap<Timer>()
     package private(set) var isPrimary = false
 
     package init(_ rules: Rules) {
@@ -96,7 +107,7 @@ package struct Lessor {
         for (lease, deadline) in deadlines {
             let group = Group(ttl: lease.grantedTTL)
             entries[lease.id] = Entry(group: group, deadline: deadline, dueAt: deadline)
-            due.push(TickHeap.Item(tick: deadline, lease: lease.id))
+            due.insert(Timer(tick: deadline, lease: lease.id))
             scheduleCheckpoint(of: lease)
         }
     }
@@ -126,9 +137,9 @@ package struct Lessor {
     package mutating func demote() {
         isPrimary = false
         entries = [:]
-        due = TickHeap()
+        due = Heap<Timer>()
         expired = FairQueue()
-        checkpoints = TickHeap()
+        checkpoints = Heap<Timer>()
     }
 
     // MARK: Applied entries
@@ -138,7 +149,7 @@ package struct Lessor {
         let deadline = present + ticks(lease.grantedTTL)
         let group = Group(user: user, ttl: lease.grantedTTL)
         entries[lease.id] = Entry(group: group, deadline: deadline, dueAt: deadline)
-        due.push(TickHeap.Item(tick: deadline, lease: lease.id))
+        due.insert(Timer(tick: deadline, lease: lease.id))
         scheduleCheckpoint(of: lease)
     }
 
@@ -146,10 +157,11 @@ package struct Lessor {
         entries[id] = nil
         // Keep stale heap items from outnumbering the live ones.
         if due.count > 2 * entries.count + 64 {
-            due.removeAll { entries[$0.lease]?.dueAt != $0.tick }
+            due = Heap(due.unordered.filter { entries[$0.lease]?.dueAt == $0.tick })
         }
         if checkpoints.count > 2 * entries.count + 64 {
-            checkpoints.removeAll { entries[$0.lease]?.checkpointAt != $0.tick }
+            let live = checkpoints.unordered.filter { entries[$0.lease]?.checkpointAt == $0.tick }
+            checkpoints = Heap(live)
         }
     }
 
@@ -172,7 +184,7 @@ package struct Lessor {
         if entry.deadline < entry.dueAt ?? .max {
             // The old deadline was later because a promotion extended it.
             entry.dueAt = entry.deadline
-            due.push(TickHeap.Item(tick: entry.deadline, lease: id))
+            due.insert(Timer(tick: entry.deadline, lease: id))
         }
         entries[id] = entry
     }
@@ -207,8 +219,8 @@ package struct Lessor {
     /// Returns up to `limit` expired leases, within the per-tick rate limit. A lease that is not
     /// revoked is returned again after `retryMilliseconds`.
     package mutating func takeExpired(atMost limit: Int) -> [LeaseID] {
-        while let item = due.first, item.tick <= now {
-            due.popFirst()
+        while let item = due.min, item.tick <= now {
+            due.removeMin()
             guard let entry = entries[item.lease], entry.dueAt == item.tick else { continue }
             if entry.deadline <= now {
                 entries[item.lease]?.dueAt = nil
@@ -228,7 +240,7 @@ package struct Lessor {
 
     private mutating func schedule(_ id: LeaseID, at tick: Int) {
         entries[id]?.dueAt = tick
-        due.push(TickHeap.Item(tick: tick, lease: id))
+        due.insert(Timer(tick: tick, lease: id))
     }
 
     /// Returns one batch of leases that are due for a checkpoint, with their remaining TTLs in
@@ -236,10 +248,10 @@ package struct Lessor {
     package mutating func takeCheckpoints() -> [(lease: LeaseID, remaining: Int64)] {
         var points: [(lease: LeaseID, remaining: Int64)] = []
         guard let interval = rules.checkpointSeconds else { return points }
-        while points.count < rules.checkpointsPerBatch, let item = checkpoints.first,
+        while points.count < rules.checkpointsPerBatch, let item = checkpoints.min,
             item.tick <= now
         {
-            checkpoints.popFirst()
+            checkpoints.removeMin()
             guard var entry = entries[item.lease], entry.checkpointAt == item.tick else { continue }
             entry.checkpointAt = nil
             if entry.deadline > now {
@@ -252,7 +264,7 @@ package struct Lessor {
                 if remaining > interval {
                     let next = now + ticks(interval)
                     entry.checkpointAt = next
-                    checkpoints.push(TickHeap.Item(tick: next, lease: item.lease))
+                    checkpoints.insert(Timer(tick: next, lease: item.lease))
                 }
             }
             entries[item.lease] = entry
@@ -267,7 +279,7 @@ package struct Lessor {
         let next = now + ticks(interval)
         guard entry.checkpointAt != next else { return }
         entry.checkpointAt = next
-        checkpoints.push(TickHeap.Item(tick: next, lease: lease.id))
+        checkpoints.insert(Timer(tick: next, lease: lease.id))
         entries[lease.id] = entry
     }
 

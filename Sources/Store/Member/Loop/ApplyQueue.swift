@@ -28,7 +28,6 @@ struct ApplyQueue {
         return portion.entries[position]
     }
 
-    /// Whether all entries of the first portion have been taken.
     var isAtEndOfPortion: Bool {
         portions.first.map { position == $0.entries.count } ?? false
     }

@@ -2,8 +2,8 @@ import HeapModule
 
 /// A queue in which owners take turns, each getting an equal share of the work.
 ///
-/// This is weighted fair queueing. A job's place is the moment at which it would end if all waiting
-/// owners were served at once. So a small job passes large ones, and no job waits for ever.
+/// This is weighted fair queueing. Jobs are ordered by when they would finish if all waiting
+/// owners were served at once. So a small job passes large ones, and no job waits forever.
 package struct FairQueue<Owner: Hashable, Job> {
     private struct Item: Comparable {
         let end: Double

@@ -30,7 +30,6 @@ struct ReadRounds {
         next.append(reader)
     }
 
-    /// Whether a round should begin.
     var isDue: Bool {
         round == nil && !next.isEmpty
     }
@@ -51,7 +50,7 @@ struct ReadRounds {
     }
 
     /// The context of the round in progress, for resending its request before the timeout.
-    var question: [UInt8]? {
+    var currentContext: [UInt8]? {
         round?.context
     }
 

@@ -44,13 +44,4 @@ package struct Turn {
     package var mustReopen = false
     /// The turn ran out of budget. Take another soon, after polling the sockets and the clock.
     package var hasMore = false
-
-    package init() {}
-
-    package var isEmpty: Bool {
-        messages.isEmpty && log == nil && backend == nil && releaseLogBefore == nil
-            && !membershipChanged && !leaderChanged && !becameReady && !removedSelf && !hasMore
-            && snapshots.isEmpty && !mustReopen && changes.isEmpty && lostUpTo == nil
-            && settledTerm == nil
-    }
 }

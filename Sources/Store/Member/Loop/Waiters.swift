@@ -5,7 +5,6 @@ import Raft
 
 /// The local proposals that wait for their entry to be applied.
 struct Waiters {
-    /// The result of applying an entry.
     enum Applied {
         case response(ApplyResponse)
         case members([MemberInfo])

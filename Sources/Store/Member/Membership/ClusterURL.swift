@@ -10,11 +10,10 @@ struct ClusterURL: Hashable, Sendable {
         guard text.replacing("%25", with: "").utf8.allSatisfy(ClusterURL.isPlain) else {
             throw ClusterConfigurationError("URL contains invalid characters: \(text)")
         }
-        guard let separator = ClusterURL.schemeEnd(of: text) else {
-            throw ClusterConfigurationError(
-                "URL scheme must be http, https, unix, or unixs: \(text)"
-            )
-        }
+        let badScheme = ClusterConfigurationError(
+            "URL scheme must be http, https, unix, or unixs: \(text)"
+        )
+        guard let separator = ClusterURL.schemeEnd(of: text) else { throw badScheme }
         let rest = text[separator...].dropFirst(3)
         switch text[..<separator] {
         case "http", "https":
@@ -30,9 +29,7 @@ struct ClusterURL: Hashable, Sendable {
         case "unix", "unixs":
             break
         default:
-            throw ClusterConfigurationError(
-                "URL scheme must be http, https, unix, or unixs: \(text)"
-            )
+            throw badScheme
         }
         self.text = text
     }

@@ -3,12 +3,9 @@ package struct Downgrade: Hashable, Sendable {
     package let isEnabled: Bool
     /// Such as `3.5.0`; empty after a cancellation.
     package let target: String
+}
 
-    package init(isEnabled: Bool, target: String) {
-        self.isEnabled = isEnabled
-        self.target = target
-    }
-
+extension Downgrade {
     /// Encodes with etcd's field names: `{"target-version":"3.5.0","enabled":true}`.
     var json: [UInt8] {
         var writer = JSONWriter()

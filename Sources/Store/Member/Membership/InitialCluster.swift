@@ -76,9 +76,7 @@ package struct InitialCluster: Hashable, Sendable {
     }
 
     static func clusterID(of members: [MemberID]) -> ClusterID {
-        var bytes: [UInt8] = []
-        for member in members.sorted() { bytes.append(bigEndian: member.rawValue) }
-        return ClusterID(rawValue: SHA1.id(of: bytes))
+        ClusterID(rawValue: SHA1.id(of: members.sorted().flatMap(\.rawValue.bigEndianBytes)))
     }
 }
 

@@ -27,13 +27,8 @@ extension MemberInfo {
 
     /// Encodes the response of the `/members` endpoint, in the given order.
     package static func json(list members: [MemberInfo]) -> [UInt8] {
-        var bytes = Array("[".utf8)
-        for (position, member) in members.enumerated() {
-            if position > 0 { bytes.append(UInt8(ascii: ",")) }
-            bytes.append(contentsOf: member.json)
-        }
-        bytes.append(UInt8(ascii: "]"))
-        return bytes
+        let items = members.map(\.json).joined(separator: ",".utf8)
+        return [UInt8(ascii: "[")] + Array(items) + [UInt8(ascii: "]")]
     }
 
     init(_ value: JSONValue) throws(JSONError) {
@@ -63,15 +58,18 @@ extension MemberInfo {
 struct MemberAttributes: Hashable, Sendable {
     var name: String
     var clientURLs: [String]
+}
 
-    init(name: String, clientURLs: [String]) {
-        self.name = name
-        self.clientURLs = clientURLs
-    }
-
+extension MemberAttributes {
     init(json bytes: [UInt8]) throws(JSONError) {
         let value = try JSONValue(parsing: bytes)
         name = try value.text("name")
         clientURLs = try value.texts("clientURLs")
+    }
+}
+
+extension MembershippbClusterMemberAttrSetRequest {
+    var attributes: MemberAttributes {
+        MemberAttributes(name: memberAttributes.name, clientURLs: memberAttributes.clientUrls)
     }
 }

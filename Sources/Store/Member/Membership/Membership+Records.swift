@@ -2,7 +2,6 @@ import EtcdProto
 package import Keyspace
 import Raft
 
-/// A write to one of the keyspace's small buckets.
 typealias BucketWrite = (bucket: Bucket, key: [UInt8], value: [UInt8]?)
 
 // The records of etcd's `members`, `members_removed`, `cluster` and `meta` buckets.

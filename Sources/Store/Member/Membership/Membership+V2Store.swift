@@ -13,7 +13,6 @@ import EtcdProto
 // /1                                           (a directory: user data of the v2 API, long gone)
 // ```
 extension Membership {
-    /// The membership encoded as a v2 store.
     package var v2Store: [UInt8] {
         var tree = V2Tree()
         for member in members {

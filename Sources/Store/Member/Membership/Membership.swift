@@ -63,8 +63,7 @@ extension Membership {
             edit(id) { $0.isLearner = false }
         case .remove(let id):
             members.removeAll { $0.id == id }
-            removed.append(id)
-            removed.sort()
+            markRemoved(id)
         case .update(let update):
             edit(update.id) { $0.peerURLs = update.peerURLs }
         }

@@ -24,7 +24,7 @@ struct DeltaRows {
     ) throws(BackendError) {
         guard delta.last > reached, reached < limit else { return }
         guard delta.first <= reached + 1 else {
-            throw Self.flaw("revision \(reached + 1) is missing before \(delta.first)")
+            throw Self.corruption("revision \(reached + 1) is missing before \(delta.first)")
         }
         // A restore skipped these revisions. A segment with changes always has a timestamp.
         if delta.events.isEmpty, delta.moments.isEmpty { reached = min(delta.last, limit) }
@@ -33,14 +33,14 @@ struct DeltaRows {
             let main = event.kv.modRevision
             guard main <= limit else { return }
             guard main == reached || main == reached + 1 else {
-                throw Self.flaw("revision \(main) is out of sequence after \(reached)")
+                throw Self.corruption("revision \(main) is out of sequence after \(reached)")
             }
             sub = main == reached ? sub + 1 : 0
             reached = main
             let row = RecordKey(Revision(main: main, sub: sub), isTombstone: event.type == .delete)
             let (key, value) = (row.bytes, try Self.record(event))
             if let refusal = rows.refusal(key.span, value.span) {
-                throw Self.flaw(refusal.description)
+                throw Self.corruption(refusal.description)
             }
             guard body(row, value) else { return }
         }
@@ -64,11 +64,11 @@ struct DeltaRows {
         do {
             return try kept.serializedBytes()
         } catch {
-            throw flaw("revision \(event.kv.modRevision) cannot be encoded")
+            throw corruption("revision \(event.kv.modRevision) cannot be encoded")
         }
     }
 
-    static func flaw(_ what: String) -> BackendError {
+    static func corruption(_ what: String) -> BackendError {
         BackendError(kind: .corrupted, operation: "replay delta log", path: "", detail: what)
     }
 }

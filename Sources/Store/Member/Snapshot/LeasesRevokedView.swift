@@ -46,8 +46,8 @@ package final class LeasesRevokedView: BackendView {
         }
         var rows: [WriteBatch.Record] = []
         for key in leased.sorted(by: { $0.lexicographicallyPrecedes($1) }) {
-            let place = Revision(main: revision - 1, sub: Int64(rows.count))
-            let row = RecordKey(place, isTombstone: true)
+            let position = Revision(main: revision - 1, sub: Int64(rows.count))
+            let row = RecordKey(position, isTombstone: true)
             rows.append(WriteBatch.Record(key: row, value: Record.tombstone(of: key)))
         }
         return rows

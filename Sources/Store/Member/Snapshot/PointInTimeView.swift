@@ -62,12 +62,12 @@ package final class PointInTimeView: BackendView {
     ) throws(BackendError) {
         let compacted = try baseCompactRevision()
         guard compacted <= revision else {
-            throw DeltaRows.flaw(
+            throw DeltaRows.corruption(
                 "revision \(revision) is compacted; the oldest available revision is \(compacted)"
             )
         }
         var last: Int64 = 0
-        var goesOn = true
+        var continues = true
         var isDamaged = false
         try base.scan(.key, from: []) { key, value in
             guard let row = RecordKey(key) else {
@@ -77,27 +77,29 @@ package final class PointInTimeView: BackendView {
             last = min(row.revision.main, revision)
             guard row.revision.main <= revision else { return false }
             if let start, row < start { return true }
-            goesOn = body(key, value)
-            return goesOn
+            continues = body(key, value)
+            return continues
         }
-        if isDamaged { throw DeltaRows.flaw("snapshot has a record whose key is not a revision") }
+        if isDamaged {
+            throw DeltaRows.corruption("snapshot has a record whose key is not a revision")
+        }
         // The base covers every revision up to its compaction, even if the rows are gone.
         var rows = DeltaRows(after: max(last, compacted))
         var leases: [LeaseID: Lease] = [:]
         try deltas { delta throws(BackendError) in
             Self.addLeases(of: delta, to: &leases)
-            guard goesOn else { return }
+            guard continues else { return }
             try rows.add(delta, upTo: revision) { row, value in
                 if let start, row < start { return true }
                 let key = row.bytes
-                goesOn = body(key.span, value.span)
-                return goesOn
+                continues = body(key.span, value.span)
+                return continues
             }
         }
         deltaLeases.withLock { [leases] in $0 = leases }
         let reached = rows.reached
-        guard !goesOn || reached >= revision || revision == .max else {
-            throw DeltaRows.flaw(
+        guard !continues || reached >= revision || revision == .max else {
+            throw DeltaRows.corruption(
                 "the data ends at revision \(reached), before the requested revision \(revision)"
             )
         }

@@ -43,13 +43,13 @@ extension Delta {
         var rows: [Bucket: AuthStore.Rows] = [:]
         for row in authRows.sorted(by: { $0.key.lexicographicallyPrecedes($1.key) }) {
             guard let bucket = Bucket(rawValue: row.bucket), AuthStore.buckets.contains(bucket)
-            else { throw DeltaRows.flaw("\(row.bucket) is not a bucket of users or roles") }
+            else { throw DeltaRows.corruption("\(row.bucket) is not a bucket of users or roles") }
             rows[bucket, default: []].append((key: Array(row.key), value: Array(row.value)))
         }
         do throws(KeyspaceError) {
             return (rows, try AuthStore(rows: rows))
         } catch {
-            throw DeltaRows.flaw("the users and roles are invalid: \(error)")
+            throw DeltaRows.corruption("the users and roles are invalid: \(error)")
         }
     }
 }

@@ -5,20 +5,16 @@ package import Storage
 /// Why a snapshot file cannot be written or loaded.
 package enum SnapshotError: Error, Hashable, Sendable, CustomStringConvertible {
     case file(BoltError)
-    /// A `SnapshotStream` is malformed.
     case stream(String)
     case backend(BackendError)
     /// A row is not valid in a keyspace.
     case row(KeyspaceError)
-    /// A required bucket is missing.
     case missing(Bucket)
     /// A record of the `meta` bucket is duplicated or invalid.
     case badMeta(key: String, reason: String)
-    /// The target backend already has rows in this bucket.
     case notEmpty(Bucket)
     /// The target backend cannot be opened.
     case store(StartError)
-    /// The snapshot's index differs from that in the Raft message.
     case otherIndex(file: LogIndex, message: LogIndex)
 
     package var description: String {

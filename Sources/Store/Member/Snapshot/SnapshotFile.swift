@@ -67,12 +67,7 @@ package enum SnapshotFile {
         } catch {
             throw .file(error)
         }
-        return try meta.summary(
-            size: size,
-            lastRow: last,
-            versionCount: versionCount,
-            ignoredBuckets: []
-        )
+        return try meta.summary(size: size, lastRow: last, versionCount: versionCount)
     }
 
     /// Fills an empty backend from an untrusted file and renews the backend's reader.

@@ -70,7 +70,6 @@ struct SnapshotLoad {
         guard isEmpty else { throw .notEmpty(bucket) }
     }
 
-    /// Adds a row of the `key` bucket.
     private mutating func append(
         _ key: Span<UInt8>,
         _ value: Span<UInt8>

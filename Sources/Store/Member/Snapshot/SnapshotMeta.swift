@@ -19,9 +19,9 @@ struct SnapshotMeta {
     /// Combines the collected rows with the statistics of the `key` bucket.
     func summary(
         size: Int64,
-        lastRow: RecordKey?,
-        versionCount: Int,
-        ignoredBuckets: [String]
+        lastRow: RecordKey? = nil,
+        versionCount: Int = 0,
+        ignoredBuckets: [String] = []
     ) throws(SnapshotError) -> SnapshotSummary {
         let scheduled = try mark(MetaKey.scheduledCompaction)
         let finished = try mark(MetaKey.finishedCompaction)

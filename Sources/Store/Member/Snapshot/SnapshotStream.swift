@@ -36,8 +36,7 @@ package enum SnapshotStream {
                 throw .backend(error)
             }
             guard fits else { throw SnapshotFile.tooMuchMeta }
-            return try meta.summary(size: 0, lastRow: nil, versionCount: 0, ignoredBuckets: [])
-                .snapshot(data: data)
+            return try meta.summary(size: 0).snapshot(data: data)
         }
 
         /// The next rows, until they exceed `size` bytes. Empty after the end.

@@ -18,32 +18,13 @@ package struct SnapshotSummary: Hashable, Sendable {
     package let versionCount: Int
     /// Unknown buckets that were skipped when loading.
     package let ignoredBuckets: [String]
-}
 
-extension SnapshotSummary {
-    /// The Raft snapshot metadata for the file.
     package func snapshot(data: [UInt8]) -> Snapshot {
         Snapshot(
             data: data,
             confState: confState ?? ConfState(),
             index: consistentIndex,
             term: term
-        )
-    }
-}
-
-extension SnapshotSummary {
-    /// The summary of a `StagedStore`, which belongs to no Raft log.
-    init(stagedAt revision: Int64, size: Int64, versionCount: Int) {
-        self.init(
-            size: size,
-            consistentIndex: LogIndex(rawValue: 0),
-            term: Term(rawValue: 0),
-            confState: nil,
-            revision: revision,
-            lastRow: nil,
-            versionCount: versionCount,
-            ignoredBuckets: []
         )
     }
 }

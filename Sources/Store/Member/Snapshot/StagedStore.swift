@@ -1,5 +1,6 @@
 package import EtcdProto
 package import Keyspace
+import Raft
 
 /// A backend that was loaded from a snapshot and is kept current with delta log segments, so that
 /// a standby's restore has nothing left to copy. No member runs on it.
@@ -46,7 +47,7 @@ package struct StagedStore {
         }
         for lease in DeltaRows.leases(of: delta)
         where try backend.get(.lease, lease.id.rowKey) == nil {
-            batch.writes.append(.init(bucket: .lease, key: lease.id.rowKey, value: lease.row))
+            batch.write(.lease, lease.id.rowKey, lease.row)
         }
         if let users = try delta.users() { batch.writes += try writes(toReplace: users.rows) }
         revision = rows.reached
@@ -89,12 +90,10 @@ package struct StagedStore {
         }
         try backend.scan(.lease, from: []) { key, _ in
             let id = [UInt8](copying: key)
-            if !leases.contains(id) {
-                batch.writes.append(.init(bucket: .lease, key: id, value: nil))
-            }
+            if !leases.contains(id) { batch.write(.lease, id, nil) }
             return true
         }
-        batch.writes.append(.init(bucket: .meta, key: MetaKey.finishedCompaction, value: mark))
+        batch.write(.meta, MetaKey.finishedCompaction, mark)
         try commit(batch)
         baseline = backend.sizeInUse
         try commit(WriteBatch(number: 0))
@@ -115,16 +114,14 @@ package struct StagedStore {
             if row.isTombstone { obsolete.append(row) } else { current[name] = (row, record.lease) }
             return true
         }
-        if isDamaged { throw DeltaRows.flaw("the staged data has an invalid row") }
+        if isDamaged { throw DeltaRows.corruption("the staged data has an invalid row") }
         return (obsolete, Set(Set(current.values.map(\.lease)).map { LeaseID($0).rowKey }))
     }
 
     /// Removes the staging records and returns the summary that `Startup.restore` needs.
     package func finish() throws(BackendError) -> SnapshotSummary {
         var batch = WriteBatch(number: 0)
-        batch.writes = [Self.revisionKey, Self.baselineKey].map { key in
-            WriteBatch.Write(bucket: .meta, key: key, value: nil)
-        }
+        for key in [Self.revisionKey, Self.baselineKey] { batch.write(.meta, key, nil) }
         try backend.commit(batch)
         try backend.renewReader()
         var count = 0
@@ -132,13 +129,23 @@ package struct StagedStore {
             count += 1
             return true
         }
-        return SnapshotSummary(stagedAt: revision, size: backend.sizeInUse, versionCount: count)
+        // The store belongs to no Raft log.
+        return SnapshotSummary(
+            size: backend.sizeInUse,
+            consistentIndex: .zero,
+            term: .zero,
+            confState: nil,
+            revision: revision,
+            lastRow: nil,
+            versionCount: count,
+            ignoredBuckets: []
+        )
     }
 
     private func commit(_ changes: WriteBatch) throws(BackendError) {
         var batch = changes
         for (key, number) in [(Self.revisionKey, revision), (Self.baselineKey, baseline)] {
-            batch.writes.append(.init(bucket: .meta, key: key, value: Array("\(number)".utf8)))
+            batch.write(.meta, key, Array("\(number)".utf8))
         }
         try backend.commit(batch)
         try backend.renewReader()

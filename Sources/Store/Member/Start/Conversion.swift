@@ -31,7 +31,7 @@ package struct Conversion {
     private var work: String { directory + "/member.converting" }
     private var blocker: String { directory + "/.touch" }
 
-    /// - Parameter walDirectory: A dedicated WAL directory. The member goes on writing to it, and
+    /// - Parameter walDirectory: A dedicated WAL directory. The member keeps writing to it, and
     ///   its original segments are copied to `member/wal.etcd`.
     package init(
         dataDirectory: String,
@@ -191,11 +191,9 @@ package struct Conversion {
         let stored = try Membership(restoring: view)
         var batch = WriteBatch(number: 1)
         for write in data.membership.writes(replacing: stored) {
-            batch.writes.append(.init(bucket: write.bucket, key: write.key, value: write.value))
+            batch.write(write.bucket, write.key, write.value)
         }
-        var term: [UInt8] = []
-        term.append(bigEndian: data.term.rawValue)
-        batch.writes.append(.init(bucket: .meta, key: MetaKey.term, value: term))
+        batch.write(.meta, MetaKey.term, data.term.rawValue.bigEndianBytes)
         do throws(BackendError) {
             try backend.commit(batch)
             try backend.renewReader()
@@ -218,7 +216,6 @@ package struct Conversion {
     }
 }
 
-/// Runs disk operations as part of a conversion.
 func converting<Value>(_ body: () throws(DiskError) -> Value) throws(ConversionError) -> Value {
     do {
         return try body()

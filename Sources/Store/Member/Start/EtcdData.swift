@@ -184,12 +184,7 @@ private struct Database {
         }
         let summary: SnapshotSummary
         do throws(SnapshotError) {
-            summary = try meta.summary(
-                size: used,
-                lastRow: nil,
-                versionCount: 0,
-                ignoredBuckets: []
-            )
+            summary = try meta.summary(size: used)
         } catch {
             throw .snapshot(error)
         }
@@ -205,17 +200,13 @@ extension Membership {
     /// Applies a command that sets member attributes or the cluster version.
     fileprivate mutating func replay(_ command: EntryCommand) {
         switch command {
-        case .setAttributes(let attributes, let member, _):
+        case .setAttributes(let attributes, let member):
             _ = setAttributes(attributes, of: member)
-        case .setClusterVersion(let version, _):
+        case .setClusterVersion(let version):
             setClusterVersion(version)
         case .request(let request) where request.hasClusterMemberAttrSet:
             let change = request.clusterMemberAttrSet
-            let attributes = MemberAttributes(
-                name: change.memberAttributes.name,
-                clientURLs: change.memberAttributes.clientUrls
-            )
-            _ = setAttributes(attributes, of: MemberID(rawValue: change.memberID))
+            _ = setAttributes(change.attributes, of: MemberID(rawValue: change.memberID))
         case .request(let request) where request.hasClusterVersionSet:
             if let version = ServerVersion(request.clusterVersionSet.ver) {
                 setClusterVersion(version)

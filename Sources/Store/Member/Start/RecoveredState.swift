@@ -54,7 +54,6 @@ struct RecoveredState {
         }
     }
 
-    /// The cluster versions set by the entries in this range.
     private func clusterVersions(from first: LogIndex, to last: LogIndex) -> [ServerVersion] {
         guard first <= last else { return [] }
         do {

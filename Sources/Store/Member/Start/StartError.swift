@@ -12,25 +12,17 @@ package enum StartError: Error, Hashable, Sendable, CustomStringConvertible {
     case keyspace(KeyspaceError)
     /// The log's metadata record cannot be read or names no member.
     case badMetadata(directory: String)
-    /// There is no WAL and no initial cluster to bootstrap from.
     case noLog(directory: String)
-    /// The backend has applied entries, but there is no WAL.
     case logMissing(directory: String, applied: LogIndex)
     /// The log belongs to another member or cluster than the one asked for.
     case otherMember(found: MemberID, cluster: ClusterID)
-    /// The WAL ends before the backend's applied index.
     case logTooShort(last: LogIndex, applied: LogIndex)
-    /// The WAL starts after the backend's applied index.
     case logTooNew(marker: LogIndex, applied: LogIndex)
-    /// A record of the backend that cannot be read.
     case badRecord(bucket: String, key: String, reason: String)
-    /// The cluster has agreed on a version that is above this member's.
     case versionTooLow(own: ServerVersion, cluster: ServerVersion)
     /// Raft refuses its configuration.
     case raft(String)
-    /// `--force-new-cluster` was given, but the WAL is empty.
     case nothingToForce(directory: String)
-    /// `--force-new-cluster` was given, but this member was removed from the cluster.
     case removed(MemberID)
     /// `--force-new-cluster` was given, but this member is not in the cluster and another member
     /// has its peer URLs.

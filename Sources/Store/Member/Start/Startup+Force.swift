@@ -14,7 +14,6 @@ import Storage
 // entries: a start without the flag continues in the old cluster, and a start with it commits them
 // like all others.
 extension Startup {
-    /// The result of forcing a new cluster.
     package struct ForceResult {
         package let log: OpenLog
         package let removed: [MemberID]

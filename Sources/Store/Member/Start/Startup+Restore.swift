@@ -91,8 +91,8 @@ extension Startup {
             batch.write(write.bucket, write.key, write.value)
         }
         let state = restoredState(of: cluster, summary, rewriting)
-        batch.write(.meta, MetaKey.consistentIndex, bigEndian(state.commit.rawValue))
-        batch.write(.meta, MetaKey.term, bigEndian(state.term.rawValue))
+        batch.write(.meta, MetaKey.consistentIndex, state.commit.rawValue.bigEndianBytes)
+        batch.write(.meta, MetaKey.term, state.term.rawValue.bigEndianBytes)
         do {
             try backend.commit(batch)
             try backend.renewReader()
@@ -228,16 +228,10 @@ extension Startup {
         }
         return rows
     }
-
-    private static func bigEndian(_ number: UInt64) -> [UInt8] {
-        var bytes: [UInt8] = []
-        bytes.append(bigEndian: number)
-        return bytes
-    }
 }
 
 extension WriteBatch {
-    fileprivate mutating func write(_ bucket: Bucket, _ key: [UInt8], _ value: [UInt8]?) {
+    mutating func write(_ bucket: Bucket, _ key: [UInt8], _ value: [UInt8]?) {
         writes.append(Write(bucket: bucket, key: key, value: value))
     }
 }

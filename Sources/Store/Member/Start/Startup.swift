@@ -22,7 +22,6 @@ package enum Startup {
         case join(ClusterID, member: MemberID)
     }
 
-    /// An open WAL and its contents.
     package struct OpenLog {
         package let memberID: MemberID
         package let clusterID: ClusterID

@@ -87,7 +87,6 @@ package struct StoreDirectories: Sendable {
         }
     }
 
-    /// Removes the prepared rows.
     package func discard() throws(StartError) {
         try onDisk { () throws(DiskError) in try disk.removeAll(incoming) }
     }

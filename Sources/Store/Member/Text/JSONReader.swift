@@ -77,23 +77,18 @@ struct JSONReader {
         let start = position
         var isWhole = !take("-")
         let digits = position
-        skipDigits()
-        guard position > digits else { throw error("a digit was expected") }
+        try skipDigits()
         if bytes[digits] == UInt8(ascii: "0"), position > digits + 1 {
             throw error("number has a leading zero")
         }
         if take(".") {
             isWhole = false
-            let fraction = position
-            skipDigits()
-            guard position > fraction else { throw error("a digit was expected") }
+            try skipDigits()
         }
         if take("e") || take("E") {
             isWhole = false
             if !take("+") { _ = take("-") }
-            let exponent = position
-            skipDigits()
-            guard position > exponent else { throw error("a digit was expected") }
+            try skipDigits()
         }
         let text = String(decoding: bytes[start..<position], as: UTF8.self)
         if isWhole, let value = UInt64(text) { return .number(value) }
@@ -153,8 +148,10 @@ struct JSONReader {
     }
 
     private mutating func hexadecimalUnit() throws(JSONError) -> UInt16 {
-        let digits = bytes[position...].prefix(4)
-        guard digits.count == 4, let unit = UInt16(hexadecimal: digits) else {
+        let text = String(decoding: bytes[position...].prefix(4), as: UTF8.self)
+        // The integer parser alone would accept a sign.
+        guard text.count == 4, text.allSatisfy(\.isHexDigit), let unit = UInt16(text, radix: 16)
+        else {
             throw error("four hexadecimal digits were expected")
         }
         position += 4
@@ -175,27 +172,13 @@ struct JSONReader {
         while let byte = peek, [0x20, 0x09, 0x0A, 0x0D].contains(byte) { position += 1 }
     }
 
-    private mutating func skipDigits() {
+    private mutating func skipDigits() throws(JSONError) {
+        let start = position
         while let byte = peek, (0x30...0x39).contains(byte) { position += 1 }
+        guard position > start else { throw error("a digit was expected") }
     }
 
     private func error(_ reason: String) -> JSONError {
         JSONError(offset: position, reason: reason)
-    }
-}
-
-extension UInt16 {
-    /// Accepts only hexadecimal digits, without a sign or prefix.
-    fileprivate init?(hexadecimal digits: ArraySlice<UInt8>) {
-        var value: UInt16 = 0
-        for digit in digits {
-            switch digit {
-            case 0x30...0x39: value = value << 4 | UInt16(digit - 0x30)
-            case 0x41...0x46: value = value << 4 | UInt16(digit - 0x41 + 10)
-            case 0x61...0x66: value = value << 4 | UInt16(digit - 0x61 + 10)
-            default: return nil
-            }
-        }
-        self = value
     }
 }

@@ -11,7 +11,7 @@ package struct JSONError: Error, Hashable, Sendable, CustomStringConvertible {
 
 /// A JSON value with whole numbers kept exactly: member ids are above 2^53, where a reader that
 /// goes through floating point would change them.
-enum JSONValue: Hashable, Sendable {
+enum JSONValue: Sendable {
     case null
     case bool(Bool)
     case number(UInt64)
@@ -31,34 +31,10 @@ enum JSONValue: Hashable, Sendable {
     /// The field of an object; nil when there is none, or when it is null, as Go treats it.
     subscript(name: String) -> JSONValue? {
         guard case .object(let fields) = self,
-            let value = fields.last(where: { $0.name == name })?.value, value != .null
+            let value = fields.last(where: { $0.name == name })?.value
         else { return nil }
+        if case .null = value { return nil }
         return value
-    }
-
-    static func == (left: JSONValue, right: JSONValue) -> Bool {
-        switch (left, right) {
-        case (.null, .null): true
-        case (.bool(let left), .bool(let right)): left == right
-        case (.number(let left), .number(let right)): left == right
-        case (.otherNumber(let left), .otherNumber(let right)): left == right
-        case (.text(let left), .text(let right)): left == right
-        case (.list(let left), .list(let right)): left == right
-        case (.object(let left), .object(let right)):
-            left.elementsEqual(right) { $0.name == $1.name && $0.value == $1.value }
-        default: false
-        }
-    }
-
-    func hash(into hasher: inout Hasher) {
-        switch self {
-        case .null: hasher.combine(0)
-        case .bool(let value): hasher.combine(value)
-        case .number(let value): hasher.combine(value)
-        case .otherNumber(let value), .text(let value): hasher.combine(value)
-        case .list(let values): hasher.combine(values)
-        case .object(let fields): hasher.combine(fields.map(\.name))
-        }
     }
 }
 

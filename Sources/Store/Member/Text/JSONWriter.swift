@@ -10,12 +10,7 @@ struct JSONWriter {
         return bytes
     }
 
-    mutating func field(_ name: String, _ number: UInt64) {
-        key(name)
-        append(String(number))
-    }
-
-    mutating func field(_ name: String, whole number: some FixedWidthInteger) {
+    mutating func field(_ name: String, _ number: some FixedWidthInteger) {
         key(name)
         append(String(number))
     }

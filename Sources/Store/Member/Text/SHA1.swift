@@ -8,11 +8,8 @@ enum SHA1 {
     }
 }
 
-extension [UInt8] {
-    /// Appends the number's 8 bytes, most significant first.
-    mutating func append(bigEndian number: UInt64) {
-        for shift in stride(from: 56, through: 0, by: -8) {
-            append(UInt8(truncatingIfNeeded: number >> UInt64(shift)))
-        }
+extension UInt64 {
+    var bigEndianBytes: [UInt8] {
+        stride(from: 56, through: 0, by: -8).map { UInt8(truncatingIfNeeded: self >> $0) }
     }
 }
