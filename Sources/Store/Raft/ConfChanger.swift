@@ -1,4 +1,3 @@
-/// An invalid configuration change.
 package struct ConfChangeError: Error, Hashable, Sendable, CustomStringConvertible {
     package let description: String
 }
@@ -174,9 +173,9 @@ extension ConfChanger {
 
     /// Sets a node's learner flag, creating its progress if needed.
     private mutating func track(_ id: NodeID, asLearner isLearner: Bool) {
-        let place = progress.firstIndex { $0.id >= id } ?? progress.endIndex
-        if place < progress.endIndex, progress[place].id == id {
-            progress[place].isLearner = isLearner
+        let position = progress.firstIndex { $0.id >= id } ?? progress.endIndex
+        if position < progress.endIndex, progress[position].id == id {
+            progress[position].isLearner = isLearner
             return
         }
         let new = Progress(
@@ -187,14 +186,14 @@ extension ConfChanger {
             recentActive: true,
             inflights: tracker.emptyInflights
         )
-        progress.insert(new, at: place)
+        progress.insert(new, at: position)
     }
 
     private mutating func mark(_ id: NodeID, asLearner isLearner: Bool) {
-        guard let place = progress.firstIndex(where: { $0.id == id }) else {
+        guard let position = progress.firstIndex(where: { $0.id == id }) else {
             fatalError("no progress for \(id)")
         }
-        progress[place].isLearner = isLearner
+        progress[position].isLearner = isLearner
     }
 
     private consuming func outcome() -> Outcome {
@@ -208,8 +207,8 @@ extension ConfChanger {
         for id in voters.ids + configuration.learners.ids + configuration.learnersNext.ids {
             invariant(tracked.contains(id), "no progress for \(id)")
         }
-        for place in progress.indices.dropFirst() {
-            invariant(tracked[place - 1] < tracked[place], "progress is out of order")
+        for position in progress.indices.dropFirst() {
+            invariant(tracked[position - 1] < tracked[position], "progress is out of order")
         }
         for node in progress {
             let isLearner = configuration.learners.contains(node.id)

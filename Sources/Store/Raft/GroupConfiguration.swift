@@ -10,8 +10,6 @@ package struct GroupConfiguration: Hashable, Sendable {
     /// Whether the leader leaves the joint configuration automatically.
     package var autoLeave = false
 
-    package init() {}
-
     package var confState: ConfState {
         ConfState(
             voters: voters.incoming.ids,

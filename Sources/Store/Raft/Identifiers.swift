@@ -64,7 +64,7 @@ package struct LogIndex: RawRepresentable, Hashable, Comparable, Sendable, Custo
         LogIndex(rawValue: index.rawValue + count)
     }
 
-    /// The index `count` places before; `count` must not be larger than the index.
+    /// `count` must not be larger than the index.
     package static func - (index: LogIndex, count: UInt64) -> LogIndex {
         LogIndex(rawValue: index.rawValue - count)
     }

@@ -30,8 +30,8 @@ package struct Inflights: Sendable {
     package mutating func add(last: LogIndex, bytes size: Int) {
         invariant(!isFull, "cannot add to a full inflight window")
         if count == ring.count { grow() }
-        let place = start + count
-        ring[place < ring.count ? place : place - ring.count] = InflightAppend(
+        let slot = start + count
+        ring[slot < ring.count ? slot : slot - ring.count] = InflightAppend(
             last: last,
             bytes: size
         )

@@ -15,7 +15,6 @@ package struct Progress: Sendable {
     package internal(set) var isLearner: Bool
     /// The highest index at which the node's log is known to match the leader's.
     package private(set) var match: LogIndex
-    /// The index of the next entry to send.
     package private(set) var next: LogIndex
     package private(set) var state = State.probe
     /// In state `snapshot`, the index of the snapshot that has been sent.

@@ -40,9 +40,9 @@ package struct MajorityQuorum: Hashable, Sendable {
         let count = ids.count
         if count == 0 { return LogIndex(rawValue: .max) }
         // In ascending order, the value at this position is the highest that a majority has.
-        let place = count - (count / 2 + 1)
+        let position = count - (count / 2 + 1)
         if count > Self.smallCount {
-            return ids.map { acknowledged($0) ?? .zero }.sorted()[place]
+            return ids.map { acknowledged($0) ?? .zero }.sorted()[position]
         }
         // Groups are small and this runs for every acknowledgement: no allocation.
         var sorted: [7 of LogIndex] = .init(repeating: .zero)
@@ -55,7 +55,7 @@ package struct MajorityQuorum: Hashable, Sendable {
             }
             sorted[hole] = index
         }
-        return sorted[place]
+        return sorted[position]
     }
 
     package func verdict(_ vote: (NodeID) -> Bool?) -> Verdict {

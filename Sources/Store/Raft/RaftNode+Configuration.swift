@@ -1,4 +1,3 @@
-/// An invalid `RaftNode.Configuration`.
 package enum ConfigurationError: Error, Hashable, Sendable {
     case noID
     /// The heartbeat interval must be positive and shorter than the election timeout.
@@ -6,7 +5,6 @@ package enum ConfigurationError: Error, Hashable, Sendable {
     case noInflightMessages
     /// A window in bytes must have room for one message of the largest size.
     case inflightBytes(Int, belowMessageSize: Int)
-    /// Lease-based reads require `checkQuorum`.
     case leaseWithoutCheckQuorum
     /// The log's snapshot does not describe a possible group.
     case confState(ConfChangeError)
@@ -50,7 +48,6 @@ extension RaftNode {
         package var disableConfChangeValidation: Bool
         /// A leader steps down when it applies its own removal or demotion.
         package var stepDownOnRemoval: Bool
-        /// Seeds the randomized election timeouts.
         package var seed: UInt64
 
         package init(

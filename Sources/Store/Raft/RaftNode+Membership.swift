@@ -2,12 +2,10 @@ extension RaftNode {
     /// Applies a committed configuration change. Call for every one in `committedEntries`; pass an
     /// invalid one with its nodes set to `.none`.
     package mutating func apply(_ change: ConfChangeV2) -> ConfState {
-        let changed = Result { () throws(ConfChangeError) in
-            try ConfChanger(tracker, lastIndex: log.lastIndex).applying(change)
-        }
-        switch changed {
-        case .success(let outcome): return switchTo(outcome)
-        case .failure(let error):
+        do {
+            let outcome = try ConfChanger(tracker, lastIndex: log.lastIndex).applying(change)
+            return switchTo(outcome)
+        } catch {
             // Every node must apply the same changes, so this one cannot be skipped.
             fatalError("cannot apply committed configuration change \(change): \(error)")
         }
@@ -17,7 +15,6 @@ extension RaftNode {
         apply(change.v2)
     }
 
-    /// Installs a new configuration.
     mutating func switchTo(_ outcome: ConfChanger.Outcome) -> ConfState {
         (tracker.configuration, tracker.progress) = outcome
         let state = tracker.configuration.confState

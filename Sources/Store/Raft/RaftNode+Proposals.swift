@@ -39,12 +39,12 @@ extension RaftNode {
         if tracker.position(of: id) == nil { throw .notMember }
         if leadTransferee != .none { throw .transferringLeadership }
         var entries = proposals
-        for place in entries.indices where entries[place].kind != .normal {
-            if mayEnterLog(entries[place]) {
-                pendingConfIndex = log.lastIndex + UInt64(place + 1)
+        for offset in entries.indices where entries[offset].kind != .normal {
+            if mayEnterLog(entries[offset]) {
+                pendingConfIndex = log.lastIndex + UInt64(offset + 1)
             } else {
                 // Replace it with an empty entry, so that the other entries keep their indexes.
-                entries[place] = Entry(term: .zero, index: .zero)
+                entries[offset] = Entry(term: .zero, index: .zero)
             }
         }
         if !append(entries) { throw .uncommittedSizeExceeded }
@@ -70,10 +70,10 @@ extension RaftNode {
         if uncommittedSize > 0, size > 0, total > configuration.maxUncommittedSize { return false }
         uncommittedSize = total
         var next = log.lastIndex
-        for place in entries.indices {
+        for offset in entries.indices {
             next = next + 1
-            entries[place].term = term
-            entries[place].index = next
+            entries[offset].term = term
+            entries[offset].index = next
         }
         log.append(entries)
         // The leader's own acknowledgement, which counts when the entries are on its disk.

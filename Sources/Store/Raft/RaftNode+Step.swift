@@ -21,8 +21,8 @@ extension RaftNode {
 
     /// Describes how the message contradicts this node's state, if it does.
     private func fault(in message: Message) -> String? {
-        let isFromNobodyElse = message.from == id || message.from == .none
-        if message.kind.isRequest, isFromNobodyElse {
+        let isFromSelfOrNone = message.from == id || message.from == .none
+        if message.kind.isRequest, isFromSelfOrNone {
             return "request has no sender or is from this node"
         }
         switch message.kind {

@@ -1,7 +1,6 @@
 /// The reason that a proposal did not enter the log. It is safe to retry, on any node.
 package enum ProposalDropped: Error, Hashable, Sendable {
     case noLeader
-    /// This node is a follower and is configured not to forward proposals.
     case forwardingDisabled
     /// The leader has been removed from the group.
     case notMember
@@ -10,7 +9,6 @@ package enum ProposalDropped: Error, Hashable, Sendable {
     case uncommittedSizeExceeded
 }
 
-/// The reason that `step` rejected a message.
 package enum StepError: Error, Hashable, Sendable {
     /// A local message kind arrived from another node.
     case localMessage

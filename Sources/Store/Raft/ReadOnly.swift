@@ -34,12 +34,6 @@ struct ReadOnly {
         let index: LogIndex
         fileprivate var confirmations: [NodeID] = []
 
-        fileprivate init(mark: [UInt8], message: Message, index: LogIndex) {
-            self.mark = mark
-            self.message = message
-            self.index = index
-        }
-
         fileprivate var context: [UInt8] { message.entries[0].data }
     }
 
@@ -62,16 +56,16 @@ struct ReadOnly {
 
     /// Records a node's heartbeat response for this mark. Returns all nodes that have responded.
     mutating func confirm(_ mark: [UInt8], by id: NodeID) -> [NodeID] {
-        guard let place = queue.firstIndex(where: { $0.mark == mark }) else { return [] }
-        if !queue[place].confirmations.contains(id) { queue[place].confirmations.append(id) }
-        return queue[place].confirmations
+        guard let position = queue.firstIndex(where: { $0.mark == mark }) else { return [] }
+        if !queue[position].confirmations.contains(id) { queue[position].confirmations.append(id) }
+        return queue[position].confirmations
     }
 
     /// Removes and returns the read with this mark and all before it.
     mutating func release(upTo mark: [UInt8]) -> [Request] {
-        guard let place = queue.firstIndex(where: { $0.mark == mark }) else { return [] }
-        defer { queue.removeSubrange(...place) }
-        return Array(queue[...place])
+        guard let position = queue.firstIndex(where: { $0.mark == mark }) else { return [] }
+        defer { queue.removeSubrange(...position) }
+        return Array(queue[...position])
     }
 
     mutating func removeAll() {

@@ -22,9 +22,4 @@ extension Role: CustomStringConvertible {
 package struct SoftState: Hashable, Sendable {
     package var leader: NodeID
     package var role: Role
-
-    package init(leader: NodeID, role: Role) {
-        self.leader = leader
-        self.role = role
-    }
 }

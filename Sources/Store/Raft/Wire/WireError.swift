@@ -6,7 +6,6 @@ package enum WireError: Error, Hashable, Sendable {
     case varintTooLong(offset: Int)
     /// A field number of 0, a group that does not end, or a wire type that does not exist.
     case badTag(offset: Int)
-    /// A known field has the wrong wire type.
     case wrongWireType(field: Int)
     /// An enumeration's value that this version does not know.
     case unknownValue(field: Int, value: UInt64)
