@@ -20,7 +20,6 @@ struct CompactCopy {
         copy = directory + "/data.mdb.compact"
     }
 
-    /// Removes an unfinished copy.
     func discard() throws(BackendError) {
         let failed = unsafe unlink(copy) != 0 && errno != ENOENT
         if failed { throw LMDBEnvironment.error(errno, "remove an unfinished copy", copy) }

@@ -333,7 +333,6 @@ struct LMDBCheck: ~Copyable {
         }
     }
 
-    /// Decodes a number from the page buffer.
     private func number<Number: FixedWidthInteger>(_: Number.Type, at offset: Int) -> Number {
         precondition(offset + MemoryLayout<Number>.size <= page.count)
         return unsafe page.withUnsafeBytes { bytes in

@@ -39,11 +39,7 @@ final class LMDBEnvironment: @unchecked Sendable {  // LMDB does its own locking
     /// Opens existing files without changing anything in them; a member may have them open.
     init(readingOnly directory: String) throws(BackendError) {
         path = directory
-        var created: OpaquePointer?
-        try unsafe Self.check(mdb_env_create(&created), "create environment", directory)
-        guard let created = unsafe created else {
-            throw Self.error(ENOMEM, "create environment", directory)
-        }
+        let created = try unsafe Self.create(directory)
         unsafe pointer = created
         do throws(BackendError) {
             let tableCount = UInt32(Bucket.allCases.count)
@@ -67,6 +63,19 @@ final class LMDBEnvironment: @unchecked Sendable {  // LMDB does its own locking
         unsafe try Self.begin(pointer, flags, operation, path)
     }
 
+    func openCursor(
+        _ transaction: OpaquePointer,
+        _ bucket: Bucket
+    ) throws(BackendError) -> OpaquePointer {
+        var opened: OpaquePointer?
+        let code = unsafe mdb_cursor_open(transaction, table(bucket), &opened)
+        try LMDBEnvironment.check(code, "open cursor on \(bucket.rawValue)", path)
+        guard let cursor = unsafe opened else {
+            throw LMDBEnvironment.error(ENOMEM, "open cursor on \(bucket.rawValue)", path)
+        }
+        return unsafe cursor
+    }
+
     /// Walks over rows as the transaction sees them.
     func scan(
         _ transaction: OpaquePointer,
@@ -74,12 +83,7 @@ final class LMDBEnvironment: @unchecked Sendable {  // LMDB does its own locking
         from: [UInt8],
         _ body: (_ key: Span<UInt8>, _ value: Span<UInt8>) -> Bool
     ) throws(BackendError) {
-        var opened: OpaquePointer?
-        let code = unsafe mdb_cursor_open(transaction, table(bucket), &opened)
-        try LMDBEnvironment.check(code, "open cursor on \(bucket.rawValue)", path)
-        guard let cursor = unsafe opened else {
-            throw LMDBEnvironment.error(ENOMEM, "open cursor on \(bucket.rawValue)", path)
-        }
+        let cursor = try unsafe openCursor(transaction, bucket)
         defer { unsafe mdb_cursor_close(cursor) }
         let result = unsafe from.withUnsafeBytes { from in
             var key = unsafe LMDBEnvironment.value(from)
@@ -101,15 +105,20 @@ final class LMDBEnvironment: @unchecked Sendable {  // LMDB does its own locking
 
     // MARK: Opening
 
-    private static func open(
-        _ directory: String,
-        _ mapSize: Int
-    ) throws(BackendError) -> OpaquePointer {
+    private static func create(_ directory: String) throws(BackendError) -> OpaquePointer {
         var created: OpaquePointer?
         try unsafe check(mdb_env_create(&created), "create environment", directory)
         guard let created = unsafe created else {
             throw error(ENOMEM, "create environment", directory)
         }
+        return unsafe created
+    }
+
+    private static func open(
+        _ directory: String,
+        _ mapSize: Int
+    ) throws(BackendError) -> OpaquePointer {
+        let created = try unsafe create(directory)
         do throws(BackendError) {
             try unsafe configure(created, directory: directory, mapSize: mapSize)
         } catch {

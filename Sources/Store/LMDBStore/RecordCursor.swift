@@ -1,5 +1,4 @@
 internal import CLMDB
-internal import Glibc
 internal import Keyspace
 
 /// Finds rows of the `key` bucket without allocating. LMDB searches a cursor's current page before
@@ -13,13 +12,7 @@ final class RecordCursor {
     private var keyBytes: [UInt8] = []
 
     init(_ environment: LMDBEnvironment, _ transaction: OpaquePointer) throws(BackendError) {
-        var opened: OpaquePointer?
-        let code = unsafe mdb_cursor_open(transaction, environment.table(.key), &opened)
-        try LMDBEnvironment.check(code, "open cursor on key", environment.path)
-        guard let opened = unsafe opened else {
-            throw LMDBEnvironment.error(ENOMEM, "open cursor on key", environment.path)
-        }
-        unsafe cursor = opened
+        unsafe cursor = try environment.openCursor(transaction, .key)
         path = environment.path
     }
 

@@ -44,11 +44,6 @@ enum Bytes {
         }
     }
 
-    /// The 64-bit little-endian number at `offset`. All eight bytes must be in bounds.
-    static func loadLittleEndian(_ bytes: [UInt8], at offset: Int) -> UInt64 {
-        load(bytes, at: offset)
-    }
-
     /// The little-endian number at `offset`. All its bytes must be in bounds.
     static func load<Number: FixedWidthInteger & BitwiseCopyable>(
         _ bytes: [UInt8],

@@ -53,10 +53,6 @@ package final class Journal {
         end += Int64(bytes.count)
     }
 
-    package func close() {
-        file.close()
-    }
-
     /// Returns the intact lines and the offset at which they end.
     private static func parse(
         _ bytes: [UInt8],

@@ -28,7 +28,6 @@ package final class LogWriter: Sendable {
         /// The WAL thread is writing and will check the queue afterwards.
         var isBusy = false
         var isStopping = false
-
     }
 
     private let state = Monitor(State())

@@ -9,12 +9,7 @@ package func inParallel<First: Sendable, Second, Failure: Error>(
         let result = first()
         outcome.withLock { $0 = result }
     }
-    let own: Result<Second, Failure>
-    do throws(Failure) {
-        own = .success(try second())
-    } catch {
-        own = .failure(error)
-    }
+    let own = Result(catching: second)
     thread.join()
     guard let other = outcome.withLock({ $0 }) else { fatalError("the thread left no result") }
     return (try other.get(), try own.get())

@@ -8,7 +8,6 @@ package import DiskIO
 /// The file has the text lines `why:`, `when:` and `incarnation:`, and may be written by
 /// hand. Only its presence matters: an empty or malformed file also forbids the start.
 package struct RetiredMarker: Hashable, Sendable {
-    /// The reason that the directory was retired.
     package let why: String
     /// The time of retirement in RFC 3339 format; empty if the file omits it.
     package let when: String

@@ -3,7 +3,6 @@ package import DiskIO
 /// Why a bbolt file cannot be written or read.
 package enum BoltError: Error, Hashable, Sendable, CustomStringConvertible {
     case disk(DiskError)
-    /// The database is corrupt at this page.
     case damaged(path: String, page: UInt64, Damage)
     /// A key or bucket name was added out of order.
     case outOfOrder(bucket: String)
@@ -17,11 +16,8 @@ package enum BoltError: Error, Hashable, Sendable, CustomStringConvertible {
         case truncated
         /// A page ID is out of range, for example above the high-water mark.
         case noSuchPage
-        /// The page header holds a different page ID.
         case wrongNumber(UInt64)
-        /// The page has an unexpected type, given here.
         case wrongKind(UInt16)
-        /// The page is reached a second time, or is listed as free.
         case usedTwice
         /// An element points outside of its page or into another element.
         case outOfBounds

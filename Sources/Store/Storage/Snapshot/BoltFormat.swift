@@ -1,6 +1,6 @@
 /// The file of a bbolt database, which is what an etcd snapshot is.
 ///
-/// The file is an array of pages of one size; a page may go on over the pages behind it
+/// The file is an array of pages of one size; a page may continue over the following pages
 /// (`overflow`). All numbers are little-endian. A page begins with 16 bytes:
 /// ```
 /// 0 id: 8   8 kind: 2   10 count: 2   12 overflow: 4

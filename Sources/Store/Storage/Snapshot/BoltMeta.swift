@@ -19,10 +19,10 @@ struct BoltMeta {
             size = try file.size()
             let first = BoltMeta(try file.read(at: 0, count: BoltFormat.metaBytes), id: 0)
             if let first { metas.append(first) }
-            let places = first.map { [$0.pageSize] } ?? BoltFormat.pageSizes
-            for place in places {
-                let bytes = try file.read(at: Int64(place), count: BoltFormat.metaBytes)
-                if let second = BoltMeta(bytes, id: 1), second.pageSize == place {
+            let offsets = first.map { [$0.pageSize] } ?? BoltFormat.pageSizes
+            for offset in offsets {
+                let bytes = try file.read(at: Int64(offset), count: BoltFormat.metaBytes)
+                if let second = BoltMeta(bytes, id: 1), second.pageSize == offset {
                     metas.append(second)
                 }
             }

@@ -20,7 +20,7 @@ struct BoltPage {
         }
     }
 
-    /// One element of the table, with the place of its key and value in the page.
+    /// One element of the table, with the position of its key and value in the page.
     struct Element {
         /// A leaf element's flags, a branch element's child.
         let tag: UInt64

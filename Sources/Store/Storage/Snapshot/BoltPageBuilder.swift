@@ -2,7 +2,6 @@ import Raft
 
 /// Builds a leaf, branch or freelist page.
 struct BoltPageBuilder {
-    /// An entry of the page's element table.
     private struct Element {
         /// A leaf element's flags, a branch element's child.
         let tag: UInt64

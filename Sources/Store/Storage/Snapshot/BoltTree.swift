@@ -7,7 +7,6 @@ struct BoltTree {
     private var leaf = BoltPageBuilder(.leaf)
     private var levels: [Branch] = []
 
-    /// A level of branches.
     private struct Branch {
         var page = BoltPageBuilder(.branch)
         /// How many of the children fill the page; nil while there is room.

@@ -9,7 +9,6 @@ struct BoltWalk {
     var taken: PageSet?
     /// Children whose rows are all below this key are skipped.
     var start: [UInt8] = []
-    /// The pages walked over.
     private(set) var seen: PageSet
     private var lastKey: [UInt8] = []
     /// Whether the last key came from a branch, in which case the next key may equal it.
@@ -29,7 +28,6 @@ struct BoltWalk {
         _ = try run(root, depth: depth, isRoot: true, visit)
     }
 
-    /// Walks over a single leaf.
     mutating func run(leaf: BoltPage, _ visit: Visit) throws(BoltError) {
         guard leaf.kind == BoltFormat.PageKind.leaf.rawValue else {
             throw leaf.damaged(.wrongKind(leaf.kind))

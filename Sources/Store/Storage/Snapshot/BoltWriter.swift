@@ -9,7 +9,6 @@ import Raft
 package final class BoltWriter {
     private var pages: BoltPages
     private var root = BoltTree()
-    /// The bucket being written.
     private var bucket: (name: String, tree: BoltTree)?
     private var lastKey: [UInt8]?
     private var isFinished = false

@@ -3,7 +3,6 @@ import Encoding
 /// One record of the log (`walpb.Record`): 1 type, 2 crc, 3 data. The checksum rolls over the data
 /// of all records so far, not over the type.
 struct Record: Hashable {
-    /// walpb's record types.
     enum Kind: UInt64 {
         case metadata = 1
         case entry = 2

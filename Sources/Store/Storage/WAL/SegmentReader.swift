@@ -10,7 +10,6 @@ import Raft
 /// corruption. Corruption of the same shape in the last synced writes is indistinguishable from a
 /// torn write.
 struct SegmentReader {
-    /// The result of reading at the current position.
     enum Step {
         case record(Record.Kind, data: Range<Int>)
         /// Zeros from here on.
@@ -67,7 +66,7 @@ struct SegmentReader {
 
     private mutating func step() throws(Damage) -> Step {
         guard position + 8 <= bytes.count else { return try judgeEndOfFile() }
-        let length = Bytes.loadLittleEndian(bytes, at: position)
+        let length = Bytes.load(bytes, at: position, as: UInt64.self)
         if length == 0 { return try judgeEnd() }
 
         let claimed = Int(length & (1 << 56 - 1))

@@ -1,4 +1,4 @@
-package import DiskIO
+import DiskIO
 
 /// The next WAL segment, zero-filled in pieces by a background thread so that neither starting it
 /// nor writing to it needs a sync that allocates blocks.
@@ -16,6 +16,7 @@ package final class SpareSegment: Sendable {
         var filled: Int64 = 0
         /// A piece is being written, outside the lock.
         var isBusy = false
+        /// Stops the preparation. The WAL then creates its next segment itself.
         var failure: DiskError?
         var isStopped = false
 
@@ -38,21 +39,15 @@ package final class SpareSegment: Sendable {
         self.segmentSize = segmentSize
     }
 
-    /// The error that stopped the preparation, if any. The WAL then creates its next segment
-    /// itself.
-    package var failure: DiskError? {
-        state.withLock { $0.failure }
-    }
-
     /// Prepares pieces as they become due, until stopped: the body of the background thread.
     package func run() {
         let segmentSize = segmentSize
         while true {
-            let goesOn = state.wait { state -> Bool? in
+            let continues = state.wait { state -> Bool? in
                 if state.isStopped { return false }
                 return state.isDue(segmentSize) ? true : nil
             }
-            guard goesOn else { return }
+            guard continues else { return }
             prepareDuePiece()
         }
     }

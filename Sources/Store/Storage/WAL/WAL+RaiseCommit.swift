@@ -2,7 +2,6 @@ package import DiskIO
 package import Raft
 
 extension WAL {
-    /// The result of `raiseCommit`.
     package struct CommitRaise: Hashable, Sendable {
         /// The hard state before.
         package let before: HardState

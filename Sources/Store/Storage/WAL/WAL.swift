@@ -24,9 +24,9 @@ package final class WAL {
     /// Identifies the WAL's owner. Set at creation and repeated at the start of every segment.
     package let metadata: [UInt8]
     /// The index of the last entry appended, or of a later marker.
-    package internal(set) var lastIndex: LogIndex
+    package internal(set) var lastIndex = LogIndex.zero
     /// The last state appended.
-    package internal(set) var hardState: HardState
+    package internal(set) var hardState = HardState()
     /// The next segment, prepared by another thread.
     let spare: SpareSegment
 
@@ -45,9 +45,9 @@ package final class WAL {
     /// Bytes of records written since the log was opened.
     var writtenBytes: Int64 = 0
     /// The newest marker that is durable together with a commit index that covers it.
-    var marker: Marker
+    var marker = Marker.zero
     /// Appended markers that are not yet durable or not yet covered by the commit index.
-    var laterMarkers: [Marker]
+    var laterMarkers: [Marker] = []
     var failure: WALError?
 
     /// The same as etcd's.
@@ -78,10 +78,6 @@ package final class WAL {
         self.position = position
         self.filled = filled
         encoder = FrameEncoder(crc: crc)
-        lastIndex = .zero
-        hardState = HardState()
-        marker = .zero
-        laterMarkers = []
         spare = SpareSegment(disk: disk, directory: directory, segmentSize: segmentSize)
     }
 
