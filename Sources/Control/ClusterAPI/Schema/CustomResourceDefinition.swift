@@ -133,9 +133,7 @@ package struct CustomResourceDefinition<Kind: Resource> {
             )
         ])
     }
-}
 
-extension CustomResourceDefinition {
     private func status(_ path: FieldPath) -> FieldTree {
         guard let field = schema.statusField(path) else { return .map([:]) }
         let description: FieldTree = .map(["description": .text(field.summary)])

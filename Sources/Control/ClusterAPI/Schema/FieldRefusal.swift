@@ -39,6 +39,5 @@ package struct FieldRefusal: Sendable {
             "metadata.deletionGracePeriodSeconds",
         ].map { FieldRefusal($0, severity: .warning, "has no effect outside Kubernetes") }
 
-    /// The refusals that all kinds share.
     static let common = written + exported
 }

@@ -1,4 +1,3 @@
-/// Literals for building trees in code.
 extension FieldTree: ExpressibleByStringLiteral, ExpressibleByIntegerLiteral,
     ExpressibleByBooleanLiteral, ExpressibleByArrayLiteral
 {

@@ -1,4 +1,3 @@
-/// A field's type and bounds.
 package enum FieldType: Hashable, Sendable {
     case boolean
     case integer(ClosedRange<Int64>)
@@ -75,8 +74,7 @@ package enum FieldType: Hashable, Sendable {
         case .boolean: "boolean"
         case .integer: "integer"
         case .number: "number"
-        case .text: "string"
-        case .choice: "string"
+        case .text, .choice: "string"
         case .quantity: "quantity"
         case .duration: "duration"
         case .schedule: "schedule"

@@ -1,4 +1,3 @@
-/// The result of decoding a resource.
 package struct Decoded<Kind: Resource>: Sendable {
     /// Nil when there is an error.
     package let resource: Kind?
@@ -50,7 +49,7 @@ private struct ResourceReader<Kind: Resource> {
     var resource: Kind
     private var problems: [SpecProblem] = []
     /// The number of problems omitted from the report, and their highest severity.
-    private var untold = 0
+    private var omitted = 0
     private var worst = SpecProblem.Severity.warning
     private var isFull: Bool { problems.count >= 50 }
     private var values: [FieldPath: FieldTree] = [:]
@@ -190,7 +189,7 @@ private struct ResourceReader<Kind: Resource> {
         if severity == .error { faulty.insert(path) }
         // Cap the report for input that is entirely wrong, such as another kind of file.
         guard !isFull else {
-            untold += 1
+            omitted += 1
             if severity == .error { worst = .error }
             return
         }
@@ -208,13 +207,10 @@ private struct ResourceReader<Kind: Resource> {
 
     /// In source order, with problems that have no position first.
     func sortedProblems() -> [SpecProblem] {
-        let sorted = problems.enumerated().sorted { left, right in
-            let first = left.element.mark ?? SourceMark(line: 0, column: 0)
-            let second = right.element.mark ?? SourceMark(line: 0, column: 0)
-            return (first, left.offset) < (second, right.offset)
-        }.map(\.element)
-        guard untold > 0 else { return sorted }
-        let message = "\(untold) more problems not shown"
+        let start = SourceMark(line: 0, column: 0)
+        let sorted = problems.sorted { ($0.mark ?? start) < ($1.mark ?? start) }
+        guard omitted > 0 else { return sorted }
+        let message = "\(omitted) more problems not shown"
         return sorted + [SpecProblem(severity: worst, path: "", message: message, mark: tree.mark)]
     }
 }

@@ -72,13 +72,8 @@ private struct TreeBuilder {
             leaf = value
             return
         }
-        let index: Int
-        if let found = children.firstIndex(where: { $0.name == name }) {
-            index = found
-        } else {
-            index = children.count
-            children.append((name, TreeBuilder()))
-        }
+        let index = children.firstIndex { $0.name == name } ?? children.count
+        if index == children.count { children.append((name, TreeBuilder())) }
         children[index].node.set(path.dropFirst(), value)
     }
 }

@@ -44,7 +44,6 @@ package struct Schema<Kind: Resource>: Sendable {
         return names
     }
 
-    /// The paths of all groups and fields.
     package var paths: [FieldPath] { groups.map(\.path) + fields.map(\.path) }
 
     /// The messages of the rules on a field or group, excluding those implied by its type.

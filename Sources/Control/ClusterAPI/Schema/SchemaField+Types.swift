@@ -1,8 +1,7 @@
 extension SchemaField {
     static func boolean(_ path: String, _ place: any FieldKeyPath<Bool>, _ summary: String) -> Self
     {
-        let type = FieldType.boolean
-        return Self(path, type, place, summary: summary) {
+        Self(path, .boolean, place, summary: summary) {
             .bool($0)
         } decode: { value throws(ValueError) in
             try value.checkedBoolean()
@@ -14,8 +13,7 @@ extension SchemaField {
         optional place: any FieldKeyPath<Bool?>,
         _ summary: String
     ) -> Self {
-        let type = FieldType.boolean
-        return Self(path, type, place, summary: summary) {
+        Self(path, .boolean, place, summary: summary) {
             $0.map { .bool($0) }
         } decode: { value throws(ValueError) in
             try value.checkedBoolean()
@@ -46,8 +44,7 @@ extension SchemaField {
         in range: ClosedRange<Int64>,
         _ summary: String
     ) -> Self {
-        let type = FieldType.integer(range)
-        return Self(path, type, place, summary: summary) {
+        Self(path, .integer(range), place, summary: summary) {
             $0.map { .integer($0) }
         } decode: { value throws(ValueError) in
             try value.checkedInteger(in: range)
@@ -164,8 +161,7 @@ extension SchemaField {
         in range: ClosedRange<Quantity>,
         _ summary: String
     ) -> Self {
-        let type = FieldType.quantity(range)
-        return Self(path, type, place, summary: summary) {
+        Self(path, .quantity(range), place, summary: summary) {
             .string($0.description)
         } decode: { value throws(ValueError) in
             try checkedQuantity(value, in: range)
@@ -235,16 +231,17 @@ extension SchemaField {
         }
     }
 
-    /// A list that is absent when it is empty.
-    static func paths(
+    /// Unique strings that follow one rule; absent when empty.
+    static func list(
         _ path: String,
         _ place: any FieldKeyPath<[String]>,
+        of type: (Int) -> FieldType,
         atMost count: Int,
+        _ rule: TextRule,
         _ summary: String
     ) -> Self {
-        let type = FieldType.paths(atMost: count)
-        return uniqueTexts(path, type, place, atMost: count, summary) { value throws(ValueError) in
-            try TextRule.path.checked(value)
+        uniqueTexts(path, type(count), place, atMost: count, summary) { value throws(ValueError) in
+            try rule.checked(value)
         }
     }
 
@@ -263,32 +260,6 @@ extension SchemaField {
                 throw ValueError(expected: type.expectation, hint: hint)
             }
             return host.text.hasSuffix(".") ? String(host.text.dropLast()) : host.text
-        }
-    }
-
-    /// The ranges are not checked here. The API server validates the object that they are copied
-    /// to.
-    static func networks(
-        _ path: String,
-        _ place: any FieldKeyPath<[String]>,
-        atMost count: Int,
-        _ summary: String
-    ) -> Self {
-        let type = FieldType.networks(atMost: count)
-        return uniqueTexts(path, type, place, atMost: count, summary) { value throws(ValueError) in
-            try TextRule.any.checked(value)
-        }
-    }
-
-    static func prefixes(
-        _ path: String,
-        _ place: any FieldKeyPath<[String]>,
-        atMost count: Int,
-        _ summary: String
-    ) -> Self {
-        let type = FieldType.prefixes(atMost: count)
-        return uniqueTexts(path, type, place, atMost: count, summary) { value throws(ValueError) in
-            try TextRule.any.checked(value)
         }
     }
 
@@ -379,8 +350,8 @@ extension SchemaField {
             keys: .qualifiedName,
             values: values,
             summary,
-            encode: sortedEntries,
-            decode: entriesByKey
+            encode: { $0.sorted { $0.key < $1.key } },
+            decode: { Dictionary($0.map { ($0.key, $0.value) }) { first, _ in first } }
         )
     }
 
@@ -417,17 +388,8 @@ extension SchemaField {
     }
 }
 
-private let sortedEntries: @Sendable ([String: String]) -> [(key: String, value: String)] = {
-    $0.sorted { $0.key < $1.key }
-}
-
-private let entriesByKey: @Sendable ([(key: String, value: String)]) -> [String: String] = {
-    Dictionary($0.map { ($0.key, $0.value) }) { first, _ in first }
-}
-
 extension TextRule {
-    /// Returns the normalized string, or throws if the value is not a string that satisfies this
-    /// rule.
+    /// Returns the normalized string. Throws unless the value is a string that follows this rule.
     func checked(_ value: FieldTree.Value) throws(ValueError) -> String {
         switch value {
         case .string(let text) where accepts(text): return normalized(text)

@@ -9,7 +9,6 @@ struct EntryRule: Sendable {
 /// One field of a resource: its path, type, description and accessors. Its default is the value in
 /// a newly initialized resource.
 package struct SchemaField<Kind: Resource>: Sendable {
-    /// A validation error in the field's value.
     struct Fault {
         /// The key of the invalid entry, if the field is a map.
         var key: String?
@@ -65,8 +64,7 @@ package struct SchemaField<Kind: Resource>: Sendable {
         self.write = write
     }
 
-    /// A copy of this field that is omitted from trees and CRD defaults while it has its default
-    /// value.
+    /// A copy that is omitted from trees and CRD defaults while it has its default value.
     var absentByDefault: SchemaField {
         let fallback = defaultValue?.value
         let readAlways = read

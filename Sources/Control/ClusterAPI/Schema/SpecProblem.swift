@@ -12,7 +12,6 @@ package struct SpecProblem: Error, Hashable, Sendable {
     package let path: String
     /// What was found, what was expected, and what to do.
     package let message: String
-    /// The position in the source, if any.
     package let mark: SourceMark?
 
     package init(severity: Severity, path: String, message: String, mark: SourceMark?) {

@@ -1,6 +1,5 @@
 /// A validation rule that a single field's type cannot express, usually involving two fields.
 struct SpecRule<Kind: Resource>: Sendable {
-    /// The input of a rule.
     struct Subject {
         let resource: Kind
         /// The fields and groups that the manifest sets explicitly.

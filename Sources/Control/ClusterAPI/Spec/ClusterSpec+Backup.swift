@@ -1,5 +1,4 @@
 extension ClusterSpec {
-    /// The backup schedule, stores and retention.
     package struct Backup: Hashable, Sendable {
         /// Nil for on-demand backups only.
         package var schedule: Schedule?
@@ -20,9 +19,7 @@ extension ClusterSpec {
 
         package init() {}
     }
-}
 
-extension ClusterSpec {
     /// A restore request. Exactly one of `backup`, `file` and `url` is set.
     package struct Restore: Hashable, Sendable, Codable {
         /// Each ID is restored at most once, so a request left in the spec never restores again.
@@ -73,7 +70,6 @@ extension ClusterSpec.Backup {
         package init() {}
     }
 
-    /// A container of Azure Blob Storage.
     package struct Azure: Hashable, Sendable, ObjectStoreSpec {
         package var account = ""
         package var container = ""
@@ -82,7 +78,6 @@ extension ClusterSpec.Backup {
         package init() {}
     }
 
-    /// A bucket of Google Cloud Storage.
     package struct GCS: Hashable, Sendable, ObjectStoreSpec {
         package var bucket = ""
         package var access = Access()
@@ -151,25 +146,19 @@ extension ClusterSpec.Backup {
         }
     }
 
-    /// The recovery point and recovery time objectives.
     package struct Objectives: Hashable, Sendable {
         /// The maximum age of the newest backup; zero to rely on the schedule alone.
         package var rpo = Duration.zero
         /// The maximum duration of a restore; zero for no limit.
         package var rto = Duration.zero
-
-        package init() {}
     }
 
     /// Continuous backup of every change to the delta log.
     package struct Continuous: Hashable, Sendable {
         package var isEnabled = false
-        /// Buffered changes are flushed to the store after this interval, or on reaching
-        /// `flushSize`.
+        /// Buffered changes are flushed after this interval, or on reaching `flushSize`.
         package var flushInterval = Duration.seconds(10)
         package var flushSize = Quantity(bytes: 8 << 20)
-
-        package init() {}
     }
 
     package struct Retention: Hashable, Sendable {

@@ -20,7 +20,6 @@ extension ClusterSpec {
         package var priorityClassName: String?
         /// Each is `{name: SECRET}`, as in a Pod.
         package var imagePullSecrets: [FieldTree] = []
-        /// The Pod-level security context.
         package var securityContext: FieldTree?
         package var containerSecurityContext: FieldTree?
         /// Nil defaults to Required, or to Preferred with ephemeral storage.
@@ -42,10 +41,8 @@ extension ClusterSpec {
         package var tree: FieldTree {
             var cluster = EtcdCluster(metadata: Metadata(name: ""))
             cluster.spec.pod = self
-            var fields: [FieldTree.Field] = []
-            for field in EtcdCluster.podFields {
-                guard let value = field.read(cluster) else { continue }
-                fields.append(FieldTree.Field(field.name, FieldTree(value)))
+            let fields = EtcdCluster.podFields.compactMap { field in
+                field.read(cluster).map { FieldTree.Field(field.name, FieldTree($0)) }
             }
             return FieldTree(.map(fields))
         }

@@ -11,8 +11,6 @@ extension ClusterSpec {
         package var loadBalancerClass: String?
         package var loadBalancerSourceRanges: [String] = []
 
-        package init() {}
-
         package var isLoadBalancer: Bool { type == "LoadBalancer" }
     }
 
@@ -20,8 +18,6 @@ extension ClusterSpec {
         package var isEnabled = false
         /// NetworkPolicyPeers that may connect as clients; empty for the namespace's Pods.
         package var from: [FieldTree] = []
-
-        package init() {}
     }
 }
 
@@ -100,10 +96,13 @@ extension EtcdCluster {
             "The load balancer implementation. Kubernetes allows no change while the type is "
                 + "LoadBalancer."
         ),
-        .networks(
+        // The API server validates the ranges, in the Service that they are copied to.
+        .list(
             "spec.service.loadBalancerSourceRanges",
             \.spec.service.loadBalancerSourceRanges,
+            of: FieldType.networks,
             atMost: 64,
+            .any,
             "Address ranges from which the load balancer accepts clients, such as 10.0.0.0/8."
         ),
         SchemaField.boolean(

@@ -18,9 +18,7 @@ extension ClusterSpec {
 
         package init() {}
     }
-}
 
-extension ClusterSpec {
     /// The stores and the keys with which a standby reads its source's backups; nil without
     /// `spec.standby`. No other field is set.
     package var standbySource: Backup? {

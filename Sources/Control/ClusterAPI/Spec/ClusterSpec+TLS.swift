@@ -13,8 +13,6 @@ extension ClusterSpec {
             package var requireCertificate = true
             /// The client port accepts http beside https.
             package var allowPlaintext = false
-
-            package init() {}
         }
 
         /// A Secret or directory that holds `tls.crt`, `tls.key` and `ca.crt`.
@@ -30,11 +28,6 @@ extension ClusterSpec {
             /// An absolute path, used outside Kubernetes.
             package var directory: String?
 
-            package init(secretName: String? = nil, directory: String? = nil) {
-                self.secretName = secretName
-                self.directory = directory
-            }
-
             package var keys: (certificate: String, privateKey: String, ca: String) {
                 (certificateKey ?? "tls.crt", privateKeyKey ?? "tls.key", caKey ?? "ca.crt")
             }
@@ -45,8 +38,6 @@ extension ClusterSpec {
             package var peer = Source()
             /// The operator's client certificate.
             package var `operator` = Source()
-
-            package init() {}
         }
 
         package var mode = Mode.disabled

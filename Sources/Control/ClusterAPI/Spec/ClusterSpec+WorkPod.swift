@@ -12,8 +12,6 @@ extension ClusterSpec {
         package var envFrom: [FieldTree] = []
         package var volumeSize: Quantity?
 
-        package init() {}
-
         /// The work Pod's settings, given the members'.
         package func applied(to members: Pod) -> Pod {
             var pod = members

@@ -67,8 +67,6 @@ package struct ClusterSpec: Hashable, Sendable {
         package var isEphemeral = false
         /// The StorageClass of new PersistentVolumeClaims; nil for the default class.
         package var storageClassName: String?
-
-        package init() {}
     }
 
     /// Settings that are passed to the members as flags.
@@ -101,8 +99,6 @@ package struct ClusterSpec: Hashable, Sendable {
         package var mode = Mode.disabled
         package var retention = Duration.seconds(3600)
         package var revisions: Int64 = 10_000
-
-        package init() {}
     }
 
     package struct Argument: Hashable, Sendable {
@@ -115,7 +111,6 @@ package struct ClusterSpec: Hashable, Sendable {
         }
     }
 
-    /// Where members listen.
     package struct Network: Hashable, Sendable {
         /// An IP address or host name of this machine, normalized by `NetworkAddress`.
         package var address: String
@@ -148,13 +143,10 @@ package struct ClusterSpec: Hashable, Sendable {
         /// Whether restored data that had authentication enabled may be served without it.
         package var allowsUnauthenticated: Bool?
 
-        package init() {}
-
         /// Whether the spec names the user that the operator logs in as.
         package var hasCredentials: Bool { credentialsFile != nil || credentialsSecretRef != nil }
     }
 
-    /// Timeouts and policies for repairing failed members.
     package struct Healing: Hashable, Sendable {
         /// How long a member must fail its health checks before it is reported as unhealthy, and
         /// restarted once while the others serve.
@@ -170,8 +162,6 @@ package struct ClusterSpec: Hashable, Sendable {
         package var dataLoss = QuorumLoss()
         /// Nil for the default that the cluster was created with.
         package var leases: LeasePolicy?
-
-        package init() {}
     }
 
     /// What a restore, recovery or promotion does with the leases in its data.
@@ -193,17 +183,12 @@ package struct ClusterSpec: Hashable, Sendable {
         package var policy = Policy.automatic
         /// How long the loss must last before automatic recovery starts.
         package var after = Duration.seconds(120)
-
-        package init() {}
     }
 
-    /// Periodic maintenance.
     package struct Maintenance: Hashable, Sendable {
         package var defragment = Defragment()
         /// How often the members' hashes are compared; zero for never.
         package var hashCheck = Duration.seconds(600)
-
-        package init() {}
     }
 
     /// The policy for changing the members' etcd version or network address.
@@ -215,8 +200,6 @@ package struct ClusterSpec: Hashable, Sendable {
         }
 
         package var backupFirst = BackupFirst.required
-
-        package init() {}
     }
 
     /// When members are defragmented. Both thresholds must be exceeded, because defragmentation

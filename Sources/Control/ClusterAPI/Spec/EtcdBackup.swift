@@ -45,7 +45,6 @@ package struct EtcdBackup: Resource {
         self.metadata = metadata
     }
 
-    /// The cluster to back up.
     package var cluster: ClusterName {
         ClusterName(namespace: metadata.namespace, name: spec.cluster)
     }

@@ -1,4 +1,3 @@
-/// The retention fields of the primary and secondary stores.
 extension EtcdCluster {
     static func retentionFields(isSecondary: Bool) -> [SchemaField<EtcdCluster>] {
         let path = retentionPath(isSecondary: isSecondary)

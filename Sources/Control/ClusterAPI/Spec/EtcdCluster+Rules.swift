@@ -1,5 +1,4 @@
 extension EtcdCluster {
-    /// All cross-field rules and warnings.
     static let rules: [SpecRule<EtcdCluster>] = [
         engineRules, securityRules, timingRules, backupRules, restoreRules, targetRules, advice,
         pathRules, ignoredFieldRules, objectRules, serviceRules, adoptionRules,

@@ -162,10 +162,12 @@ extension EtcdCluster {
             in: Quantity(bytes: 16 << 20)...Quantity(bytes: 128 << 30),
             "Maximum size of a member's database. The cluster rejects writes once it is exceeded."
         ),
-        .paths(
+        .list(
             "spec.storage.paths",
             \.spec.storage.paths,
+            of: FieldType.paths,
             atMost: 9,
+            .path,
             "Directories on separate disks to spread the members across, so that a disk failure "
                 + "affects as few members as possible. They must already exist; prefer a "
                 + "subdirectory of a mount point to the mount point itself. Defaults to the state "
@@ -218,10 +220,12 @@ extension EtcdCluster {
             in: 1...1_000_000_000_000,
             "Number of revisions kept in mode Revision."
         ),
-        .prefixes(
+        .list(
             "spec.settings.writeLog.prefixes",
             \.spec.settings.writeLogPrefixes,
+            of: FieldType.prefixes,
             atMost: 64,
+            .any,
             "Key prefixes for which members log who puts or deletes a key, as JSON lines without "
                 + "values. The empty prefix covers all keys. Needs the embedded engine."
         ),

@@ -49,9 +49,7 @@ extension EtcdCluster {
         FieldGroup("\(role.path).keys", isAlternative: true, "Other names for the Secret's keys.")
     }
 
-    static let securityFields: [SchemaField<EtcdCluster>] = [
-        tlsFields, rotationFields, clientSecretFields, sourceFields, authFields,
-    ].flatMap(\.self).map(\.absentByDefault)
+    static let securityFields = (tlsFields + sourceFields + authFields).map(\.absentByDefault)
 
     private static let tlsFields: [SchemaField<EtcdCluster>] = [
         .choice(
@@ -82,6 +80,40 @@ extension EtcdCluster {
             \.spec.tls.client.allowPlaintext,
             "If true, the client port also accepts clients without TLS, while they migrate. "
                 + "Upstream etcd needs 3.4.25, 3.5.8 or later for this. Defaults to false."
+        ),
+        .text(
+            "spec.tls.rotateCA",
+            optional: \.spec.tls.rotateCA,
+            .any,
+            "Arbitrary string, usually a timestamp. In mode Auto, a new value starts one rotation "
+                + "of the CAs."
+        ),
+        .duration(
+            "spec.tls.caGracePeriod",
+            \.spec.tls.caGracePeriod,
+            in: .seconds(1)...(.seconds(90 * 86_400)),
+            "How long clients get to update their files in each of the first two stages of a CA "
+                + "rotation. Defaults to 7d."
+        ),
+        .boolean(
+            "spec.tls.waitForClients",
+            optional: \.spec.tls.waitForClients,
+            "Set to false after a leak, so that a CA rotation drops the old CA even if that cuts "
+                + "off clients in status.tls.clients. Defaults to true."
+        ),
+        .secretKeyAliases(
+            "spec.tls.secretKeyAliases",
+            \.spec.tls.secretKeyAliases,
+            of: ClusterSpec.TLS.clientFiles,
+            "Further keys of the Secret <name>-client, each with the key that it copies, such as "
+                + "{etcd-client.crt: tls.crt}. Kubernetes only."
+        ),
+        .boolean(
+            "spec.tls.adminSecret",
+            optional: \.spec.tls.adminSecret,
+            "If true, in mode Auto the Secret <name>-admin has the client CA's key and a "
+                + "certificate for root, as Kamaji needs. Its readers can act as any user or "
+                + "member. Kubernetes only."
         ),
     ]
 
@@ -171,10 +203,8 @@ extension EtcdCluster {
 
     /// The fields that are set and name Secrets.
     var securitySecretPaths: [String] {
-        var paths: [String] = []
-        for (path, source) in spec.tls.provided.sources where source.secretName != nil {
-            paths.append("\(path).secretName")
-        }
+        var paths = spec.tls.provided.sources.filter { $0.source.secretName != nil }
+            .map { "\($0.path).secretName" }
         if spec.auth.rootPassword.secretKeyRef != nil { paths.append(Self.passwordSecretPath) }
         if spec.auth.credentialsSecretRef != nil { paths.append(Self.userSecretPath) }
         return paths

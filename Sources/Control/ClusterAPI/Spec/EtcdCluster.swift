@@ -6,18 +6,12 @@ package struct EtcdCluster: Resource {
     package static let shortNames = ["ec"]
 
     package var metadata: Metadata
-    @Shared package var spec: ClusterSpec
+    @Shared package var spec = ClusterSpec()
     /// Nil until the first reconcile.
     @Shared package var status: ClusterStatus?
 
-    package init(metadata: Metadata, spec: ClusterSpec, status: ClusterStatus? = nil) {
-        self.metadata = metadata
-        self.spec = spec
-        self.status = status
-    }
-
     package init(metadata: Metadata) {
-        self.init(metadata: metadata, spec: ClusterSpec())
+        self.metadata = metadata
     }
 
     package var name: ClusterName { metadata.clusterName }
@@ -68,7 +62,6 @@ package struct ClusterName: Hashable, Comparable, Sendable, CustomStringConverti
     }
 }
 
-/// A resource's object metadata.
 package struct Metadata: Hashable, Sendable {
     package var name: String
     package var namespace: String

@@ -12,7 +12,6 @@ struct StoreSchema: Sendable {
 
     func path(of service: Service) -> String { "\(path).\(service.rawValue)" }
 
-    /// The store's subgroups.
     var groups: [FieldGroup] {
         let summaries: KeyValuePairs<String, String> = [
             "file": "Stores backups in a directory, ideally on another disk or a network file "

@@ -1,4 +1,3 @@
-/// The state of a cluster's authentication.
 package struct AuthStatus: Hashable, Sendable, Codable {
     /// Members require a login.
     package var enabled: Bool

@@ -18,7 +18,6 @@ package struct ClusterStatus: Hashable, Sendable, Codable {
     package var revision: Int64?
     /// The size of the largest member database, in bytes.
     package var dbSize: Int64?
-    /// The cluster's etcd version.
     package var version: String?
     package var replicas = 0
     package var readyReplicas = 0
@@ -92,7 +91,6 @@ package struct BackupStatus: Hashable, Sendable, Codable {
     /// The location of the backup store.
     package var store: String
     package var timeline: String?
-    /// The number of backups.
     package var count: Int
     /// The name of the newest backup.
     package var last: String?
@@ -131,7 +129,6 @@ package struct BackupStatus: Hashable, Sendable, Codable {
         }
     }
 
-    /// The result of the last restore drill.
     package struct Drill: Hashable, Sendable, Codable {
         /// The start time.
         package var time: Timestamp
@@ -263,7 +260,6 @@ package struct RestoreStatus: Hashable, Sendable, Codable {
     }
 }
 
-/// The operator's next step, and what it is waiting for.
 package struct PlanStatus: Hashable, Sendable, Codable {
     /// The next step, nil when there is nothing to do.
     package var next: String?

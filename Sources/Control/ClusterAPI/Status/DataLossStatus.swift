@@ -59,9 +59,7 @@ package struct DataLossStatus: Hashable, Sendable, Codable {
         let lost = lostRevisions == 1 ? "1 revision is" : "\(lostRevisions) revisions are"
         return "\(text), so at least \(lost) lost"
     }
-}
 
-extension DataLossStatus {
     static let fields: [StatusField] = [
         .integer("incarnation", "Incarnation that started with the recovered data."),
         .time("time", "Time of the recovery."),

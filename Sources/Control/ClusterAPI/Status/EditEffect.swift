@@ -42,9 +42,7 @@ package enum EditEffect: String, CaseIterable, Hashable, Sendable, Codable {
         case .identity: "declares a different cluster and leaves the existing one without a spec"
         }
     }
-}
 
-extension EditEffect {
     /// Whether the field is part of the member configuration.
     package var affectsMemberConfiguration: Bool {
         switch self {

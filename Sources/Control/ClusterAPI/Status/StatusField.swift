@@ -9,7 +9,6 @@ package struct StatusField: Sendable {
         /// An RFC 3339 timestamp.
         case time
         case texts
-        /// A group of fields.
         case object
         /// A list of objects, identified by `key`. Their fields are children of this field's path.
         case list(key: String)

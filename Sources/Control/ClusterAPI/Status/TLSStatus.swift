@@ -1,4 +1,3 @@
-/// The state of a cluster's certificates.
 package struct TLSStatus: Hashable, Sendable, Codable {
     /// The source of the certificates in use. It lags the spec while TLS is being turned off.
     package var mode: ClusterSpec.TLS.Mode

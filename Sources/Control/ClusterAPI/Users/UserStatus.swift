@@ -1,4 +1,3 @@
-/// The status of an EtcdUser.
 package struct UserStatus: Hashable, Sendable, Codable {
     /// The current keys and values that the user may write.
     package struct Usage: Hashable, Sendable, Codable {

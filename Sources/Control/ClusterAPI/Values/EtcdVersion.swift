@@ -28,8 +28,7 @@ package struct EtcdVersion: Hashable, Comparable, Sendable, CustomStringConverti
     /// The minor version, such as `3.5`.
     package var line: String { "\(major).\(minor)" }
 
-    /// Whether this version matches `text`, which is a release (`3.5.1`) or a minor version
-    /// (`3.5`).
+    /// - Parameter text: A release (`3.5.1`) or a minor version (`3.5`).
     package func isMatched(by text: String) -> Bool { "\(self).".hasPrefix(text + ".") }
 
     /// Whether this minor version directly follows that of `other`.

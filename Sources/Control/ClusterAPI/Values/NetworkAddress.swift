@@ -38,7 +38,7 @@ package struct NetworkAddress: Hashable, Sendable {
             text = given.lowercased()
             isName = !Self.isIPv4(given)
         } else if given.contains("]:") || given.contains("/")
-            || given.count(where: Self.isColon) == 1
+            || given.count(where: { $0 == ":" }) == 1
         {
             throw invalid("omit any scheme, prefix length or port; set ports with basePort")
         } else {
@@ -54,8 +54,6 @@ package struct NetworkAddress: Hashable, Sendable {
     static func isBracketedIPv6(_ host: Substring) -> Bool {
         host.hasPrefix("[") && ipv6Groups(String(host)) != nil
     }
-
-    private static func isColon(_ character: Character) -> Bool { character == ":" }
 
     private static func isIPv4(_ text: String) -> Bool {
         let parts = text.split(separator: ".", omittingEmptySubsequences: false)

@@ -14,7 +14,6 @@
 /// are restricted, either suffices; a field is restricted unless it has a `*` of its own in its
 /// list (`*/2` restricts, as for a CronJob of Kubernetes).
 package struct Schedule: Hashable, Sendable {
-    /// The source text.
     package let text: String
     /// The zone of a `CRON_TZ=` or `TZ=` prefix.
     package let timeZone: String?
@@ -81,7 +80,6 @@ package struct Schedule: Hashable, Sendable {
     }
 }
 
-/// The five fields of a cron expression.
 struct CronFields: Hashable, Sendable {
     private let minutes: UInt64
     private let hours: UInt64
@@ -122,7 +120,6 @@ struct CronFields: Hashable, Sendable {
     /// possible date.
     private static let horizon: Int64 = 9 * 366
 
-    /// The first run after `moment`, in UTC; nil if there is none, as for February 30.
     func next(after moment: Timestamp) -> Timestamp? {
         let minute = Int64(floorDividing: moment.seconds, by: 60) + 1
         let today = Int64(floorDividing: minute, by: 1440)

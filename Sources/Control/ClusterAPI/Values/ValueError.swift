@@ -1,4 +1,3 @@
-/// A failure to parse a value.
 package struct ValueError: Error, Hashable, Sendable, CustomStringConvertible {
     /// Describes valid values, to follow the word "expected" in a message.
     package let expected: String

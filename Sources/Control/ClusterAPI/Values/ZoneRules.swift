@@ -48,10 +48,7 @@ private struct TZifBlock {
             return value
         }
         // UT indicators, standard indicators, leap seconds, transitions, types, characters.
-        var counts: [Int] = []
-        for position in stride(from: 20, to: 44, by: 4) {
-            counts.append(Int(number(at: position, size: 4)))
-        }
+        let counts = stride(from: 20, to: 44, by: 4).map { Int(number(at: $0, size: 4)) }
         guard counts.allSatisfy({ $0 >= 0 }), counts[4] > 0 else { return nil }
         let indicesStart: Int = 44 + counts[3] * timeSize
         let typesStart: Int = indicesStart + counts[3]
