@@ -31,7 +31,7 @@ package actor ClusterWorker {
     let statusWriter: StatusWriter
     let watchdog: Watchdog
     private let planner: @Sendable (Observation) -> Plan
-    private let bell = WakeSignal()
+    private let wakeSignal = WakeSignal()
     /// Opened when the next reconcile has finished.
     private let waiters = Mutex<[Latch]>([])
 
@@ -88,24 +88,8 @@ package actor ClusterWorker {
         self.statusWriter = statusWriter
         userState = users.map { UserState(ports: $0, reconciler: UserReconciler($0, executor)) }
         backupScheduler = BackupScheduler(cluster: records.name, backups: backups, fleet: fleet)
-        observer = ClusterObserver(
-            runtime: executor.runtime,
-            adoptionSource: executor.placement.adoptionSource,
-            volumes: executor.volumes,
-            replacedData: executor.replacedData,
-            members: executor.members,
-            backups: backups,
-            fleet: fleet,
-            watchdog: watchdog,
-            clocks: executor.clocks
-        )
-        reporter = Reporter(
-            records: records,
-            statusWriter: statusWriter,
-            progress: progress,
-            clocks: executor.clocks,
-            logger: executor.logger
-        )
+        observer = ClusterObserver(executor, backups: backups, fleet: fleet, watchdog: watchdog)
+        reporter = Reporter(executor, statusWriter: statusWriter, progress: progress)
     }
 
     /// Reconciles until the cluster is discarded or the task is canceled.
@@ -117,7 +101,7 @@ package actor ClusterWorker {
                 return await group.next() ?? .zero
             }
             if isFinished { break }
-            await bell.wait(atMost: delay)
+            await wakeSignal.wait(atMost: delay)
         }
         isFinished = true
         commands.failAll(OperatorError(.control, "the operator is stopping"))
@@ -129,11 +113,7 @@ package actor ClusterWorker {
     package func reconcile() async -> Duration {
         watchdog.arm()
         defer { watchdog.disarm() }
-        let waiting = waiters.withLock { latches -> [Latch] in
-            let taken = latches
-            latches = []
-            return taken
-        }
+        let waiting = waiters.withLock { exchange(&$0, with: []) }
         let delay = await runStages()
         for waiter in waiting { waiter.open() }
         guard let began = watchdog.stuckSince, !isFinished else { return delay }
@@ -306,7 +286,7 @@ package actor ClusterWorker {
 
     /// Requests a reconcile. Requests that arrive during one are coalesced.
     package nonisolated func trigger() {
-        bell.ring()
+        wakeSignal.ring()
     }
 
     /// Triggers a reconcile and waits a few seconds for it to finish.

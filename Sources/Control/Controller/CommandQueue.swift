@@ -31,8 +31,7 @@ struct CommandQueue {
     }
 
     mutating func markFirstSaved() {
-        let request = unsaved.removeFirst()
-        saved.append(request)
+        saved.append(unsaved.removeFirst())
     }
 
     mutating func refuseFirstUnsaved(_ error: OperatorError) {
@@ -59,9 +58,7 @@ struct CommandQueue {
         failure: String?,
         copyError: OperatorError?
     ) {
-        let requests = saved
-        saved = []
-        for request in requests {
+        for request in exchange(&saved, with: []) {
             var response = Self.response(to: request.command, plan, record, isDiscarded, failure)
             if case .success? = response, request.command == .down, let copyError {
                 let what = "the members are stopped, but would restart if cluster.json were lost"

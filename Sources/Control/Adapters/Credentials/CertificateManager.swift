@@ -280,7 +280,7 @@ package actor CertificateManager: Certificates {
                 remedy: "check the clock; a new value of spec.tls.rotateCA replaces the CAs"
             )
         }
-        let bytes = try CertificateDocument.issued.encode(wanted)
+        let bytes = CertificateDocument.issued.encode(wanted)
         if bytes != inputs.issued { try await store.save(bytes, as: .issued) }
         noteRenewal(
             from: issued?.application,
@@ -293,7 +293,7 @@ package actor CertificateManager: Certificates {
     }
 
     private func save(_ state: AuthorityState) async throws(OperatorError) -> [UInt8] {
-        let bytes = try CertificateDocument.authority.encode(state)
+        let bytes = CertificateDocument.authority.encode(state)
         try await store.save(bytes, as: .authority)
         return bytes
     }

@@ -1,7 +1,6 @@
 import ClusterAPI
 import Planning
 
-/// The certificate requirements derived from a cluster's record.
 struct CertificateNeeds: Hashable, Sendable {
     struct Member: Hashable, Sendable {
         let name: String

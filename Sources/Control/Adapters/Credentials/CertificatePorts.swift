@@ -76,7 +76,6 @@ package struct CertificateBundle: Hashable, Sendable, Codable, Redacted {
     }
 }
 
-/// What clients need to connect.
 package struct ClientCertificates: Hashable, Sendable {
     /// The CAs by which clients verify members, as PEM.
     package let authorities: String

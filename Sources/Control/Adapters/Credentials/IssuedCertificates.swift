@@ -67,11 +67,9 @@ struct IssuedCertificates: Hashable, Sendable, Codable {
             leaves.append((member.server, .server))
             leaves.append((member.peer, .peer))
         }
-        var times: [Int64] = []
-        for (leaf, purpose) in leaves {
-            if let leaf, let time = trust.expiry(of: leaf.pair, for: purpose) { times.append(time) }
-        }
-        return times.min()
+        return leaves.compactMap { leaf, purpose in
+            leaf.flatMap { trust.expiry(of: $0.pair, for: purpose) }
+        }.min()
     }
 
     /// Nil if the operator has no certificate.

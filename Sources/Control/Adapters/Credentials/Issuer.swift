@@ -1,6 +1,5 @@
 import PKI
 
-/// Where certificates come from.
 enum Issuer: Hashable, Sendable, Codable {
     /// The operator's CAs. They are separate so that no client certificate opens a peer port.
     case own(client: KeyPair, peer: KeyPair)

@@ -1,7 +1,5 @@
 package import Controller
-import Essentials
 
-/// The JSON envelope of a `CertificateDocument`.
 private struct Envelope<Body: Codable>: Codable {
     let format: Int
     let body: Body
@@ -17,8 +15,7 @@ extension CertificateDocument {
     /// Nil if the document is absent or damaged. One of another format must not be overwritten, so
     /// that throws.
     func decode<Body: Codable>(_ bytes: [UInt8]?) throws(OperatorError) -> Body? {
-        guard let bytes, let header = try? JSONDecoder().decode(Header.self, from: Data(bytes))
-        else { return nil }
+        guard let bytes, let header = try? JSON.decode(Header.self, from: bytes) else { return nil }
         guard header.format == supportedFormat else {
             throw OperatorError(
                 .state,
@@ -26,17 +23,11 @@ extension CertificateDocument {
                 remedy: "run the version of the operator that wrote it"
             )
         }
-        return (try? JSONDecoder().decode(Envelope<Body>.self, from: Data(bytes)))?.body
+        return (try? JSON.decode(Envelope<Body>.self, from: bytes))?.body
     }
 
-    func encode<Body: Codable>(_ body: Body) throws(OperatorError) -> [UInt8] {
-        let encoder = JSONEncoder()
-        encoder.outputFormatting = [.sortedKeys, .prettyPrinted, .withoutEscapingSlashes]
-        do {
-            return Array(try encoder.encode(Envelope(format: supportedFormat, body: body)))
-        } catch {
-            throw OperatorError(.state, "cannot encode the certificate document \(rawValue)")
-        }
+    func encode(_ body: some Codable) -> [UInt8] {
+        JSON.encode(Envelope(format: supportedFormat, body: body), pretty: true)
     }
 }
 

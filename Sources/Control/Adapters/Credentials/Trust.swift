@@ -3,7 +3,6 @@ import Encoding
 import Essentials
 import PKI
 
-/// What a certificate is for.
 enum CertificatePurpose: String, Hashable, Sendable {
     case server, peer, `operator`, application
     /// For clients of the JSON gateway, which refuses a certificate that has a common name.

@@ -108,8 +108,7 @@ extension EtcdAuth: UserRequests {
             (request.serializable, request.limit) = (true, 8)
             while true {
                 let start = ContinuousClock.now
-                let page: RangeResponse
-                page = try await sending { try await client(url).range(request) }
+                let page = try await sending { try await client(url).range(request) }
                 for pair in page.kvs { tally.add(key: pair.key, valueSize: pair.value.count) }
                 guard page.more, let last = page.kvs.last else { break }
                 request.key = last.key + [0]

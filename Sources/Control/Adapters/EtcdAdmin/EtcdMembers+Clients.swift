@@ -1,4 +1,5 @@
 import ClusterAPI
+import Controller
 import EtcdClient
 import EtcdProto
 import GRPC
@@ -10,14 +11,7 @@ extension EtcdMembers {
         at urls: [String],
         reconnect: ClientCertificateReports.Reconnect
     ) async -> [ClientCertificateReports.Report] {
-        await withTaskGroup(of: (Int, ClientCertificateReports.Report).self) { group in
-            for (index, url) in urls.enumerated() {
-                group.addTask { (index, await self.report(of: url, reconnect)) }
-            }
-            var reports: [(Int, ClientCertificateReports.Report)] = []
-            for await report in group { reports.append(report) }
-            return reports.sorted { $0.0 < $1.0 }.map(\.1)
-        }
+        await urls.concurrentMap { await self.report(of: $0, reconnect) }
     }
 
     private func report(of url: String, _ reconnect: ClientCertificateReports.Reconnect) async

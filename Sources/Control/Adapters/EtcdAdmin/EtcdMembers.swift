@@ -42,8 +42,7 @@ package final class EtcdMembers: Members {
     /// The URLs that have a cached client.
     package var held: [String] { clients.withLock { $0.keys.sorted() } }
 
-    /// Probes the members. Each reconcile passes all running members, so clients for any other URL
-    /// are closed.
+    /// Each reconcile passes all running members, so clients for any other URL are closed.
     package func look(at urls: [String]) async -> [MemberProbeResult] {
         let isPatient = retriesNextLook.exchange(false, ordering: .relaxed)
         return isPatient ? await lookPatiently(at: urls) : await lookOnce(at: urls)
@@ -56,7 +55,7 @@ package final class EtcdMembers: Members {
                 await ports.isWithinReach(url)
             }
         }
-        var looks = await EtcdMembers.run(probes)
+        var looks = await probes.concurrentMap { await $0.look() }
         lastWrites.withLock { last in
             last = last.filter { urls.contains($0.key) }
             for (index, url) in urls.enumerated() where probes[index].checksWrites {
@@ -98,18 +97,6 @@ package final class EtcdMembers: Members {
         }
     }
 
-    /// Runs the probes concurrently, and returns their results in the same order.
-    private static func run(_ probes: [MemberProbe]) async -> [MemberProbeResult] {
-        await withTaskGroup(of: (Int, MemberProbeResult).self) { group in
-            for (index, probe) in probes.enumerated() {
-                group.addTask { (index, await probe.look()) }
-            }
-            var looks = probes.map { _ in MemberProbeResult(probe: Probe(.unknown)) }
-            for await (index, look) in group { looks[index] = look }
-            return looks
-        }
-    }
-
     package func probeUnmanaged(_ urls: [String]) async -> [Probe] {
         let gone = anonymousClients.withLock { clients in
             let gone = clients.filter { !urls.contains($0.key) }.values
@@ -117,16 +104,8 @@ package final class EtcdMembers: Members {
             return gone
         }
         for client in gone { await client.close() }
-        let clients = urls.map(anonymousClient)
-        return await withTaskGroup(of: (Int, Probe).self) { group in
-            for (index, client) in clients.enumerated() {
-                let probe = MemberProbe(client: client) { false }
-                group.addTask { (index, await probe.unmanagedStatus()) }
-            }
-            var probes = urls.map { _ in Probe(.unknown) }
-            for await (index, probe) in group { probes[index] = probe }
-            return probes
-        }
+        let probes = urls.map { MemberProbe(client: anonymousClient($0)) { false } }
+        return await probes.concurrentMap { await $0.unmanagedStatus() }
     }
 
     package func list(from url: String) async throws(MemberError) -> MemberList {
@@ -235,8 +214,7 @@ package final class EtcdMembers: Members {
         }
     }
 
-    /// Commits an entry, as a barrier. Unlike other queries, listing alarms goes through the Raft
-    /// log.
+    /// Unlike other queries, listing alarms goes through the Raft log.
     package func settle(through url: String) async throws(MemberError) {
         var request = AlarmRequest()
         request.action = .get

@@ -162,13 +162,9 @@ struct MemberProbe {
     ///
     /// - Parameter isConfirmed: False accepts the local view, which needs no quorum.
     private func memberList(of probe: Probe, isConfirmed: Bool) async -> MemberList? {
-        do throws(EtcdClientError) {
-            let answer = try await client.memberList(linearizable: isConfirmed, timeout: timeout)
-            let id = EtcdMemberID(answer.header.memberID)
-            return id == probe.memberID ? MemberList(answer) : nil
-        } catch {
-            return nil
-        }
+        guard let answer = try? await client.memberList(linearizable: isConfirmed, timeout: timeout)
+        else { return nil }
+        return EtcdMemberID(answer.header.memberID) == probe.memberID ? MemberList(answer) : nil
     }
 
     /// The alarms of the whole cluster. The request goes through the Raft log like any write, but

@@ -134,8 +134,7 @@ package enum StateFile {
     private static func checksum(_ bytes: ArraySlice<UInt8>) -> String {
         var sum = CRC32C()
         sum.update(Array(bytes))
-        let digits = String(sum.value, radix: 16)
-        return String(repeating: "0", count: 8 - digits.count) + digits
+        return paddedHexadecimal(sum.value)
     }
 
     private static func take(_ text: String, from rest: inout ArraySlice<UInt8>) -> Bool {

@@ -21,13 +21,11 @@ package func wallNow() -> Timestamp {
 
 /// The time on a monotonic clock that keeps running during system sleep.
 package func monotonicNow() -> Duration {
-    ContinuousClock.now - Monotonic.start
+    ContinuousClock.now - monotonicStart
 }
 
-private enum Monotonic {
-    // A fixed point in the past, so that the time since it is always positive.
-    static let start = ContinuousClock.now - .seconds(1)
-}
+/// A fixed point in the past, so that the time since it is always positive.
+private let monotonicStart = ContinuousClock.now - .seconds(1)
 
 extension Clocks {
     package static let machine = Clocks(

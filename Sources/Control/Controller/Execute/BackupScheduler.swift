@@ -4,7 +4,6 @@ import Planning
 
 /// Limits the rate and concurrency of the backup jobs that the planner requests for one cluster.
 final class BackupScheduler {
-    /// The consequences of a job's exit.
     struct Completion {
         var events: [(kind: Event.Kind, reason: Reason, message: String)] = []
         /// The delay before the next job of the same kind.

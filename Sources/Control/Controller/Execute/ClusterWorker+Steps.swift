@@ -11,7 +11,6 @@ struct BackgroundStep {
     var result: Result<Executor.Outcome, OperatorError>?
 }
 
-/// Runs a plan's steps through the executor, and reports their outcomes.
 extension ClusterWorker {
     /// Runs the steps in order, until one fails or has to wait. Starts are independent: one that
     /// fails must not keep another member down.

@@ -43,7 +43,9 @@ extension Executor {
         }
         let versions = try await versions(of: addresses, in: list, at: endpoint)
         let adopted = cluster.defaultingCompatibility(to: versions.min() ?? .oldestEmbedded)
-        try await checkEngine(adopted.spec, beside: versions)
+        if let problem = try await engineProblem(of: adopted.spec, beside: versions) {
+            throw OperatorError(.refused, problem.message, at: problem.path)
+        }
         return try await create(
             adopted,
             members: addresses.count,
@@ -113,20 +115,14 @@ extension Executor {
         return reports.compactMap { $0.probe.version.flatMap { EtcdVersion($0) } }
     }
 
-    /// Throws unless the spec's engine can join members of these versions.
-    private func checkEngine(
-        _ spec: ClusterSpec,
+    /// Why the spec's engine cannot join members of these versions; nil if it can.
+    func engineProblem(
+        of spec: ClusterSpec,
         beside versions: [EtcdVersion]
-    ) async throws(OperatorError) {
-        let version = try await programs.version(for: spec)
-        let transition = Transition(
-            from: spec,
-            to: spec,
-            running: versions,
-            program: .version(version)
-        )
-        guard let problem = EtcdCluster.schema.problems(of: transition).first else { return }
-        throw OperatorError(.refused, problem.message, at: problem.path)
+    ) async throws(OperatorError) -> SpecProblem? {
+        var transition = Transition(from: spec, to: spec, running: versions)
+        transition.program = .version(try await programs.version(for: spec))
+        return EtcdCluster.schema.problems(of: transition).first
     }
 }
 

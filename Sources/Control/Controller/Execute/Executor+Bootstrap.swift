@@ -1,7 +1,6 @@
 import ClusterAPI
 import Planning
 
-/// Steps that record a new cluster, up to its first start.
 extension Executor {
     func checkBinary(of spec: ClusterSpec) async throws(OperatorError) {
         let installed = programs.path(for: spec)

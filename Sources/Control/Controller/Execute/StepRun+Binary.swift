@@ -34,8 +34,13 @@ extension StepRun {
         let specs = [record.spec(behind: launch), record.accepted.spec]
         var obstacle = "the spec names another engine"
         for spec in specs where spec.isEmbedded == launch.isEmbedded {
-            if let why = await problem(switchingTo: spec, from: versions) {
-                obstacle = why
+            do throws(OperatorError) {
+                if let problem = try await executor.engineProblem(of: spec, beside: versions) {
+                    obstacle = problem.message
+                    continue
+                }
+            } catch {
+                obstacle = error.description
                 continue
             }
             let source = programs.path(for: spec)
@@ -63,22 +68,7 @@ extension StepRun {
         let status = try? await records.status()
         let reported = status?.memberVersions ?? []
         guard reported.isEmpty else { return reported }
-        guard let version = try await memberData.clusterVersion(in: name) else { return [] }
-        return [version]
-    }
-
-    /// Why members of these versions cannot switch to the binary of a spec; nil when they can.
-    private func problem(
-        switchingTo spec: ClusterSpec,
-        from versions: [EtcdVersion]
-    ) async -> String? {
-        var transition = Transition(from: spec, to: spec, running: versions)
-        do throws(OperatorError) {
-            transition.program = .version(try await programs.version(for: spec))
-        } catch {
-            return error.description
-        }
-        return EtcdCluster.schema.problems(of: transition).first?.message
+        return try await memberData.clusterVersion(in: name).map { [$0] } ?? []
     }
 }
 

@@ -1,6 +1,5 @@
 import Planning
 
-/// Helpers for the steps that send requests to members.
 extension StepRun {
     /// A member list that a quorum confirmed, and the URL of the member that returned it.
     struct Confirmed {
@@ -8,7 +7,6 @@ extension StepRun {
         let url: String
     }
 
-    /// Runs a step that consists of requests to members.
     func request(_ step: Step) async throws(OperatorError) -> Outcome {
         do throws(MemberError) {
             switch step {

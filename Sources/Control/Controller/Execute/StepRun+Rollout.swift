@@ -88,7 +88,7 @@ extension StepRun {
     /// a newer one is installed (safety rule 35).
     private func targetBinary(for target: EtcdCluster) throws(OperatorError) -> PinnedBinary {
         if let rollout = record.rollout, !target.spec.renewsProgram(of: rollout.target.spec) {
-            return .init(program: rollout.program, sha256: rollout.sha256)
+            return try rolloutBinary()
         }
         return target.spec.renewsProgram(of: record.applied.spec)
             ? try programs.pin(programs.path(for: target.spec)) : try appliedBinary()

@@ -31,27 +31,17 @@ final class ClusterObserver {
     var history: ClusterHistory
     private var memberHistories: [String: MemberHistory] = [:]
 
-    init(
-        runtime: any Runtime,
-        adoptionSource: (any AdoptionSource)?,
-        volumes: any VolumeReader,
-        replacedData: any ReplacedData,
-        members: any Members,
-        backups: (any BackupReader)?,
-        fleet: Fleet,
-        watchdog: Watchdog,
-        clocks: Clocks
-    ) {
-        self.runtime = runtime
-        self.adoptionSource = adoptionSource
-        self.volumes = volumes
-        self.replacedData = replacedData
-        self.members = members
+    init(_ executor: Executor, backups: (any BackupReader)?, fleet: Fleet, watchdog: Watchdog) {
+        runtime = executor.runtime
+        adoptionSource = executor.placement.adoptionSource
+        volumes = executor.volumes
+        replacedData = executor.replacedData
+        members = executor.members
         self.backups = backups
         self.fleet = fleet
         self.watchdog = watchdog
-        self.clocks = clocks
-        history = ClusterHistory(clocks: clocks)
+        clocks = executor.clocks
+        history = ClusterHistory(clocks: executor.clocks)
     }
 
     subscript(member: String) -> MemberHistory {

@@ -116,7 +116,6 @@ package struct MemberHistory {
         slowSyncs.removeFirst(max(0, slowSyncs.count - 1000))
     }
 
-    /// The member was asked to exit because it is unresponsive.
     package mutating func recordRestart() {
         isRestarting = true
     }

@@ -32,10 +32,9 @@ extension ClusterRecord {
         loggedOwner: (String, ClusterRecord) throws(OperatorError) -> String?
     ) throws(OperatorError) -> ClusterRecord? {
         // Unidentified data may belong to any cluster. An empty volume contradicts nothing.
-        if traces.contains(where: { $0.hasUnidentifiedData }) { return nil }
-        let copies: [ClusterRecord] = traces.compactMap { $0.copy }
-        var uids: Set<String> = Set(copies.map { $0.uid })
-        uids.formUnion(traces.compactMap { $0.stampedUID })
+        if traces.contains(where: \.hasUnidentifiedData) { return nil }
+        let copies = traces.compactMap(\.copy)
+        let uids = Set(copies.map(\.uid)).union(traces.compactMap(\.stampedUID))
         guard var record = copies.max(by: { $0.recency < $1.recency }), uids == [record.uid],
             record.flaw == nil, record.cluster == cluster
         else { return nil }

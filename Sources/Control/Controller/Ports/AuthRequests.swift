@@ -27,7 +27,6 @@ package enum Login: Hashable, Sendable {
     case passwordless
 }
 
-/// One request of etcd's Auth service.
 package enum AuthChange: Hashable, Sendable {
     /// Fails with `.alreadyDone` if the role exists.
     case addRootRole

@@ -38,7 +38,6 @@ extension BinaryStore {
         return spec.embeddedVersion ?? reported
     }
 
-    /// The pinned binary of a member configuration.
     package func path(
         of launch: MemberLaunchConfig,
         in record: ClusterRecord

@@ -56,7 +56,6 @@ package protocol Members: Sendable {
     /// earlier entries, which Raft syncs only with the next entry (`MustSync` in etcd's raft).
     func settle(through url: String) async throws(MemberError)
 
-    /// Closes all connections.
     func close() async
 }
 
@@ -107,7 +106,6 @@ package struct MemberProbeResult: Hashable, Sendable {
     }
 }
 
-/// Why a request to a member failed.
 package struct MemberError: Error, Hashable, Sendable, CustomStringConvertible {
     package enum Kind: Hashable, Sendable {
         /// There is no such member.

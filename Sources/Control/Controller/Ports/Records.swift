@@ -51,8 +51,7 @@ package protocol Records: Sendable {
 }
 
 extension Records {
-    /// Saves a record unless it breaks an invariant. Every save of the controller goes through
-    /// here.
+    /// Saves a record unless it breaks an invariant. The controller saves only through this.
     func commit(_ record: ClusterRecord) async throws(OperatorError) {
         if let why = record.brokenInvariant {
             throw OperatorError(

@@ -19,7 +19,6 @@ package protocol Placement: Sendable {
     /// Throws if another cluster or process has one of these addresses.
     func checkFree(_ slots: [ClusterRecord.Slot], uid: String) async throws(OperatorError)
 
-    /// Chooses an address for one more member.
     func placeNewMember(
         of record: ClusterRecord,
         in network: ClusterSpec.Network
@@ -98,7 +97,6 @@ package protocol Runtime: Sendable {
     func stop(_ member: String, gracePeriod: Duration) async throws(OperatorError) -> String?
 }
 
-/// The observed state of one member's process.
 package struct ProcessObservation: Hashable, Sendable {
     package var state: ProcessState
     /// It was asked to exit and has not done so yet.

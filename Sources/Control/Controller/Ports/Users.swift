@@ -66,7 +66,6 @@ extension UserStore {
     package func lastCredentials(of user: UserResource) -> UserCredentials? { nil }
 }
 
-/// What a worker needs to manage declared users.
 package struct UserPorts: Sendable {
     let requests: any UserRequests
     let store: any UserStore

@@ -73,7 +73,6 @@ package struct Leftovers: Hashable, Sendable {
     package init() {}
 }
 
-/// The storage of a cluster as a whole.
 package protocol ClusterStorage: Sendable {
     /// Where the cluster's data is, for messages.
     var location: String { get }

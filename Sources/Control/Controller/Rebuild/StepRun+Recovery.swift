@@ -48,14 +48,14 @@ extension StepRun {
     }
 
     func cancelRecovery() async throws(OperatorError) -> Outcome {
-        let busy = Outcome.notYet("a recovery process has not exited yet")
-
         // If this step is interrupted, the recovery may continue, and must not rely on its
         // survivor.
         if record.activity.recovery?.salvaged != nil || record.activity.recovery?.deferred != nil {
             try await changeMembers { $0.abandonSurvivor() }
         }
-        guard try await replacedData.clearRecoveryWork() else { return busy }
+        guard try await replacedData.clearRecoveryWork() else {
+            return .notYet("a recovery process has not exited yet")
+        }
         let restore = record.activity.recovery?.restore?.id
         try await changeMembers { record in
             record.cancelRecovery()

@@ -214,8 +214,7 @@ extension StepRun {
         }
     }
 
-    /// Records a failure to build several seeds for the planner, since a single seed may still
-    /// work.
+    /// Records a failure to build several seeds for the planner, since one alone may still work.
     private func notingFailure<Result>(
         of seeds: [ClusterRecord.Member],
         _ work: () async throws(OperatorError) -> Result

@@ -34,8 +34,7 @@ extension StepRun {
         return .changed(from: fetched.source, to: "\(member), at revision \(fetched.revision)")
     }
 
-    /// Applies the first member's latest update to the copies. If that fails, the standby
-    /// continues.
+    /// Applies the first member's update to the copies. A failure does not stop the standby.
     private func stageCopies(_ fetched: PreparedRestore?, to point: StandbyPoint?) async {
         let copies = memory.staged.withLock { $0?.copies } ?? []
         guard let point, fetched?.standby?.isSnapshot != true, seen.seedAbsence == nil,

@@ -28,17 +28,15 @@ final class Reporter {
     private var isOverQuota = false
 
     init(
-        records: any Records,
+        _ executor: Executor,
         statusWriter: StatusWriter,
-        progress: AsyncStream<Progress>.Continuation,
-        clocks: Clocks,
-        logger: Logger
+        progress: AsyncStream<Progress>.Continuation
     ) {
-        self.records = records
+        records = executor.records
+        clocks = executor.clocks
+        logger = executor.logger
         self.statusWriter = statusWriter
         self.progress = progress
-        self.clocks = clocks
-        self.logger = logger
     }
 
     func noteError(_ error: OperatorError) {

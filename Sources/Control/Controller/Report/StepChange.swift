@@ -8,7 +8,6 @@ struct StepChange {
 }
 
 extension StepChange {
-    /// The difference between two records.
     init(from old: ClusterRecord?, to new: ClusterRecord?) {
         let oldPhrases = old?.phrases ?? []
         let newPhrases = new?.phrases ?? []

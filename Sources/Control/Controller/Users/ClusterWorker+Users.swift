@@ -281,10 +281,7 @@ extension JournalEntry {
 }
 
 extension UserResource {
-    fileprivate var refusal: UserReconciler.Problem? {
-        guard let rejection else { return nil }
-        return (.specRejected, rejection)
-    }
+    fileprivate var refusal: UserReconciler.Problem? { rejection.map { (.specRejected, $0) } }
 
     fileprivate var withoutStatus: UserResource {
         var user = self
