@@ -18,7 +18,6 @@ package enum ClusterMetrics {
         }
     }
 
-    /// A cluster with its last observed status.
     private struct ObservedCluster {
         let cluster: EtcdCluster
         let status: ClusterStatus

@@ -7,7 +7,6 @@ import Planning
 import Prometheus
 import Synchronization
 
-/// The address on which the operator serves metrics.
 package struct MetricsAddress: Hashable, Sendable, CustomStringConvertible {
     package let host: String
     package let port: Int
@@ -50,16 +49,16 @@ package struct MetricsServer: Sendable {
     private let logger: Logger
     private let board: StatusPageState?
     private let read: @Sendable () throws(OperatorError) -> String
-    private let looks = SharedMetricsReader()
+    private let reader = SharedMetricsReader()
 
-    private static let mostConnections = 8
-    /// The number of open connections.
-    private static let connected = Mutex(0)
+    private static let maxConnections = 8
+    private static let openConnections = Mutex(0)
     /// Connections are closed after this time, which is enough for a few requests.
     private static let lifetime = TimeAmount.seconds(10)
 
     private typealias Connection = NIOAsyncChannel<HTTPServerRequestPart, HTTPServerResponsePart>
 
+    /// The compiler does not count a thrown type as a use of a `package import`.
     package typealias Failure = OperatorError
 
     /// - Parameters:
@@ -82,7 +81,7 @@ package struct MetricsServer: Sendable {
     /// Serves until the task is cancelled. If the port is in use, it keeps retrying instead of
     /// stopping the operator.
     package func run() async {
-        var told = ""
+        var lastError = ""
         while !Task.isCancelled {
             do {
                 try await serve()
@@ -91,8 +90,8 @@ package struct MetricsServer: Sendable {
             } catch {
                 let why = "\(error)"
                 let metadata: Logger.Metadata = ["address": "\(address)", "error": "\(why)"]
-                if why != told { logger.error("cannot serve metrics", metadata: metadata) }
-                told = why
+                if why != lastError { logger.error("cannot serve metrics", metadata: metadata) }
+                lastError = why
             }
             try? await Task.sleep(for: .seconds(10))
         }
@@ -124,14 +123,14 @@ package struct MetricsServer: Sendable {
     }
 
     private func answer(_ connection: Connection) async {
-        let count = MetricsServer.connected.withLock { count in
+        let count = MetricsServer.openConnections.withLock { count in
             count += 1
             return count
         }
-        defer { MetricsServer.connected.withLock { $0 -= 1 } }
+        defer { MetricsServer.openConnections.withLock { $0 -= 1 } }
         // Errors mean that the client has disconnected.
         try? await connection.executeThenClose { inbound, outbound in
-            guard count <= MetricsServer.mostConnections else { return }
+            guard count <= MetricsServer.maxConnections else { return }
             var request: HTTPRequestHead?
             for try await part in inbound {
                 if case .head(let head) = part { request = head }
@@ -168,7 +167,7 @@ package struct MetricsServer: Sendable {
         if let board, path == StatusPageState.path {
             return board.response(to: String(request.uri.dropFirst(path.count + 1)))
         }
-        guard let answer = await looks.answer(within: .seconds(5), read) else {
+        guard let answer = await reader.answer(within: .seconds(5), read) else {
             return Response(
                 .serviceUnavailable,
                 "timed out reading the cluster state; check for a hung disk\n"
@@ -190,28 +189,27 @@ private final class SharedMetricsReader: Sendable {
         let end = Latch()
     }
 
-    /// The read in progress.
-    private let underWay = Mutex<PendingMetricsRead?>(nil)
+    private let inProgress = Mutex<PendingMetricsRead?>(nil)
 
     /// Returns the result of `read`, which concurrent callers share. Nil after `limit`.
     func answer(
         within limit: Duration,
         _ read: @escaping @Sendable () throws(OperatorError) -> String
     ) async -> Answer? {
-        let look = underWay.withLock { underWay in
-            if let underWay { return underWay }
-            let look = PendingMetricsRead()
-            underWay = look
+        let pending = inProgress.withLock { inProgress in
+            if let inProgress { return inProgress }
+            let pending = PendingMetricsRead()
+            inProgress = pending
             _ = Task { [self] in
                 await BlockingTaskExecutor.run {
                     let answer = Answer { () throws(OperatorError) in try read() }
-                    look.answer.withLock { $0 = answer }
-                    self.underWay.withLock { $0 = nil }
-                    look.end.open()
+                    pending.answer.withLock { $0 = answer }
+                    self.inProgress.withLock { $0 = nil }
+                    pending.end.open()
                 }
             }
-            return look
+            return pending
         }
-        return await look.end.wait(atMost: limit) ? look.answer.withLock(\.self) : nil
+        return await pending.end.wait(atMost: limit) ? pending.answer.withLock(\.self) : nil
     }
 }

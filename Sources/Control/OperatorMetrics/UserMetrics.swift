@@ -1,7 +1,6 @@
 import ClusterAPI
 import Prometheus
 
-/// The metrics of EtcdUsers, from their statuses.
 enum UserMetrics {
     static func write(_ users: [UserResource], to out: inout Exposition) {
         func gauge(
