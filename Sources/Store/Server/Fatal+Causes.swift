@@ -49,6 +49,10 @@ extension Fatal {
         }
     }
 
+    static func invalidFlags(_ what: String, _ remedy: String) -> Fatal {
+        Fatal(.configuration, what, remedy: remedy)
+    }
+
     static func lostEntries(upTo index: LogIndex) -> Fatal {
         Fatal(
             .corruption,
@@ -119,5 +123,14 @@ extension Fatal {
                 remedy: "set --initial-advertise-peer-urls to URLs that no other member uses"
             )
         }
+    }
+}
+
+/// Converts a file system error into a `Fatal`.
+func onDisk<Value>(_ body: () throws(DiskError) -> Value) throws(Fatal) -> Value {
+    do {
+        return try body()
+    } catch {
+        throw .disk(error)
     }
 }

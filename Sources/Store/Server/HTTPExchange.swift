@@ -36,7 +36,7 @@ final class HTTPExchange: ChannelInboundHandler {
     private var deadline: Scheduled<Void>?
 
     /// The connection is closed if a body stalls for this long, as etcd does with its peers.
-    private static let patience = TimeAmount.seconds(5)
+    private static let bodyTimeout = TimeAmount.seconds(5)
 
     init(
         onHead: @escaping (HTTPRequestHead, any Channel) -> BodyHandling,
@@ -121,7 +121,7 @@ final class HTTPExchange: ChannelInboundHandler {
 
     private func awaitMore(_ channel: any Channel) {
         deadline?.cancel()
-        deadline = channel.eventLoop.assumeIsolated().scheduleTask(in: Self.patience) {
+        deadline = channel.eventLoop.assumeIsolated().scheduleTask(in: Self.bodyTimeout) {
             channel.close(promise: nil)
         }
     }

@@ -1,6 +1,5 @@
 import DiskIO
 
-/// `--auth-token`, `--auth-token-ttl` and `--bcrypt-cost`.
 struct AuthSettings: Sendable {
     enum Tokens: Sendable {
         case simple

@@ -114,12 +114,12 @@ final class LoginSharing {
 
     /// Calls back with the response's body, or nil if the request failed.
     private func ask(_ peer: MemberID, _ method: HTTPMethod, _ done: @escaping ([UInt8]?) -> Void) {
-        guard let place = loop.transport.link(to: peer)?.addresses.current else { return done(nil) }
+        guard let url = loop.transport.link(to: peer)?.addresses.current else { return done(nil) }
         var request = PeerRequest(path: Self.path, method: method)
         request.headers = loop.transport.identity.headers()
         request.timeout = Self.timeout
         request.maxAnswerBytes = LoginTable.maxBytes
-        loop.transport.client.ask(request, at: place) { result in
+        loop.transport.client.ask(request, at: url) { result in
             if case .success(let answer) = result, answer.status == .ok { return done(answer.body) }
             let why = result.map { $0.status.code }
             self.loop.logger.debug(

@@ -16,7 +16,7 @@ final class PeerAuthSupport {
     private var isSupported: [MemberID: Bool] = [:]
 
     /// How long to wait for a peer that has not connected since this process started.
-    private static let patience = TimeAmount.seconds(2)
+    private static let timeout = TimeAmount.seconds(2)
 
     init(loop: MemberLoop) {
         self.loop = loop
@@ -34,7 +34,7 @@ final class PeerAuthSupport {
 
     /// Calls back with the reason why users, roles and the enabled flag must not change now.
     func check(_ done: @escaping (EtcdError?) -> Void) {
-        check(until: .now() + Self.patience, done)
+        check(until: .now() + Self.timeout, done)
     }
 
     private func check(until deadline: NIODeadline, _ done: @escaping (EtcdError?) -> Void) {

@@ -4,7 +4,6 @@ import NIOHTTP1
 
 /// Sets up and tracks the client connections of one event loop.
 final class ClientPort {
-    /// What a listener serves.
     enum Role: Sendable {
         case grpcAndHTTP
         case grpc
@@ -33,7 +32,6 @@ final class ClientPort {
         flushQueue = FlushQueue(eventLoop: eventLoop)
     }
 
-    /// Prepares an accepted connection.
     func accept(_ channel: any Channel, role: Role) throws {
         let id = ObjectIdentifier(channel)
         channels[id] = channel

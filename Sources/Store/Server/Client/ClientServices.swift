@@ -22,8 +22,8 @@ extension ClientServices {
         let base = EtcdRouter(
             kv: KVService(calls, maxOperations: settings.maxTransactionOperations),
             watch: watches,
-            cluster: ClusterService(calls),
-            maintenance: MaintenanceService(calls, announced: settings.announced),
+            cluster: ClusterService(calls: calls),
+            maintenance: MaintenanceService(calls: calls, announced: settings.announced),
             auth: AuthService(calls, bcryptCost: settings.auth.bcryptCost),
             lease: LeaseService(calls, accounting)
         )

@@ -8,16 +8,10 @@ import NIOHTTP1
 /// `/health` returns etcd's JSON; `/livez` and `/readyz` return plain text as in etcd 3.6. A member
 /// is live when it can read its own state, and ready when it is a voter, its disk is not stalled,
 /// and a linearizable read succeeds.
-final class HealthEndpoints {
-    private let loop: MemberLoop
-    private let announced: AnnouncedVersion
-    private let metrics: MetricsEndpoint
-
-    init(loop: MemberLoop, announced: AnnouncedVersion, metrics: MetricsEndpoint) {
-        self.loop = loop
-        self.announced = announced
-        self.metrics = metrics
-    }
+struct HealthEndpoints {
+    let loop: MemberLoop
+    let announced: AnnouncedVersion
+    let metrics: MetricsEndpoint
 
     func answer(_ head: HTTPRequestHead, _ reply: @escaping (BufferedHTTPResponse) -> Void) {
         let parts = head.uri.split(separator: "?", maxSplits: 1, omittingEmptySubsequences: false)
@@ -132,18 +126,9 @@ final class HealthEndpoints {
         }
         func finish() {
             let list = lines.joined()
-            if !isWell {
-                reply(.error(.serviceUnavailable, list))
-            } else {
-                let text = isVerbose ? list + "ok\n" : "ok\n"
-                reply(
-                    BufferedHTTPResponse(
-                        .ok,
-                        ["Content-Type": "text/plain"],
-                        body: Array(text.utf8)
-                    )
-                )
-            }
+            guard isWell else { return reply(.error(.serviceUnavailable, list)) }
+            let text = isVerbose ? list + "ok\n" : "ok\n"
+            reply(BufferedHTTPResponse(.ok, ["Content-Type": "text/plain"], body: Array(text.utf8)))
         }
         for check in wanted where check != .linearizableRead {
             note(check, localFailure(of: check))

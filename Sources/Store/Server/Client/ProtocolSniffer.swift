@@ -13,11 +13,11 @@ package final class ProtocolSniffer: ChannelInboundHandler, RemovableChannelHand
 
     private let install: (DetectedProtocol, any Channel) throws -> Void
     private var received: ByteBuffer?
-    private var patience: Scheduled<Void>?
+    private var timer: Scheduled<Void>?
     private var isDone = false
 
     /// How long to wait for the first bytes.
-    private static let patienceLimit = TimeAmount.seconds(30)
+    private static let timeout = TimeAmount.seconds(30)
 
     /// `install` adds the detected protocol's handlers after this one.
     package init(_ install: @escaping (DetectedProtocol, any Channel) throws -> Void) {
@@ -37,14 +37,14 @@ package final class ProtocolSniffer: ChannelInboundHandler, RemovableChannelHand
 
     package func channelActive(context: ChannelHandlerContext) {
         let channel = context.channel
-        patience = context.eventLoop.scheduleTask(in: Self.patienceLimit) {
+        timer = context.eventLoop.scheduleTask(in: Self.timeout) {
             channel.close(promise: nil)
         }
         context.fireChannelActive()
     }
 
     package func channelInactive(context: ChannelHandlerContext) {
-        patience?.cancel()
+        timer?.cancel()
         context.fireChannelInactive()
     }
 
@@ -58,7 +58,7 @@ package final class ProtocolSniffer: ChannelInboundHandler, RemovableChannelHand
         received = bytes
         guard let found = Self.judge(bytes.readableBytesView) else { return }
         isDone = true
-        patience?.cancel()
+        timer?.cancel()
         do {
             try install(found, context.channel)
         } catch {

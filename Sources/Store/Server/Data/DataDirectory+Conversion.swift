@@ -27,25 +27,24 @@ extension DataDirectory {
             directory throws(BackendError) in
             try LMDBBackend(directory: directory, mapSize: mapSize)
         }
-        var places: Logger.Metadata = ["data-dir": "\(path)", "original": "\(conversion.original)"]
-        if dedicated != nil { places["original-wal"] = "\(path)/member/wal.etcd" }
+        var paths: Logger.Metadata = ["data-dir": "\(path)", "original": "\(conversion.original)"]
+        if dedicated != nil { paths["original-wal"] = "\(path)/member/wal.etcd" }
         let isConverted: Bool
         do throws(ConversionError) {
             isConverted = try conversion.run(
                 maxLearners: settings.maxLearners,
                 version: settings.announced.client,
-                willCopy: { plan in announce(plan, places, logger) }
+                willCopy: { plan in announce(plan, paths, logger) }
             )
         } catch {
             throw .conversion(error)
         }
         guard isConverted else { return }
-        logger.warning("converted etcd's data directory and kept the original", metadata: places)
+        logger.warning("converted etcd's data directory and kept the original", metadata: paths)
     }
 
-    private static func announce(_ plan: Conversion.Plan, _ places: Logger.Metadata, _ log: Logger)
-    {
-        var metadata = places
+    private static func announce(_ plan: Conversion.Plan, _ paths: Logger.Metadata, _ log: Logger) {
+        var metadata = paths
         metadata["database-bytes"] = "\(plan.databaseBytes)"
         log.info("converting etcd's data directory", metadata: metadata)
         if plan.membership.clusterVersion?.minor == 4, plan.membership.members.count > 1 {

@@ -27,11 +27,9 @@ package struct DataDirectory: Sendable {
 
     /// Whether the directory has been used or retired.
     package static func exists(_ path: String, on disk: any Disk) throws(Fatal) -> Bool {
-        do throws(DiskError) {
+        try onDisk { () throws(DiskError) in
             if try disk.status(path + "/member") != nil { return true }
             return try RetiredMarker.read(fromDataDirectory: path, on: disk) != nil
-        } catch {
-            throw .disk(error)
         }
     }
 
@@ -57,7 +55,7 @@ package struct DataDirectory: Sendable {
         on disk: any Disk
     ) throws(Fatal) {
         try Self.refuseUpstream(path, disk)
-        do throws(DiskError) {
+        try onDisk { () throws(DiskError) in
             guard try WAL.exists(on: disk, directory: path + "/member/wal") else {
                 // A copy still names the original's --wal-dir, which must not be changed.
                 let elsewhere = try WALDirectoryRecord.read(in: path + "/member", on: disk)
@@ -69,15 +67,9 @@ package struct DataDirectory: Sendable {
                     reason: "no WAL found\(hint)"
                 )
             }
-        } catch {
-            throw .disk(error)
         }
         try self.init(locking: path, log: nil, on: disk)
-        do {
-            try stamp.write(toDataDirectory: path, on: disk)
-        } catch {
-            throw .disk(error)
-        }
+        try onDisk { () throws(DiskError) in try stamp.write(toDataDirectory: path, on: disk) }
     }
 
     private init(locking path: String, log: String?, on disk: any Disk) throws(Fatal) {
@@ -95,11 +87,8 @@ package struct DataDirectory: Sendable {
     }
 
     static func refuseRetired(_ path: String, _ disk: any Disk) throws(Fatal) {
-        let found: RetiredMarker?
-        do throws(DiskError) {
-            found = try RetiredMarker.read(fromDataDirectory: path, on: disk)
-        } catch {
-            throw .disk(error)
+        let found = try onDisk { () throws(DiskError) in
+            try RetiredMarker.read(fromDataDirectory: path, on: disk)
         }
         guard let stamp = found else { return }
         let when = stamp.when.isEmpty ? "" : " at \(stamp.when)"
@@ -119,11 +108,8 @@ package struct DataDirectory: Sendable {
     }
 
     private static func refuseUpstream(_ path: String, _ disk: any Disk) throws(Fatal) {
-        let isUpstream: Bool
-        do throws(DiskError) {
-            isUpstream = try disk.status(path + "/member/snap/db") != nil
-        } catch {
-            throw .disk(error)
+        let isUpstream = try onDisk { () throws(DiskError) in
+            try disk.status(path + "/member/snap/db") != nil
         }
         guard isUpstream else { return }
         throw Fatal(
@@ -138,33 +124,23 @@ package struct DataDirectory: Sendable {
 
     /// Whether a WAL exists, in which case the `--initial-cluster*` flags are ignored.
     package func hasLog() throws(Fatal) -> Bool {
-        do throws(DiskError) {
-            return try WAL.exists(on: disk, directory: log)
-        } catch {
-            throw .disk(error)
-        }
+        try onDisk { () throws(DiskError) in try WAL.exists(on: disk, directory: log) }
     }
 
     /// Whether an earlier start wrote `identity.json`, which means that the WAL was fully
     /// bootstrapped.
     package func isStamped() throws(Fatal) -> Bool {
-        do throws(DiskError) {
-            return try disk.status(path + "/identity.json") != nil
-        } catch {
-            throw .disk(error)
-        }
+        try onDisk { () throws(DiskError) in try disk.status(path + "/identity.json") != nil }
     }
 
     /// Whether only releases without authentication have run on it. False if it was restored and
     /// never started.
     package func predatesAuth() throws(Fatal) -> Bool {
         guard try isStamped() else { return false }
-        do throws(DiskError) {
-            let bytes = try disk.read(path + "/identity.json", maxSize: 64 << 10)
-            return Identity.predatesAuth(json: String(decoding: bytes, as: UTF8.self))
-        } catch {
-            throw .disk(error)
+        let bytes = try onDisk { () throws(DiskError) in
+            try disk.read(path + "/identity.json", maxSize: 64 << 10)
         }
+        return Identity.predatesAuth(json: String(decoding: bytes, as: UTF8.self))
     }
 
     /// Checks `identity.json` against the identity in the WAL, then rewrites it. The WAL is

@@ -140,12 +140,4 @@ package struct WALDirectory {
             try WALDirectoryRecord.write(path, in: member, on: disk)
         }
     }
-
-    private func onDisk<Value>(_ body: () throws(DiskError) -> Value) throws(Fatal) -> Value {
-        do {
-            return try body()
-        } catch {
-            throw .disk(error)
-        }
-    }
 }

@@ -56,7 +56,7 @@ struct FeatureGates {
         for gate in Self.known {
             guard let old = gate.oldFlag, flags.isGiven(old) else { continue }
             if values[gate.name] != nil {
-                throw Self.wrong(
+                throw .invalidFlags(
                     "cannot specify both flags: --\(old) and --feature-gates=\(gate.name)=...",
                     "use only --feature-gates"
                 )
@@ -86,14 +86,14 @@ struct FeatureGates {
             }
             let name = parts.first ?? ""
             guard parts.count == 2 else {
-                throw Self.wrong("missing bool value for \(name)", "use \(name)=true")
+                throw .invalidFlags("missing bool value for \(name)", "use \(name)=true")
             }
             guard let value = FlagValue.boolean(parts[1]) else {
-                throw Self.wrong("invalid value of \(name): \(parts[1])", "use true or false")
+                throw .invalidFlags("invalid value of \(name): \(parts[1])", "use true or false")
             }
             let gate = Self.known.first { $0.name == name }
             guard gate != nil || name == "AllAlpha" || name == "AllBeta" else {
-                throw Self.wrong(
+                throw .invalidFlags(
                     "unrecognized feature gate: \(name)",
                     "known feature gates: " + Self.known.map(\.name).joined(separator: ", ")
                 )
@@ -103,9 +103,5 @@ struct FeatureGates {
                 warnings.append("feature gate \(name) has no effect in etcd-member")
             }
         }
-    }
-
-    private static func wrong(_ what: String, _ remedy: String) -> Fatal {
-        Fatal(.configuration, what, remedy: remedy)
     }
 }

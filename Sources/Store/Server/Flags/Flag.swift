@@ -1,4 +1,3 @@
-/// The definition of one command-line flag.
 package struct Flag: Sendable {
     /// The syntax of the value.
     package enum Kind: Sendable {
@@ -29,7 +28,6 @@ package struct Flag: Sendable {
     package let effect: Effect
     /// One sentence for `--help`.
     package let meaning: String
-    /// The one-letter name, if any.
     package let shorthand: String?
 
     package init(

@@ -1,4 +1,3 @@
-/// Flags that name the configuration file, the WAL directory and the log's destinations.
 extension FlagTable {
     static let files: [Flag] = [
         Flag(

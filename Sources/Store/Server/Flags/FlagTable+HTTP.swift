@@ -1,4 +1,3 @@
-/// Flags for HTTP requests on the client port.
 extension FlagTable {
     static let clientHTTP: [Flag] = [
         Flag("enable-grpc-gateway", .boolean, "true", "Serve the JSON gateway under /v3."),
@@ -26,9 +25,7 @@ struct HTTPSettings: Sendable {
     }
 
     private static func allowList(_ text: String) -> Set<String>? {
-        let names: [String] = text.split(whereSeparator: { $0 == "," || $0 == " " }).map {
-            String($0)
-        }
+        let names = text.split { $0 == "," || $0 == " " }.map(String.init)
         return names.isEmpty || names.contains("*") ? nil : Set(names)
     }
 }

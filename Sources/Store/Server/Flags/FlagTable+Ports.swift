@@ -81,12 +81,7 @@ extension FlagTable {
             "false",
             "Do not check that a connecting peer's certificate covers its IP address."
         ),
-        Flag(
-            "experimental-peer-skip-client-san-verification",
-            .boolean,
-            "false",
-            "etcd 3.5 name for --peer-skip-client-san-verification."
-        ),
+        experimental("peer-skip-client-san-verification", .boolean, "false"),
     ]
 
     private static let handshakes: [Flag] = [

@@ -95,12 +95,7 @@ package enum FlagTable {
             "10m0s",
             "Interval between progress notifications to watches that request them."
         ),
-        Flag(
-            "experimental-watch-progress-notify-interval",
-            .duration,
-            "10m0s",
-            "etcd 3.5 name for --watch-progress-notify-interval."
-        ),
+        experimental("watch-progress-notify-interval", .duration, "10m0s"),
     ]
 
     private static let clustering: [Flag] = [
@@ -144,12 +139,7 @@ package enum FlagTable {
             "5s",
             "Maximum time to wait for the cluster to be ready before reporting readiness anyway."
         ),
-        Flag(
-            "experimental-wait-cluster-ready-timeout",
-            .duration,
-            "5s",
-            "etcd 3.5 name for --wait-cluster-ready-timeout."
-        ),
+        experimental("wait-cluster-ready-timeout", .duration, "5s"),
         Flag(
             "strict-reconfig-check",
             .boolean,
@@ -163,13 +153,8 @@ package enum FlagTable {
             "5000",
             "Entries kept for slow followers at a log compaction; if unset, also the last 64 MiB."
         ),
-        Flag(
-            "experimental-snapshot-catchup-entries",
-            .unsigned,
-            "5000",
-            "etcd 3.5 name for --snapshot-catchup-entries."
-        ),
-        Flag("experimental-max-learners", .unsigned, "1", "etcd 3.5 name for --max-learners."),
+        experimental("snapshot-catchup-entries", .unsigned, "5000"),
+        experimental("max-learners", .unsigned, "1"),
     ]
 
     private static let history: [Flag] = [
@@ -194,24 +179,14 @@ package enum FlagTable {
             "1000",
             "Maximum number of keys and revisions processed in one compaction batch."
         ),
-        Flag(
-            "experimental-compaction-batch-limit",
-            .signed,
-            "1000",
-            "etcd 3.5 name for --compaction-batch-limit."
-        ),
+        experimental("compaction-batch-limit", .signed, "1000"),
         Flag(
             "bootstrap-defrag-threshold-megabytes",
             .unsigned,
             "0",
             "Defragment at startup if that frees at least this many MiB; 0 disables it."
         ),
-        Flag(
-            "experimental-bootstrap-defrag-threshold-megabytes",
-            .unsigned,
-            "0",
-            "etcd 3.5 name for --bootstrap-defrag-threshold-megabytes."
-        ),
+        experimental("bootstrap-defrag-threshold-megabytes", .unsigned, "0"),
         Flag(
             "experimental-initial-corrupt-check",
             .boolean,
@@ -224,12 +199,7 @@ package enum FlagTable {
             "0s",
             "Interval between cluster corruption checks; 0 disables them."
         ),
-        Flag(
-            "experimental-corrupt-check-time",
-            .duration,
-            "0s",
-            "etcd 3.5 name for --corrupt-check-time."
-        ),
+        experimental("corrupt-check-time", .duration, "0s"),
         Flag(
             "experimental-compact-hash-check-enabled",
             .boolean,
@@ -242,12 +212,7 @@ package enum FlagTable {
             "1m0s",
             "Interval between compaction hash checks."
         ),
-        Flag(
-            "experimental-compact-hash-check-time",
-            .duration,
-            "1m0s",
-            "etcd 3.5 name for --compact-hash-check-time."
-        ),
+        experimental("compact-hash-check-time", .duration, "1m0s"),
     ]
 
     private static let features: [Flag] = [
@@ -280,24 +245,14 @@ package enum FlagTable {
             "300ms",
             "Log unary requests that take longer than this."
         ),
-        Flag(
-            "experimental-warning-unary-request-duration",
-            .duration,
-            "300ms",
-            "etcd 3.5 name for --warning-unary-request-duration."
-        ),
+        experimental("warning-unary-request-duration", .duration, "300ms"),
         Flag(
             "warning-apply-duration",
             .duration,
             "100ms",
             "Log commands and reads that take longer than this to apply."
         ),
-        Flag(
-            "experimental-warning-apply-duration",
-            .duration,
-            "100ms",
-            "etcd 3.5 name for --warning-apply-duration."
-        ),
+        experimental("warning-apply-duration", .duration, "100ms"),
         Flag(
             "write-log-prefixes",
             .text,
@@ -306,6 +261,11 @@ package enum FlagTable {
         ),
         Flag("metrics", .text, "basic", "Set to extensive to add histograms of gRPC latency."),
     ]
+
+    /// The name that a flag has in etcd 3.5.
+    static func experimental(_ name: String, _ kind: Flag.Kind, _ fallback: String) -> Flag {
+        Flag("experimental-" + name, kind, fallback, "etcd 3.5 name for --\(name).")
+    }
 
     /// The first flag whose name is close to a mistyped one, or nil when none is close.
     package static func nearest(to name: String, in table: [Flag] = all) -> Flag? {

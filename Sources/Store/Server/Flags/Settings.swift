@@ -19,7 +19,6 @@ package struct Settings: Sendable {
     package var initialClusterToken: String
     /// `--initial-cluster-state=existing`.
     package var joinsExisting: Bool
-    /// `--force-new-cluster`.
     package var forcesNewCluster: Bool
 
     package var heartbeatMilliseconds: Int
@@ -101,8 +100,7 @@ extension Settings {
 
         heartbeatMilliseconds = try flags.count("heartbeat-interval")
         electionMilliseconds = try flags.count("election-timeout")
-        let readyTime = try flags.value(ofBothNames: "wait-cluster-ready-timeout")
-        readyNanoseconds = FlagValue.nanoseconds(readyTime) ?? 0
+        readyNanoseconds = try flags.nanoseconds(ofBothNames: "wait-cluster-ready-timeout")
         let entries = try flags.count("snapshot-count")
         snapshotCount = entries == 0 ? 10_000 : UInt64(entries)
         let catchUpFlag = try flags.name(ofBothNames: "snapshot-catchup-entries")
@@ -122,16 +120,14 @@ extension Settings {
             mode: flags.value("auto-compaction-mode"),
             retention: flags.value("auto-compaction-retention")
         )
-        let batchLimit = try flags.value(ofBothNames: "compaction-batch-limit")
+        let batchLimit = flags.value(try flags.name(ofBothNames: "compaction-batch-limit"))
         // As in etcd, 0 or less selects the default.
         compactionBatchLimit = Int(batchLimit).flatMap { $0 > 0 ? $0 : nil } ?? 1_000
         gates = try FeatureGates(flags)
         initialCorruptCheck = gates.isOn("InitialCorruptCheck")
-        let checkTime = try flags.value(ofBothNames: "corrupt-check-time")
-        corruptCheckNanoseconds = FlagValue.nanoseconds(checkTime) ?? 0
+        corruptCheckNanoseconds = try flags.nanoseconds(ofBothNames: "corrupt-check-time")
         compactHashCheck = gates.isOn("CompactHashCheck")
-        let compactTime = try flags.value(ofBothNames: "compact-hash-check-time")
-        compactHashCheckNanoseconds = FlagValue.nanoseconds(compactTime) ?? 0
+        compactHashCheckNanoseconds = try flags.nanoseconds(ofBothNames: "compact-hash-check-time")
         strictReconfigCheck = flags.isOn("strict-reconfig-check")
         maxLearners = try flags.count(ofBothNames: "max-learners")
         hasExtensiveMetrics = flags.value("metrics") == "extensive"
@@ -177,7 +173,7 @@ extension Settings {
         try checkBindable(listenClientURLs)
         try checkBindable(ports.httpURLs + ports.metricsURLs)
         for url in initialAdvertisePeerURLs where !url.isHostAndPort {
-            throw Self.wrong(
+            throw .invalidFlags(
                 "--initial-advertise-peer-urls \"\(url)\" must be \"host:port\"",
                 "use the form unix://name:port, which is a socket in the working directory"
             )
@@ -185,53 +181,56 @@ extension Settings {
         try checkReachable(initialAdvertisePeerURLs)
         try checkReachable(advertiseClientURLs)
         if flags.isGiven("listen-client-urls") && !flags.isGiven("advertise-client-urls") {
-            throw Self.wrong(
+            throw .invalidFlags(
                 "--advertise-client-urls is required when --listen-client-urls is set explicitly",
                 "set it to the URLs at which clients reach this member"
             )
         }
         if heartbeatMilliseconds == 0 {
-            throw Self.wrong("--heartbeat-interval must be >0 (set to 0ms)", "the default is 100")
+            throw .invalidFlags(
+                "--heartbeat-interval must be >0 (set to 0ms)",
+                "the default is 100"
+            )
         }
         if electionMilliseconds == 0 {
-            throw Self.wrong("--election-timeout must be >0 (set to 0ms)", "the default is 1000")
+            throw .invalidFlags("--election-timeout must be >0 (set to 0ms)", "the default is 1000")
         }
         if electionMilliseconds < 5 * heartbeatMilliseconds {
-            throw Self.wrong(
+            throw .invalidFlags(
                 "--election-timeout[\(electionMilliseconds)ms] should be at least as 5 times as "
                     + "--heartbeat-interval[\(heartbeatMilliseconds)ms]",
                 "raise --election-timeout or lower --heartbeat-interval"
             )
         }
         if electionMilliseconds > 50_000 {
-            throw Self.wrong(
+            throw .invalidFlags(
                 "--election-timeout[\(electionMilliseconds)ms] is too long, and should be set "
                     + "less than 50000ms",
                 "lower --election-timeout"
             )
         }
         if compactHashCheckNanoseconds == 0 {
-            throw Self.wrong(
+            throw .invalidFlags(
                 "--experimental-compact-hash-check-time must be >0 (set to 0s)",
                 "the default is 1m"
             )
         }
         if leaseCheckpointPersist && !leaseCheckpoint {
-            throw Self.wrong(
+            throw .invalidFlags(
                 "enabling feature gate LeaseCheckpointPersist requires enabling feature gate "
                     + "LeaseCheckpoint",
                 "enable both or neither"
             )
         }
         if name.isEmpty {
-            throw Self.wrong("--name must not be empty", "specify a member name")
+            throw .invalidFlags("--name must not be empty", "specify a member name")
         }
     }
 
     private func checkBindable(_ urls: [ListenURL]) throws(Fatal) {
         for url in urls where url.host != "localhost" && !IPAddress.isValid(url.host) {
             if url.isUnix { continue }
-            throw Self.wrong(
+            throw .invalidFlags(
                 "expected IP in URL for binding (\(url))",
                 "use an IP address or localhost"
             )
@@ -240,15 +239,11 @@ extension Settings {
 
     private func checkReachable(_ urls: [ListenURL]) throws(Fatal) {
         for url in urls where url.host.isEmpty {
-            throw Self.wrong(
+            throw .invalidFlags(
                 "unexpected empty host (\(url))",
                 "specify a host that clients and peers can reach"
             )
         }
-    }
-
-    private static func wrong(_ what: String, _ remedy: String) -> Fatal {
-        Fatal(.configuration, what, remedy: remedy)
     }
 }
 
@@ -274,13 +269,13 @@ extension FlagParser {
         try count(try name(ofBothNames: new))
     }
 
-    fileprivate func value(ofBothNames new: String) throws(Fatal) -> String {
-        value(try name(ofBothNames: new))
+    fileprivate func nanoseconds(ofBothNames new: String) throws(Fatal) -> Int64 {
+        nanoseconds(try name(ofBothNames: new))
     }
 
     /// A duration with two names, for which 0 selects the default.
     fileprivate func threshold(_ new: String) throws(Fatal) -> Int64 {
-        let given = nanoseconds(try name(ofBothNames: new))
+        let given = try nanoseconds(ofBothNames: new)
         let fallback = FlagTable.flag(named: new).flatMap { FlagValue.nanoseconds($0.fallback) }
         return given > 0 ? given : fallback ?? 0
     }

@@ -63,7 +63,7 @@ struct TLSFlags: Sendable {
     private mutating func readAutomatic(_ flags: FlagParser) throws(Fatal) {
         let text = flags.value("self-signed-cert-validity")
         guard let years = Int64(text), (1...1_000).contains(years) else {
-            throw Self.wrong(
+            throw .invalidFlags(
                 "invalid value \"\(text)\" for flag -self-signed-cert-validity",
                 "use 1 to 1000 years"
             )
@@ -85,7 +85,7 @@ struct TLSFlags: Sendable {
         let commonNames = FlagValue.list(flags.value("\(side)-cert-allowed-cn"))
         let hostnames = FlagValue.list(flags.value("\(side)-cert-allowed-hostname"))
         guard commonNames.isEmpty || hostnames.isEmpty else {
-            throw Self.wrong(
+            throw .invalidFlags(
                 "--\(side)-cert-allowed-cn and --\(side)-cert-allowed-hostname are mutually "
                     + "exclusive",
                 "set only one of them"
@@ -130,7 +130,7 @@ struct TLSFlags: Sendable {
         let certificate = flags.value(certificateFlag)
         let key = flags.value(keyFlag)
         guard certificate.isEmpty == key.isEmpty else {
-            throw wrong(
+            throw .invalidFlags(
                 "--\(certificateFlag) and --\(keyFlag) must both be present",
                 "set both flags or neither"
             )
@@ -146,13 +146,13 @@ struct TLSFlags: Sendable {
         settings.maximumVersion = try version(flags, "tls-max-version")
         settings.cipherSuites = FlagValue.list(flags.value("cipher-suites"))
         if let maximum = settings.maximumVersion, maximum < settings.minimumVersion {
-            throw wrong(
+            throw .invalidFlags(
                 "min version (TLS1.3) is greater than max version (TLS1.2)",
                 "lower --tls-min-version or raise --tls-max-version"
             )
         }
         if settings.minimumVersion == .tls13, !settings.cipherSuites.isEmpty {
-            throw wrong(
+            throw .invalidFlags(
                 "cipher suites cannot be configured when only TLS1.3 is enabled",
                 "remove --cipher-suites or lower --tls-min-version"
             )
@@ -167,11 +167,10 @@ struct TLSFlags: Sendable {
         case "TLS1.2": return .tls12
         case "TLS1.3": return .tls13
         default:
-            throw wrong("--\(name): unexpected TLS version \"\(text)\"", "use TLS1.2 or TLS1.3")
+            throw .invalidFlags(
+                "--\(name): unexpected TLS version \"\(text)\"",
+                "use TLS1.2 or TLS1.3"
+            )
         }
-    }
-
-    private static func wrong(_ what: String, _ remedy: String) -> Fatal {
-        Fatal(.configuration, what, remedy: remedy)
     }
 }

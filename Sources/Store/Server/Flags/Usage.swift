@@ -1,4 +1,3 @@
-/// The texts of `--help` and `--version`.
 package enum Usage {
     package static func help(commands: [String]) -> String {
         var lines = [

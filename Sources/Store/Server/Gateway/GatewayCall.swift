@@ -47,8 +47,7 @@ final class GatewayCall {
     func cancel() {
         guard !isOver else { return }
         isOver = true
-        let started = call
-        call = nil
+        let started = call.take()
         started?.cancel()
         gateway.remove(self, hadSlot: started != nil)
     }

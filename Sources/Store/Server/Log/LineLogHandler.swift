@@ -92,7 +92,6 @@ package struct LineLogHandler: LogHandler {
         return line
     }
 
-    /// Parses a `--log-level` value.
     package static func level(named name: String) throws(Fatal) -> Logger.Level {
         switch name.lowercased() {
         case "debug": return .debug

@@ -50,10 +50,7 @@ final class BackendThread: Sendable {
     /// Waits for any commit in progress. The event loop may still read from the backend, and is
     /// responsible for closing it.
     func stop() async {
-        do {
-            try await pool.shutdownGracefully()
-        } catch {
-            // The only error is "already shut down".
-        }
+        // The only error is "already shut down".
+        try? await pool.shutdownGracefully()
     }
 }

@@ -75,12 +75,7 @@ final class CorruptionMonitor {
         _ peers: [(id: MemberID, answer: PeerHash)]
     ) {
         let member = loop.member
-        let suspect = CorruptionCheck.suspect(
-            leader: member.memberID,
-            first,
-            second,
-            peers: peers
-        )
+        let suspect = CorruptionCheck.suspect(leader: member.memberID, first, second, peers: peers)
         guard let suspect else {
             return loop.logger.info(
                 "finished peer corruption check",
@@ -122,11 +117,7 @@ final class CorruptionMonitor {
         askPeers(hash.hashedRevision) { answers in
             let others = member.membership.members.map(\.id).filter { $0 != member.memberID }
             let peers = others.map { id in (id: id, answer: answers.first { $0.id == id }?.answer) }
-            let verdict = CorruptionCheck.atCompaction(
-                leader: member.memberID,
-                hash,
-                peers: peers
-            )
+            let verdict = CorruptionCheck.atCompaction(leader: member.memberID, hash, peers: peers)
             for suspect in verdict.suspects {
                 self.loop.logger.error(
                     "found compaction hash mismatch; raising CORRUPT alarm",
@@ -194,18 +185,16 @@ final class CorruptionMonitor {
         _ revision: Int64,
         _ done: @escaping (PeerHash?) -> Void
     ) {
-        guard let place = PeerAddresses(urls: member.peerURLs).current else { return done(nil) }
-        let configuration = loop.member.configuration
-        let timeout = configuration.requestTimeoutTicks * configuration.tickMilliseconds
+        guard let url = PeerAddresses(urls: member.peerURLs).current else { return done(nil) }
         var headers = loop.transport.identity.headers()
         headers.add(name: "Content-Type", value: "application/json")
         let request = PeerRequest(
             path: PeerAdminEndpoints.hashPath,
             headers: headers,
             body: PeerHash.question(revision),
-            timeout: .milliseconds(Int64(timeout))
+            timeout: loop.requestTimeout
         )
-        loop.transport.client.ask(request, at: place) { result in
+        loop.transport.client.ask(request, at: url) { result in
             var reason: String
             switch result {
             case .success(let answer) where answer.status == .ok:

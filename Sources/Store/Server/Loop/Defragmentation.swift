@@ -19,8 +19,5 @@ struct Defragmentation {
         return true
     }
 
-    mutating func takeHeldBatch() -> WriteBatch? {
-        defer { heldBatch = nil }
-        return heldBatch
-    }
+    mutating func takeHeldBatch() -> WriteBatch? { heldBatch.take() }
 }

@@ -21,14 +21,14 @@ final class LoopWatchdog: Sendable {
     private let state = Mutex(State())
     private let loop: NIOLoopBound<MemberLoop>
     private let ports: Set<Int>
-    private let patienceSeconds: Int
+    private let timeoutSeconds: Int
     private let logger: Logger
 
     /// Call it on the member's loop.
     init(_ loop: MemberLoop, clientAddresses: [SocketAddress], electionMilliseconds: Int) {
         self.loop = NIOLoopBound(loop, eventLoop: loop.eventLoop)
         ports = Set(clientAddresses.compactMap(\.port))
-        patienceSeconds = max(3, 3 * electionMilliseconds / 1_000)
+        timeoutSeconds = max(3, 3 * electionMilliseconds / 1_000)
         logger = loop.logger
         state.withLock { state in
             let timer = DispatchSource.makeTimerSource(queue: DispatchQueue(label: "watchdog"))
@@ -55,8 +55,8 @@ final class LoopWatchdog: Sendable {
             state.missed = missed
             return state.hasPeers ? missed : 0
         }
-        guard missed >= patienceSeconds else { return }
-        if missed == patienceSeconds {
+        guard missed >= timeoutSeconds else { return }
+        if missed == timeoutSeconds {
             logger.warning("event loop is blocked, perhaps by a disk read; disconnecting clients")
         }
         disconnectClients()

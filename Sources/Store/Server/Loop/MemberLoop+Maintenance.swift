@@ -50,10 +50,7 @@ extension MemberLoop {
     private func noteCompaction(to finished: Int64) {
         defer { notedCompaction = finished }
         guard let notedCompaction, finished > notedCompaction else { return }
-        logger.info(
-            "finished scheduled compaction",
-            metadata: ["compact-revision": "\(finished)"]
-        )
+        logger.info("finished scheduled compaction", metadata: ["compact-revision": "\(finished)"])
     }
 
     func answerCompactionWaiters() {
@@ -114,7 +111,8 @@ extension MemberLoop {
             logger.info("finished defragmenting backend", metadata: ["bytes": "\(bytes)"])
         case .failure(let error):
             logger.error("failed to defragment backend", metadata: ["why": "\(error)"])
-            answer = .failure(.defragmentation(error))
+            // gRPC's Unknown code, as etcd uses for a plain Go error.
+            answer = .failure(EtcdError(code: 2, message: "\(error)"))
         }
         defragmentation.isCopying = false
         if let batch = defragmentation.takeHeldBatch() { commit(batch) }
@@ -227,12 +225,5 @@ final class HashWalkBox {
     init(_ walk: HashWalk, _ keyspace: Keyspace) {
         self.walk = walk
         self.keyspace = keyspace
-    }
-}
-
-extension EtcdError {
-    /// Uses gRPC's Unknown code, as etcd does for a plain Go error.
-    fileprivate static func defragmentation(_ error: BackendError) -> EtcdError {
-        EtcdError(code: 2, message: "\(error)")
     }
 }

@@ -6,12 +6,11 @@ import Member
 import NIOCore
 import Raft
 
-/// Snapshot transfers to and from peers.
 extension MemberLoop {
     /// Sends a snapshot to a follower that is behind the compacted Raft log.
     func sendSnapshot(_ message: Message) {
         let peer = MemberID(rawValue: message.to.rawValue)
-        guard let link = transport.link(to: peer), let place = link.addresses.current else {
+        guard let link = transport.link(to: peer), let url = link.addresses.current else {
             return member.snapshotSent(to: peer, failed: true)
         }
         let isStreamed = link.acceptsStreamedSnapshots
@@ -23,7 +22,7 @@ extension MemberLoop {
                 view: try backend.backend.openView(),
                 databaseSize: isStreamed ? backend.backend.sizeInUse : backend.backend.sizeOnDisk,
                 isStreamed: isStreamed,
-                place: place,
+                url: url,
                 dialer: transport.dialer,
                 identity: transport.identity,
                 spool: spool,
@@ -54,7 +53,7 @@ extension MemberLoop {
                         "failed to send database snapshot",
                         metadata: ["to": "\(peer)", "why": "\(error)"]
                     )
-                    link.addresses.failed(place)
+                    link.addresses.failed(url)
                     // Raft tries again as soon as it learns of the failure.
                     let delay = link.snapshotBackoff.failed()
                     self.eventLoop.assumeIsolated().scheduleTask(in: delay) {

@@ -121,6 +121,7 @@ final class MemberLoop {
     /// A batch is being committed, or waits for the WAL first.
     var isBackendBusy: Bool { isCommitting || member.holdsBackendBatch }
     var isIdle: Bool { isStopped || installer.isReopening }
+    var requestTimeout: TimeAmount { heartbeat * Int64(member.configuration.requestTimeoutTicks) }
 
     func start() {
         transport.start()
@@ -454,10 +455,10 @@ final class MemberLoop {
     /// Sends a request to the leader. It fails early if that leader is replaced.
     func askLeader(
         _ request: PeerRequest,
-        at place: PeerAddresses.Place,
+        at url: ListenURL,
         _ reply: @escaping PeerClient.Reply
     ) {
-        transport.client.ask(request, at: place, leaderRequests.track(in: member.term, reply))
+        transport.client.ask(request, at: url, leaderRequests.track(in: member.term, reply))
     }
 
     private func answerLeaderWaiters() {

@@ -3,14 +3,9 @@ import NIOCore
 /// Limits the open backend views for one kind of job; further jobs are queued. Each view prevents
 /// freed space from being reused, and LMDB allows only 126 readers.
 final class ViewSlots {
-    private var free: Int
-    private var line = CircularBuffer<() -> Void>()
-    private let longestLine: Int
-
-    init(count: Int = 4, longestLine: Int = 1_000) {
-        free = count
-        self.longestLine = longestLine
-    }
+    private var free = 4
+    private var queue = CircularBuffer<() -> Void>()
+    private static let maxQueued = 1_000
 
     /// Runs `job` now or later; the job must call `release`. Returns false if the queue is full.
     func take(_ job: @escaping () -> Void) -> Bool {
@@ -19,12 +14,12 @@ final class ViewSlots {
             job()
             return true
         }
-        guard line.count < longestLine else { return false }
-        line.append(job)
+        guard queue.count < Self.maxQueued else { return false }
+        queue.append(job)
         return true
     }
 
     func release() {
-        if let next = line.popFirst() { next() } else { free += 1 }
+        if let next = queue.popFirst() { next() } else { free += 1 }
     }
 }

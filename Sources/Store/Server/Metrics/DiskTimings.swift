@@ -71,7 +71,6 @@ final class DiskTimings: Sendable {
 }
 
 extension NIODeadline {
-    /// The time from this instant until now.
     var secondsAgo: Double {
         let elapsed: TimeAmount = NIODeadline.now() - self
         return Double(elapsed.nanoseconds) / 1e9

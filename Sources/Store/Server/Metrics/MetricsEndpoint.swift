@@ -32,7 +32,6 @@ final class MetricsEndpoint {
         self.router = router
     }
 
-    /// Counts a response of `/health`.
     func noteHealth(_ answer: BufferedHTTPResponse) {
         if answer.status == .ok { healthSuccesses += 1 } else { healthFailures += 1 }
     }
@@ -52,8 +51,7 @@ final class MetricsEndpoint {
         PeerMetrics.export(loop.transport.metrics, local: loop.member.memberID, to: &out)
         router.export(to: &out)
         process.export(to: &out)
-        var headers = HTTPHeaders()
-        headers.add(name: "Content-Type", value: Exposition.contentType)
+        let headers: HTTPHeaders = ["Content-Type": Exposition.contentType]
         return BufferedHTTPResponse(.ok, headers, body: Array(out.text.utf8))
     }
 

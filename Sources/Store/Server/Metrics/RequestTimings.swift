@@ -16,7 +16,6 @@ final class RequestTimings {
         self.slow = slow
     }
 
-    /// The observer to call when a call of this unary method ends.
     func observer(of path: String) -> Observer {
         let type = Self.type(of: path)
         let usual = type.map(durations)

@@ -7,15 +7,11 @@ import SwiftProtobuf
 
 /// `/leases` and `/leases/internal` on the peer port, where followers forward lease requests to the
 /// leader. Paths, statuses, messages and bodies match etcd's.
-final class LeaseEndpoints {
+struct LeaseEndpoints {
     static let renewal = "/leases"
     static let inquiry = "/leases/internal"
 
-    private let loop: MemberLoop
-
-    init(loop: MemberLoop) {
-        self.loop = loop
-    }
+    let loop: MemberLoop
 
     static func serves(_ path: some StringProtocol) -> Bool {
         path == renewal || path == inquiry

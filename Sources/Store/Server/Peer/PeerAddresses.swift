@@ -1,24 +1,22 @@
 /// A peer's URLs. One is used until it fails.
 final class PeerAddresses {
-    typealias Place = ListenURL
-
     let urls: [String]
-    private let places: [Place]
+    private let dialable: [ListenURL]
     private var picked = 0
 
     /// URLs that cannot be dialled are left out.
     init(urls: [String]) {
         self.urls = urls
-        let parsed = urls.compactMap { try? Place($0, flag: "initial-advertise-peer-urls") }
-        places = parsed.filter(\.isHostAndPort)
+        let parsed = urls.compactMap { try? ListenURL($0, flag: "initial-advertise-peer-urls") }
+        dialable = parsed.filter(\.isHostAndPort)
     }
 
-    var current: Place? {
-        places.isEmpty ? nil : places[picked % places.count]
+    var current: ListenURL? {
+        dialable.isEmpty ? nil : dialable[picked % dialable.count]
     }
 
     /// Moves on to the next URL, unless another caller already has.
-    func failed(_ place: Place) {
-        if place == current { picked = (picked + 1) % places.count }
+    func failed(_ url: ListenURL) {
+        if url == current { picked = (picked + 1) % dialable.count }
     }
 }

@@ -8,14 +8,9 @@ import Raft
 
 /// The peer endpoints outside Raft that respond asynchronously: hashes, learner promotion at the
 /// leader, and downgrade status.
-final class PeerAdminEndpoints {
-    private let loop: MemberLoop
-    private let auth: Authenticator
-
-    init(loop: MemberLoop, auth: Authenticator) {
-        self.loop = loop
-        self.auth = auth
-    }
+struct PeerAdminEndpoints {
+    let loop: MemberLoop
+    let auth: Authenticator
 
     typealias Reply = (BufferedHTTPResponse) -> Void
 
@@ -59,9 +54,7 @@ final class PeerAdminEndpoints {
         if let id = head.headers.first(name: "X-Etcd-Cluster-ID"),
             id != identity.clusterID.description
         {
-            return reply(
-                .error(.preconditionFailed, PeerIdentity.clusterMismatch, clusterHeader)
-            )
+            return reply(.error(.preconditionFailed, PeerIdentity.clusterMismatch, clusterHeader))
         }
         let revision: Int64
         do {
@@ -95,13 +88,8 @@ final class PeerAdminEndpoints {
     private func downgrade(_ reply: @escaping Reply) {
         loop.member.read { error in
             if let error {
-                return reply(
-                    .error(
-                        .internalServerError,
-                        "failed linearized read: \(error.message)",
-                        self.clusterHeader
-                    )
-                )
+                let text = "failed linearized read: \(error.message)"
+                return reply(.error(.internalServerError, text, self.clusterHeader))
             }
             var headers = self.clusterHeader
             headers.add(name: "Content-Type", value: "text/plain")
@@ -132,9 +120,7 @@ final class PeerAdminEndpoints {
     /// Uses etcd's status codes and messages, by which the forwarding member recognizes the error.
     private func promote(_ text: Substring, _ reply: @escaping Reply) {
         guard let number = UInt64(text) else {
-            return reply(
-                .error(.notFound, "member \(text) not found in cluster", clusterHeader)
-            )
+            return reply(.error(.notFound, "member \(text) not found in cluster", clusterHeader))
         }
         loop.member.promoteMember(MemberID(rawValue: number)) { result in
             switch result {
@@ -175,8 +161,5 @@ final class PeerAdminEndpoints {
 
 extension EtcdError {
     /// The message as etcd's internal packages report it, without `etcdserver: `.
-    var messageWithoutPrefix: String {
-        let prefix = "etcdserver: "
-        return message.hasPrefix(prefix) ? String(message.dropFirst(prefix.count)) : message
-    }
+    var messageWithoutPrefix: String { String(message.trimmingPrefix("etcdserver: ")) }
 }

@@ -1,7 +1,6 @@
 import NIOCore
 import NIOHTTP1
 
-/// One HTTP request to a peer.
 struct PeerRequest {
     var path: String
     var method = HTTPMethod.GET
@@ -13,9 +12,9 @@ struct PeerRequest {
     /// A longer response fails the request.
     var maxAnswerBytes = 4 << 20
 
-    fileprivate func head(to place: PeerAddresses.Place) -> HTTPRequestHead {
+    fileprivate func head(to url: ListenURL) -> HTTPRequestHead {
         var headers = headers
-        headers.add(name: "Host", value: place.authority)
+        headers.add(name: "Host", value: url.authority)
         if !keepsConnection { headers.add(name: "Connection", value: "close") }
         if !body.isEmpty || method == .POST {
             headers.add(name: "Content-Length", value: "\(body.count)")
@@ -38,7 +37,7 @@ final class PeerClient {
 
     private let dialer: PeerDialer
     private let eventLoop: any EventLoop
-    private var idle: [PeerAddresses.Place: [PeerConnection]] = [:]
+    private var idle: [ListenURL: [PeerConnection]] = [:]
     private var openCount = 0
 
     /// Beyond this, a request fails at once; the caller may retry.
@@ -52,18 +51,18 @@ final class PeerClient {
 
     /// Calls back exactly once, within the timeout, with the complete response regardless of its
     /// status.
-    func ask(_ request: PeerRequest, at place: PeerAddresses.Place, _ reply: @escaping Reply) {
+    func ask(_ request: PeerRequest, at url: ListenURL, _ reply: @escaping Reply) {
         let question = PeerConnection.PendingRequest(
             request: request,
             deadline: .now() + request.timeout,
             reply: reply
         )
-        if let connection = idle[place]?.popLast() { return connection.ask(question) }
+        if let connection = idle[url]?.popLast() { return connection.ask(question) }
         guard openCount < Self.maxConnections else { return reply(.failure(Failure.tooMany)) }
         openCount += 1
         let client = NIOLoopBound(self, eventLoop: eventLoop)
-        let connected = dialer.connect(to: place, within: request.timeout, on: eventLoop) {
-            PeerConnection(client.value, channel: $0, to: place)
+        let connected = dialer.connect(to: url, within: request.timeout, on: eventLoop) {
+            PeerConnection(client.value, channel: $0, to: url)
         }
         connected.assumeIsolated()
             .whenComplete { result in
@@ -78,15 +77,15 @@ final class PeerClient {
     }
 
     fileprivate func release(_ connection: PeerConnection) {
-        let place = connection.place
-        guard idle[place, default: []].count < Self.maxIdle else { return connection.close() }
-        idle[place, default: []].append(connection)
+        let url = connection.url
+        guard idle[url, default: []].count < Self.maxIdle else { return connection.close() }
+        idle[url, default: []].append(connection)
     }
 
     fileprivate func closed(_ connection: PeerConnection) {
         openCount -= 1
-        idle[connection.place]?.removeAll { $0 === connection }
-        if idle[connection.place]?.isEmpty == true { idle[connection.place] = nil }
+        idle[connection.url]?.removeAll { $0 === connection }
+        if idle[connection.url]?.isEmpty == true { idle[connection.url] = nil }
     }
 }
 
@@ -101,7 +100,7 @@ private final class PeerConnection: ChannelInboundHandler {
         let reply: PeerClient.Reply
     }
 
-    let place: PeerAddresses.Place
+    let url: ListenURL
     private let client: PeerClient
     private let channel: any Channel
     private var question: PendingRequest?
@@ -113,10 +112,10 @@ private final class PeerConnection: ChannelInboundHandler {
     /// An idle connection is closed after this long.
     private static let idleTime = TimeAmount.seconds(30)
 
-    init(_ client: PeerClient, channel: any Channel, to place: PeerAddresses.Place) {
+    init(_ client: PeerClient, channel: any Channel, to url: ListenURL) {
         self.client = client
         self.channel = channel
-        self.place = place
+        self.url = url
     }
 
     func ask(_ question: PendingRequest) {
@@ -132,7 +131,7 @@ private final class PeerConnection: ChannelInboundHandler {
             self.finish(.failure(PeerClient.Failure.timeout))
         }
         let request = question.request
-        channel.write(HTTPClientRequestPart.head(request.head(to: place)), promise: nil)
+        channel.write(HTTPClientRequestPart.head(request.head(to: url)), promise: nil)
         if !request.body.isEmpty {
             let bytes = IOData.byteBuffer(ByteBuffer(bytes: request.body))
             channel.write(HTTPClientRequestPart.body(bytes), promise: nil)

@@ -3,7 +3,6 @@ import Logging
 import NIOCore
 import Raft
 
-/// State shared by all peer connections.
 struct PeerContext {
     let identity: PeerIdentity
     let dialer: PeerDialer
@@ -20,9 +19,6 @@ struct PeerContext {
     static let dialTimeout = TimeAmount.seconds(2)
 
     func log(_ message: Logger.Message, peer: MemberID, _ metadata: Logger.Metadata = [:]) {
-        logger.info(
-            message,
-            metadata: metadata.merging(["peer": "\(peer)"]) { own, _ in own }
-        )
+        logger.info(message, metadata: metadata.merging(["peer": "\(peer)"]) { own, _ in own })
     }
 }

@@ -31,7 +31,6 @@ final class PeerEndpoints {
     private var identity: PeerIdentity { loop.transport.identity }
     private var membership: Membership { loop.member.membership }
 
-    /// The handler of one connection to the peer port.
     func exchange() -> HTTPExchange {
         var stream: (writer: StreamWriter, peer: MemberID)?
         return HTTPExchange(

@@ -109,10 +109,10 @@ final class PeerLink {
     /// Failed probes are not recorded; the streams detect that the peer is gone.
     func probe(with client: PeerClient) {
         let start = NIODeadline.now()
-        guard isConnected, start >= nextProbe, let place = addresses.current else { return }
+        guard isConnected, start >= nextProbe, let url = addresses.current else { return }
         nextProbe = start + .seconds(3)
         let request = PeerRequest(path: "/raft/probing", keepsConnection: true)
-        client.ask(request, at: place) { [metrics] result in
+        client.ask(request, at: url) { [metrics] result in
             if case .success = result { metrics.roundTrips.observe(start.secondsAgo) }
         }
     }
@@ -131,7 +131,6 @@ final class PeerLink {
     }
 }
 
-/// The transport's callbacks about peers.
 struct PeerEvents {
     /// Messages to the peer were lost.
     let unreachable: (MemberID) -> Void

@@ -10,7 +10,6 @@ final class PeerPort {
         self.endpoints = endpoints
     }
 
-    /// Prepares an accepted connection.
     func accept(_ channel: any Channel) throws {
         let id = ObjectIdentifier(channel)
         channels[id] = channel

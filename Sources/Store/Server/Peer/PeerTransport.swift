@@ -109,8 +109,8 @@ final class PeerTransport {
 
     /// Asks a member's `/version`; nil when it does not answer.
     func askVersion(of id: MemberID, _ done: @escaping (ServerVersion?) -> Void) {
-        guard let place = links[id]?.addresses.current else { return done(nil) }
-        client.ask(PeerRequest(path: "/version"), at: place) {
+        guard let url = links[id]?.addresses.current else { return done(nil) }
+        client.ask(PeerRequest(path: "/version"), at: url) {
             guard case .success(let answer) = $0, answer.status == .ok else { return done(nil) }
             done(VersionDocument.serverVersion(in: answer.body))
         }

@@ -24,9 +24,7 @@ final class PromotionForwarder {
         self.token = token
         self.loop = loop
         self.reply = reply
-        let configuration = loop.member.configuration
-        let milliseconds = configuration.requestTimeoutTicks * configuration.tickMilliseconds
-        deadline = .now() + .milliseconds(Int64(milliseconds))
+        deadline = .now() + loop.requestTimeout
     }
 
     func run() {
@@ -41,7 +39,7 @@ final class PromotionForwarder {
         let left = deadline - .now()
         guard left > .zero, !loop.isStopped else { return reply(.failure(.timeout)) }
         guard let link = loop.transport.link(to: loop.member.leader),
-            let place = link.addresses.current
+            let url = link.addresses.current
         else { return retryLater() }
         var headers = loop.transport.identity.headers()
         if let token { headers.add(name: "Authorization", value: token) }
@@ -51,9 +49,9 @@ final class PromotionForwarder {
             headers: headers,
             timeout: left
         )
-        loop.askLeader(request, at: place) { result in
+        loop.askLeader(request, at: url) { result in
             guard case .success(let answer) = result else {
-                link.addresses.failed(place)
+                link.addresses.failed(url)
                 return self.retryLater()
             }
             guard let verdict = Self.verdict(answer) else { return self.retryLater() }

@@ -55,9 +55,9 @@ final class RaftPostSender {
         return body
     }
 
-    func request(_ body: [UInt8], at place: PeerAddresses.Place) -> HTTPRequestHead {
+    func request(_ body: [UInt8], at url: ListenURL) -> HTTPRequestHead {
         var headers = context.identity.headers()
-        headers.add(name: "Host", value: place.authority)
+        headers.add(name: "Host", value: url.authority)
         headers.add(name: "Content-Type", value: "application/protobuf")
         headers.add(name: "Content-Length", value: "\(body.count)")
         return HTTPRequestHead(version: .http1_1, method: .POST, uri: "/raft", headers: headers)
@@ -81,11 +81,11 @@ final class RaftPostSender {
     }
 
     private func connect() {
-        guard !isConnecting, let place = addresses.current else { return }
+        guard !isConnecting, let url = addresses.current else { return }
         isConnecting = true
         let poster = NIOLoopBound(self, eventLoop: context.eventLoop)
-        let attempt = context.dialer.connect(to: place, on: context.eventLoop) {
-            RaftPostHandler(poster.value, channel: $0, at: place)
+        let attempt = context.dialer.connect(to: url, on: context.eventLoop) {
+            RaftPostHandler(poster.value, channel: $0, at: url)
         }
         attempt.assumeIsolated()
             .whenComplete { result in
@@ -93,7 +93,7 @@ final class RaftPostSender {
                 switch result {
                 case .success(let channel): self.connected(channel)
                 case .failure:
-                    self.addresses.failed(place)
+                    self.addresses.failed(url)
                     self.connection = nil
                     self.queue.removeAll()
                     if !self.isStopped { self.onUnreachable(self.peer) }
@@ -121,14 +121,14 @@ final class RaftPostHandler: ChannelInboundHandler {
 
     private let poster: RaftPostSender
     private let channel: any Channel
-    private let place: PeerAddresses.Place
+    private let url: ListenURL
     private var isWaiting = false
     private var deadline: Scheduled<Void>?
 
-    init(_ poster: RaftPostSender, channel: any Channel, at place: PeerAddresses.Place) {
+    init(_ poster: RaftPostSender, channel: any Channel, at url: ListenURL) {
         self.poster = poster
         self.channel = channel
-        self.place = place
+        self.url = url
     }
 
     func sendNext() {
@@ -137,7 +137,7 @@ final class RaftPostHandler: ChannelInboundHandler {
         deadline = channel.eventLoop.assumeIsolated().scheduleTask(in: PeerContext.readTimeout) {
             self.close()
         }
-        let request = poster.request(body, at: place)
+        let request = poster.request(body, at: url)
         channel.write(HTTPClientRequestPart.head(request), promise: nil)
         let bytes = IOData.byteBuffer(ByteBuffer(bytes: body))
         channel.write(HTTPClientRequestPart.body(bytes), promise: nil)

@@ -19,7 +19,7 @@ struct SnapshotTransfer: Sendable {
     let view: any BackendView
     let databaseSize: Int64
     let isStreamed: Bool
-    let place: PeerAddresses.Place
+    let url: ListenURL
     let dialer: PeerDialer
     let identity: PeerIdentity
     let spool: SnapshotSpool
@@ -30,7 +30,6 @@ struct SnapshotTransfer: Sendable {
     enum Failure: Error {
         case refused(HTTPResponseStatus)
         case closed
-        case stalled
     }
 
     private static let pieceBytes = 512 << 10
@@ -94,7 +93,10 @@ struct SnapshotTransfer: Sendable {
         let answer = eventLoop.makePromise(of: HTTPResponseStatus.self)
         let channel: any Channel
         do {
-            channel = try await connect(answer)
+            let connected = dialer.connect(to: url, on: eventLoop) { _ in
+                ResponseStatusHandler(answer)
+            }
+            channel = try await connected.get()
         } catch {
             answer.fail(error)
             throw error
@@ -122,7 +124,7 @@ struct SnapshotTransfer: Sendable {
     /// A file's length is known, and a stream's is not.
     private func request(_ length: Int64?) -> HTTPRequestHead {
         var headers = identity.headers()
-        headers.add(name: "Host", value: place.authority)
+        headers.add(name: "Host", value: url.authority)
         headers.add(name: "Content-Type", value: "application/octet-stream")
         if let length {
             headers.add(name: "Content-Length", value: "\(length)")
@@ -132,15 +134,6 @@ struct SnapshotTransfer: Sendable {
         }
         let path = isStreamed ? StreamedSnapshot.path : "/raft/snapshot"
         return HTTPRequestHead(version: .http1_1, method: .POST, uri: path, headers: headers)
-    }
-
-    private func connect(
-        _ answer: EventLoopPromise<HTTPResponseStatus>
-    ) async throws -> any Channel {
-        let connected = dialer.connect(to: place, on: eventLoop) { _ in
-            ResponseStatusHandler(answer)
-        }
-        return try await connected.get()
     }
 
     private func write(_ part: HTTPClientRequestPart, to channel: any Channel) async throws {
@@ -179,7 +172,6 @@ struct SnapshotTransfer: Sendable {
     }
 }
 
-/// Waits for the response status.
 private final class ResponseStatusHandler: ChannelInboundHandler {
     typealias InboundIn = HTTPClientResponsePart
 

@@ -39,7 +39,6 @@ package enum StreamHandshake {
         return .open(kind, peer: peer)
     }
 
-    /// The peer URLs that a sender states.
     package static func urls(of headers: HTTPHeaders) -> [String] {
         headers.first(name: "X-PeerURLs").map { $0.split(separator: ",").map(String.init) } ?? []
     }

@@ -38,13 +38,13 @@ final class StreamReader {
     }
 
     func dial() {
-        guard !isStopped, !isDialling, channel == nil, let place = addresses.current else { return }
+        guard !isStopped, !isDialling, channel == nil, let url = addresses.current else { return }
         nextDial?.cancel()
         nextDial = nil
         isDialling = true
         let reader = NIOLoopBound(self, eventLoop: context.eventLoop)
-        let connected = context.dialer.connect(to: place, on: context.eventLoop) { _ in
-            StreamReaderHandler(reader.value, at: place)
+        let connected = context.dialer.connect(to: url, on: context.eventLoop) { _ in
+            StreamReaderHandler(reader.value, at: url)
         }
         connected.assumeIsolated()
             .whenComplete { result in
@@ -57,7 +57,7 @@ final class StreamReader {
                         self.channel = channel
                     }
                 case .failure(let error):
-                    self.addresses.failed(place)
+                    self.addresses.failed(url)
                     self.retry(because: "\(error)")
                 }
             }
@@ -82,10 +82,9 @@ final class StreamReader {
         channel.close(promise: nil)
     }
 
-    /// The request that opens the stream.
-    func request(at place: PeerAddresses.Place) -> HTTPRequestHead {
+    func request(at url: ListenURL) -> HTTPRequestHead {
         var headers = context.identity.headers(to: peer)
-        headers.add(name: "Host", value: place.authority)
+        headers.add(name: "Host", value: url.authority)
         return HTTPRequestHead(
             version: .http1_1,
             method: .GET,
@@ -126,8 +125,8 @@ final class StreamReader {
     }
 
     /// The next dial uses another URL of the peer, if it has one.
-    func handshakeFailed(at place: PeerAddresses.Place) {
-        addresses.failed(place)
+    func handshakeFailed(at url: ListenURL) {
+        addresses.failed(url)
     }
 
     func closed(because reason: String) {

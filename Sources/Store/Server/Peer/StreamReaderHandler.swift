@@ -8,20 +8,20 @@ final class StreamReaderHandler: ChannelInboundHandler {
     typealias OutboundOut = HTTPClientRequestPart
 
     private let reader: StreamReader
-    private let place: PeerAddresses.Place
+    private let url: ListenURL
     private var decoder: StreamDecoder
     private var status: HTTPResponseStatus?
     private var errorBody = ""
     private var reason = "the peer closed the connection"
 
-    init(_ reader: StreamReader, at place: PeerAddresses.Place) {
+    init(_ reader: StreamReader, at url: ListenURL) {
         self.reader = reader
-        self.place = place
+        self.url = url
         decoder = reader.decoder
     }
 
     func channelActive(context: ChannelHandlerContext) {
-        context.write(wrapOutboundOut(.head(reader.request(at: place))), promise: nil)
+        context.write(wrapOutboundOut(.head(reader.request(at: url))), promise: nil)
         context.writeAndFlush(wrapOutboundOut(.end(nil)), promise: nil)
         reader.read()
     }
@@ -50,7 +50,7 @@ final class StreamReaderHandler: ChannelInboundHandler {
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
-        if error is TLSError, status == nil { reader.handshakeFailed(at: place) }
+        if error is TLSError, status == nil { reader.handshakeFailed(at: url) }
         reason = "\(error)"
         context.close(promise: nil)
     }

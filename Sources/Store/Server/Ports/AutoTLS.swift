@@ -18,12 +18,10 @@ struct AutoTLS {
         let key = directory + "/key.pem"
         if try !isUsable(certificate: certificate, key: key) {
             let issued = try Self.issue(for: urls, validity: validity)
-            do throws(DiskError) {
+            try onDisk { () throws(DiskError) in
                 try disk.createDirectory(directory)
                 try disk.replace(key, with: Array(issued.key.utf8))
                 try disk.replace(certificate, with: Array(issued.certificate.utf8))
-            } catch {
-                throw .disk(error)
             }
             logger.info("created self-signed certificate", metadata: ["path": "\(certificate)"])
         }
@@ -42,11 +40,9 @@ struct AutoTLS {
     }
 
     private func read(_ path: String) throws(Fatal) -> String? {
-        do throws(DiskError) {
+        try onDisk { () throws(DiskError) in
             guard try disk.status(path) != nil else { return nil }
             return String(decoding: try disk.read(path), as: UTF8.self)
-        } catch {
-            throw .disk(error)
         }
     }
 

@@ -1,6 +1,5 @@
 package import EtcdProto
 
-/// Display names for alarms.
 package enum Alarms {
     static func name(of alarm: AlarmType) -> String {
         switch alarm {

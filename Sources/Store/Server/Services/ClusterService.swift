@@ -4,12 +4,8 @@ import Keyspace
 import Member
 
 /// `etcdserverpb.Cluster`: lists and changes the membership.
-final class ClusterService {
-    private let calls: ServiceCalls
-
-    init(_ calls: ServiceCalls) {
-        self.calls = calls
-    }
+struct ClusterService {
+    let calls: ServiceCalls
 
     private var member: Member { calls.member }
 

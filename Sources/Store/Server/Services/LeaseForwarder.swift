@@ -6,18 +6,14 @@ import NIOHTTP1
 
 /// Sends lease requests to the leader, local or remote, retrying until a response or a timeout.
 /// They do not go through the log, so Raft does not forward them.
-final class LeaseForwarder {
-    private let loop: MemberLoop
+struct LeaseForwarder {
+    let loop: MemberLoop
 
     /// A lease may have many keys.
     private static let maxAnswerBytes = 64 << 20
 
     /// The delay before a retry.
     private static let pause = TimeAmount.milliseconds(50)
-
-    init(loop: MemberLoop) {
-        self.loop = loop
-    }
 
     /// Calls back with nil if the lease does not exist. Does not call back once `isWanted` returns
     /// false.
@@ -26,11 +22,9 @@ final class LeaseForwarder {
         isWanted: @escaping () -> Bool,
         _ reply: @escaping (Result<Answer?, EtcdError>) -> Void
     ) {
-        let configuration = loop.member.configuration
-        let milliseconds = configuration.requestTimeoutTicks * configuration.tickMilliseconds
         let inquiry = PendingLeaseRequest(
             question: question,
-            deadline: .now() + .milliseconds(Int64(milliseconds)),
+            deadline: .now() + loop.requestTimeout,
             isWanted: isWanted,
             reply: reply
         )
@@ -66,7 +60,7 @@ final class LeaseForwarder {
     private func askLeader<Answer>(_ inquiry: PendingLeaseRequest<Answer>, within time: TimeAmount)
     {
         guard let link = loop.transport.link(to: loop.member.leader),
-            let place = link.addresses.current, let body = try? inquiry.question.body()
+            let url = link.addresses.current, let body = try? inquiry.question.body()
         else { return finish(inquiry, .unclear) }
         let request = PeerRequest(
             path: inquiry.question.path,
@@ -77,7 +71,7 @@ final class LeaseForwarder {
             keepsConnection: true,
             maxAnswerBytes: Self.maxAnswerBytes
         )
-        loop.askLeader(request, at: place) { result in
+        loop.askLeader(request, at: url) { result in
             switch result {
             case .success(let answer) where answer.status == .ok:
                 let decoded = inquiry.question.decode(answer.body)
@@ -86,7 +80,7 @@ final class LeaseForwarder {
                 self.finish(inquiry, .notFound)
             case .success: self.finish(inquiry, .unclear)
             case .failure:
-                link.addresses.failed(place)
+                link.addresses.failed(url)
                 self.finish(inquiry, .unclear)
             }
         }

@@ -25,15 +25,9 @@ extension MaintenanceService {
             // From 3.6 on, there need not be anything to cancel.
             let isLenient = member.configuration.serverVersion.minor >= 6
             member.cancelDowngrade { answer(isLenient && $0 == .noInflightDowngrade ? nil : $0) }
-        case .UNRECOGNIZED: reply(.failure(.unknownMethod))
+        case .UNRECOGNIZED:
+            // gRPC's Unknown code, as etcd uses for a plain Go error.
+            reply(.failure(EtcdError(code: 2, message: "etcdserver: unknown method")))
         }
     }
-}
-
-extension EtcdError {
-    /// Uses gRPC's Unknown code, as etcd does for a plain Go error.
-    fileprivate static let unknownMethod = EtcdError(
-        code: 2,
-        message: "etcdserver: unknown method"
-    )
 }

@@ -5,14 +5,9 @@ import Member
 import Raft
 
 /// `etcdserverpb.Maintenance`.
-final class MaintenanceService {
+struct MaintenanceService {
     let calls: ServiceCalls
-    private let announced: AnnouncedVersion
-
-    init(_ calls: ServiceCalls, announced: AnnouncedVersion) {
-        self.calls = calls
-        self.announced = announced
-    }
+    let announced: AnnouncedVersion
 
     var member: Member { calls.member }
 

@@ -37,7 +37,7 @@ final class LeaderLossMonitor {
     private var checksWithoutLeader = 0
     private var timer: Scheduled<Void>?
 
-    private static let patience = 3
+    private static let maxChecks = 3
 
     init(_ loop: MemberLoop) {
         self.loop = loop
@@ -62,7 +62,7 @@ final class LeaderLossMonitor {
     private func check() {
         streams = streams.filter { !$0.value.isOver }
         checksWithoutLeader = loop.member.leader == .none ? checksWithoutLeader + 1 : 0
-        if checksWithoutLeader >= Self.patience {
+        if checksWithoutLeader >= Self.maxChecks {
             let ending = streams.values
             streams = [:]
             for stream in ending { stream.abort(ServiceCalls.status(.noLeader)) }

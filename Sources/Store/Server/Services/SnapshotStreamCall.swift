@@ -33,8 +33,8 @@ final class SnapshotStreamCall {
     /// Another thread is using the file.
     private var isBusy = false
     private var isOver = false
-    /// Whether it holds a slot of `snapshotFiles`.
-    private var hasPlace = false
+    /// A slot of `snapshotFiles`.
+    private var holdsSlot = false
     private var timer: Scheduled<Void>?
     private let startTime = NIODeadline.now()
 
@@ -43,7 +43,7 @@ final class SnapshotStreamCall {
     private static let pieceBytes = 8 * messageBytes
     /// The call fails if the client reads nothing for this long, since its slot blocks other
     /// snapshots.
-    private static let patience = TimeAmount.minutes(10)
+    private static let readTimeout = TimeAmount.minutes(10)
     /// The next piece is read when fewer bytes than this are unsent.
     private static let unsentBytes = 2 * pieceBytes
 
@@ -58,7 +58,7 @@ final class SnapshotStreamCall {
         stream.onCancel = { self.end() }
         stream.onWritable = { self.sendMore() }
         let hasSlot = loop.snapshotFiles.take {
-            self.hasPlace = true
+            self.holdsSlot = true
             guard !self.isOver else { return self.releaseSlot() }
             // Flush first, so that the snapshot includes all writes acknowledged before the call.
             self.loop.flushBackend { self.loop.perform { self.writeFile() } }
@@ -67,8 +67,8 @@ final class SnapshotStreamCall {
     }
 
     private func releaseSlot() {
-        guard hasPlace else { return }
-        hasPlace = false
+        guard holdsSlot else { return }
+        holdsSlot = false
         loop.snapshotFiles.release()
     }
 
@@ -124,12 +124,8 @@ final class SnapshotStreamCall {
     private static func storageVersion(_ view: any BackendView) throws(BackendError) -> String {
         var version = ""
         try view.scan(.meta, from: MetaKey.storageVersion) { key, value in
-            var name: [UInt8] = []
-            for position in key.indices { name.append(key[position]) }
-            guard name == MetaKey.storageVersion else { return false }
-            var text: [UInt8] = []
-            for position in value.indices { text.append(value[position]) }
-            version = String(decoding: text, as: UTF8.self)
+            guard [UInt8](copying: key) == MetaKey.storageVersion else { return false }
+            version = String(decoding: [UInt8](copying: value), as: UTF8.self)
             return false
         }
         return version
@@ -141,7 +137,7 @@ final class SnapshotStreamCall {
         guard let file, !isBusy, !isOver, stream.bufferedBytes < Self.unsentBytes else { return }
         guard offset < size else { return sendChecksum() }
         timer?.cancel()
-        timer = loop.eventLoop.assumeIsolated().scheduleTask(in: Self.patience) {
+        timer = loop.eventLoop.assumeIsolated().scheduleTask(in: Self.readTimeout) {
             self.fail(.timeout)
         }
         let (offset, count) = (offset, Int(min(Int64(Self.pieceBytes), size - offset)))

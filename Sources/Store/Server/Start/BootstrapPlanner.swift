@@ -13,7 +13,7 @@ struct BootstrapPlanner {
     /// The IDs in a WAL whose first start crashed before it was complete. If that start was
     /// bootstrapping this same cluster, bootstrapping resumes: such a WAL proves that no votes or
     /// acknowledged entries were lost.
-    let unbegun: (member: MemberID, cluster: ClusterID)?
+    let unstartedLog: (member: MemberID, cluster: ClusterID)?
     let dialer: PeerDialer
     let eventLoop: any EventLoop
     let logger: Logger
@@ -30,7 +30,6 @@ struct BootstrapPlanner {
         let peers: [MemberInfo]
     }
 
-    /// The members a running cluster reports, and its id.
     private struct RunningClusterInfo {
         let clusterID: ClusterID
         let members: [MemberInfo]
@@ -49,10 +48,14 @@ struct BootstrapPlanner {
                 advertising: settings.initialAdvertisePeerURLs.map(\.description)
             )
         } catch {
-            throw Self.wrong(error)
+            throw Fatal(
+                .configuration,
+                "\(error)",
+                remedy: "check --initial-cluster, --name and --initial-advertise-peer-urls"
+            )
         }
         let others = cluster.members.filter { $0.id != local.id }
-        let isFounding = unbegun.map { $0 == (local.id, cluster.clusterID) } ?? false
+        let isFounding = unstartedLog.map { $0 == (local.id, cluster.clusterID) } ?? false
         if settings.joinsExisting, !isFounding { return try await join(cluster, others) }
         try await refuseSecondBootstrap(local, cluster, others)
         return Decision(first: .bootstrap(cluster, member: local.id), peers: [])
@@ -194,18 +197,18 @@ struct BootstrapPlanner {
     private func get(_ path: String, from url: String) async throws(UnresolvedName)
         -> BufferedHTTPResponse?
     {
-        guard let place = PeerAddresses(urls: [url]).current else { return nil }
+        guard let peer = PeerAddresses(urls: [url]).current else { return nil }
         let promise = eventLoop.makePromise(of: BufferedHTTPResponse.self)
         eventLoop.execute { [dialer] in
             PeerClient(dialer: dialer, eventLoop: promise.futureResult.eventLoop).ask(
                 PeerRequest(path: path, timeout: .seconds(1)),
-                at: place
+                at: peer
             ) { promise.completeWith($0) }
         }
         do {
             return try await promise.futureResult.get()
         } catch {
-            if Self.isUnresolved(place.host, error) { throw UnresolvedName() }
+            if Self.isUnresolved(peer.host, error) { throw UnresolvedName() }
             if error is TLSError {
                 logger.warning(
                     "TLS connection to peer failed",
@@ -221,13 +224,5 @@ struct BootstrapPlanner {
         if let failure = error as? NIOConnectionError { return failure.dnsAError != nil }
         guard case ChannelError.connectTimeout = error else { return false }
         return !IPAddress.isValid(host)
-    }
-
-    private static func wrong(_ error: ClusterConfigurationError) -> Fatal {
-        Fatal(
-            .configuration,
-            "\(error)",
-            remedy: "check --initial-cluster, --name and --initial-advertise-peer-urls"
-        )
     }
 }

@@ -93,21 +93,21 @@ package final class MemberServer: Sendable {
         _ eventLoop: any EventLoop,
         _ logger: Logger
     ) async throws(Fatal) -> BootstrapPlanner.Decision? {
-        var unbegun: (member: MemberID, cluster: ClusterID)?
+        var unstartedLog: (member: MemberID, cluster: ClusterID)?
         if try directory.hasLog() {
             if try directory.isStamped() { return nil }
             do throws(StartError) {
-                unbegun = try Startup.ownerOfUnstartedLog(on: disk, directory: directory.log)
+                unstartedLog = try Startup.ownerOfUnstartedLog(on: disk, directory: directory.log)
             } catch {
                 throw .start(error)
             }
-            guard unbegun != nil else { return nil }
+            guard unstartedLog != nil else { return nil }
         } else {
             try directory.refuseMissingWAL()
         }
         let first = BootstrapPlanner(
             settings: settings,
-            unbegun: unbegun,
+            unstartedLog: unstartedLog,
             dialer: dialer,
             eventLoop: eventLoop,
             logger: logger

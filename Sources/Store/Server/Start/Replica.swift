@@ -96,9 +96,7 @@ struct Replica {
             guard seconds > 1 else { return }
             logger.warning(
                 "slow fdatasync",
-                metadata: [
-                    "took": "\(Int64(seconds * 1000))ms", "expected-duration": "1s",
-                ]
+                metadata: ["took": "\(Int64(seconds * 1000))ms", "expected-duration": "1s"]
             )
         }
     }
@@ -124,12 +122,6 @@ struct Replica {
             ]
         )
         return forced.log
-    }
-
-    /// Finishes the queued writes and stops the threads.
-    func close() async {
-        log.stop()
-        await backend.stop()
     }
 
     private static func configuration(

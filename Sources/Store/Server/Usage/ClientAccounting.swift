@@ -48,7 +48,6 @@ final class ClientAccounting {
 
     // MARK: Calls
 
-    /// The observer to call when a call of this unary method ends.
     func unaryObserver(of path: String) -> RequestTimings.Observer {
         guard path != Self.path else { return { _, _ in } }
         let method = path.split(separator: "/").last ?? ""

@@ -126,9 +126,7 @@ final class InnerCalls {
     }
 
     func stopWatching() {
-        let call = openWatch
-        openWatch = nil
-        call?.cancel()
+        openWatch.take()?.cancel()
     }
 
     /// Holds back the events of this and later watches.
