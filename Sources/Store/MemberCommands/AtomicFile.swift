@@ -12,31 +12,23 @@ enum AtomicFile {
         try refuseExisting(path, on: disk)
         let part = path + ".part"
         let parent = "/" + path.split(separator: "/").dropLast().joined(separator: "/")
-        let file: any DiskFile
-        do throws(DiskError) {
+        let file = try onDisk { () throws(DiskError) in
             // Remove the leftovers of an interrupted run.
             try disk.removeAll(part)
-            file = try disk.open(part, .create)
-        } catch {
-            throw .disk(error)
+            return try disk.open(part, .create)
         }
         defer { file.close() }
         let result = try body(file)
-        do throws(DiskError) {
+        try onDisk { () throws(DiskError) in
             try disk.rename(part, to: path)
             try disk.syncDirectory(parent)
-        } catch {
-            throw .disk(error)
         }
         return result
     }
 
     static func refuseExisting(_ path: String, on disk: any Disk) throws(Fatal) {
-        do throws(DiskError) {
-            guard try disk.status(path) != nil else { return }
-        } catch {
-            throw .disk(error)
-        }
+        let status = try onDisk { () throws(DiskError) in try disk.status(path) }
+        guard status != nil else { return }
         throw Fatal(
             .dataDirectory,
             "\(path) already exists",

@@ -154,15 +154,8 @@ enum CheckCommands {
     ) { call throws(Fatal) in
         let file = try call.open(call.operand)
         defer { file.close() }
-        let checksum: SnapshotChecksum
-        do throws(DiskError) {
-            checksum = try SnapshotChecksum(of: file)
-        } catch {
-            throw .disk(error)
-        }
-        let view = try SnapshotCommands.damaged { () throws(SnapshotError) in
-            try SnapshotView(of: file)
-        }
+        let checksum = try onDisk { () throws(DiskError) in try SnapshotChecksum(of: file) }
+        let view = try SnapshotCommands.view(of: file)
         var report = StoreReport(view)
         switch checksum {
         case .right: report.note("checksum", "ok")

@@ -16,6 +16,7 @@ package struct Command: Sendable {
 
     /// A parsed command line.
     struct Call {
+        let command: String
         let flags: FlagParser
         /// The base for relative paths.
         let workingDirectory: String
@@ -27,6 +28,22 @@ package struct Command: Sendable {
 
         /// The path of the first operand.
         var operand: String { path(flags.operands[0]) }
+
+        func requiredPath(_ flag: String) throws(Fatal) -> String {
+            guard let text = flags.nonEmpty(flag) else {
+                let remedy = "see etcd-member \(command) --help"
+                throw Fatal(.configuration, "--\(flag) is required", remedy: remedy)
+            }
+            return path(text)
+        }
+
+        func revision(_ flag: String) throws(Fatal) -> Int64 {
+            guard let revision = Int64(flags.value(flag)) else {
+                let what = "--\(flag)=\(flags.value(flag)) is too large"
+                throw Fatal(.configuration, what, remedy: "use a value below 2^63")
+            }
+            return revision
+        }
 
         var format: OutputFormat {
             OutputFormat(rawValue: flags.value("write-out")) ?? .simple
@@ -100,7 +117,8 @@ package struct Command: Sendable {
                 remedy: "see etcd-member \(command.name) --help"
             )
         }
-        return try command.run(Call(flags: flags, workingDirectory: workingDirectory))
+        let call = Call(command: command.name, flags: flags, workingDirectory: workingDirectory)
+        return try command.run(call)
     }
 
     /// Handles arguments that name no command: prints help for the matching commands if requested,

@@ -65,9 +65,7 @@ enum ContentCommands {
     ) throws(Fatal) -> Keyspace {
         let file = try call.open(path)
         try SnapshotAtCommand.refuseDamaged(file)
-        let view = try SnapshotCommands.damaged { () throws(SnapshotError) in
-            try SnapshotView(of: file)
-        }
+        let view = try SnapshotCommands.view(of: file)
         do throws(KeyspaceError) {
             return try Keyspace(backend: ReadOnlyBackend(view))
         } catch {
@@ -138,7 +136,7 @@ enum ContentCommands {
     ) throws(Fatal) -> Difference? {
         while true {
             let keys = [old.first?.key, new.first?.key].compactMap(\.self)
-            guard let key = keys.min(by: precedes) else { return nil }
+            guard let key = keys.min(by: { $0.lexicographicallyPrecedes($1) }) else { return nil }
             let before = old.first?.key == key ? old.first : nil
             let after = new.first?.key == key ? new.first : nil
             if before != nil { try old.removeFirst() }
@@ -147,10 +145,6 @@ enum ContentCommands {
                 return Difference(key: key, before: before, after: after)
             }
         }
-    }
-
-    private static func precedes(_ left: Data, _ right: Data) -> Bool {
-        left.lexicographicallyPrecedes(right)
     }
 }
 

@@ -80,24 +80,16 @@ enum StorePath {
         )
     }
 
-    /// A read-only view of the operand's data.
     static func view(of call: Command.Call) throws(Fatal) -> any BackendView {
         if let store = try store(of: call) {
-            do {
-                return try LMDBView(readingOnly: store)
-            } catch {
-                throw .backend(error)
-            }
+            return try inBackend { () throws(BackendError) in try LMDBView(readingOnly: store) }
         }
         let file = try call.open(call.operand)
-        return try SnapshotCommands.damaged { () throws(SnapshotError) in
-            try SnapshotView(of: file)
-        }
+        return try SnapshotCommands.view(of: file)
     }
 }
 
 extension Keyspace {
-    /// How many keys there are at a revision.
     fileprivate func count(at revision: Int64) throws(EtcdError) -> Int64 {
         var everything = RangeRequest()
         (everything.key, everything.rangeEnd) = (Data([0]), Data([0]))
@@ -110,20 +102,15 @@ extension Keyspace {
 extension KeyspaceHash {
     fileprivate func row(keys: Int64) -> OutputRow {
         OutputRow(values: [
-            .init(head: "hash", json: "hash", field: "Hash", content: .number(Int64(hash))),
+            .init("hash", "hash", field: "Hash", Int64(hash)),
+            .init("hash revision", "hashRevision", field: "Hash revision", hashedRevision),
             .init(
-                head: "hash revision",
-                json: "hashRevision",
-                field: "Hash revision",
-                content: .number(hashedRevision)
-            ),
-            .init(
-                head: "compact revision",
-                json: "compactRevision",
+                "compact revision",
+                "compactRevision",
                 field: "Compact revision",
-                content: .number(compactRevision)
+                compactRevision
             ),
-            .init(head: "keys", json: "keys", field: "Keys", content: .number(keys)),
+            .init("keys", "keys", field: "Keys", keys),
         ])
     }
 }

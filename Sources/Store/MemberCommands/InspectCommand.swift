@@ -33,14 +33,12 @@ enum InspectCommand {
     static func authStore(in view: any BackendView) throws(Fatal) -> AuthStore {
         var rows: [Bucket: AuthStore.Rows] = [:]
         for bucket in [Bucket.auth, .authUsers] {
-            do throws(BackendError) {
+            try inBackend { () throws(BackendError) in
                 try view.scan(bucket, from: []) { key, value in
                     let row = (key: [UInt8](copying: key), value: [UInt8](copying: value))
                     rows[bucket, default: []].append(row)
                     return true
                 }
-            } catch {
-                throw .backend(error)
             }
         }
         do throws(KeyspaceError) {
@@ -62,13 +60,11 @@ enum InspectCommand {
 
     static func leaseCount(in view: any BackendView) throws(Fatal) -> OutputRow.Value {
         var count: Int64 = 0
-        do throws(BackendError) {
+        try inBackend { () throws(BackendError) in
             try view.scan(.lease, from: []) { _, _ in
                 count += 1
                 return true
             }
-        } catch {
-            throw .backend(error)
         }
         return OutputRow.Value("leases", "leases", count)
     }
@@ -80,13 +76,11 @@ enum InspectCommand {
         _ view: any BackendView
     ) throws(Fatal) -> [UInt8] {
         var found: [UInt8] = []
-        do throws(BackendError) {
+        try inBackend { () throws(BackendError) in
             try view.scan(bucket, from: wanted) { key, value in
                 if [UInt8](copying: key) == wanted { found = [UInt8](copying: value) }
                 return false
             }
-        } catch {
-            throw .backend(error)
         }
         return found
     }

@@ -56,18 +56,23 @@ struct OutputRow {
     }
 }
 
-// For values that etcdutl does not print. The field name equals the heading.
 extension OutputRow.Value {
-    init(_ head: String, _ json: String, _ number: Int64, shown: String? = nil) {
-        self.init(head: head, json: json, field: head, content: .number(number), shown: shown)
+    /// `field` is etcdutl's name for the value, and defaults to the heading.
+    init(
+        _ head: String,
+        _ json: String,
+        field: String? = nil,
+        _ number: Int64,
+        shown: String? = nil
+    ) {
+        let field = field ?? head
+        self.init(head: head, json: json, field: field, content: .number(number), shown: shown)
     }
 
-    init(_ head: String, _ json: String, text: String) {
-        self.init(head: head, json: json, field: head, content: .text(text))
+    init(_ head: String, _ json: String, field: String? = nil, text: String) {
+        self.init(head: head, json: json, field: field ?? head, content: .text(text))
     }
-}
 
-extension OutputRow.Value {
     fileprivate var readable: String {
         if let shown { return shown }
         switch content {

@@ -21,7 +21,6 @@ struct Restore {
     /// Nil if the WAL goes into the data directory.
     private let walDirectory: String?
     private let rewriting: Startup.RestoreRewrites
-    /// The database format to write.
     private let form: DatabaseFormat
 
     enum DatabaseFormat: String, CaseIterable {
@@ -57,13 +56,7 @@ struct Restore {
             )
         }
         var rewriting = Startup.RestoreRewrites()
-        guard let amount = Int64(flags.value("bump-revision")) else {
-            throw Fatal(
-                .configuration,
-                "--bump-revision=\(flags.value("bump-revision")) is too large",
-                remedy: "use a value below 2^63"
-            )
-        }
+        let amount = try call.revision("bump-revision")
         rewriting.bumpRevision = amount
         rewriting.marksCompacted = flags.isOn("mark-compacted")
         rewriting.disablesAuth = flags.isOn("disable-auth")
@@ -252,8 +245,7 @@ struct Restore {
     ) throws(Fatal) -> SnapshotSummary {
         let skipsCheck = call.flags.isOn("skip-hash-check")
         let check: @Sendable () -> Result<Void, Fatal> = {
-            if skipsCheck { return .success(()) }
-            return Restore.verify(file)
+            skipsCheck ? .success(()) : Restore.verify(file)
         }
         let (_, summary) = try inParallel(check) { () throws(Fatal) -> SnapshotSummary in
             try SnapshotCommands.damaged { () throws(SnapshotError) in
@@ -315,9 +307,7 @@ struct Restore {
         try starting { () throws(StartError) in
             try Startup.restore(backend, loaded: summary, as: cluster, rewriting: rewriting)
         }
-        let source = try SnapshotCommands.damaged { () throws(SnapshotError) in
-            try SnapshotView(of: file)
-        }
+        let source = try SnapshotCommands.view(of: file)
         if form == .lmdb {
             // The comparison comes first, so that the disk writes in the meantime.
             data.startWriteback()

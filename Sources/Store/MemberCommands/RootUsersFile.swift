@@ -16,7 +16,7 @@ enum RootUsersFile {
         var users: [Startup.RootUser] = []
         let lines = bytes.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
         for (offset, line) in lines.enumerated() where !line.isEmpty {
-            let place = "\(path), line \(offset + 1)"
+            let location = "\(path), line \(offset + 1)"
             let parts = line.split(
                 separator: UInt8(ascii: ":"),
                 maxSplits: 1,
@@ -24,14 +24,14 @@ enum RootUsersFile {
             )
             let texts = parts.compactMap { String(validating: $0, as: UTF8.self) }
             guard texts.count == 2, !texts[0].isEmpty, !texts[1].isEmpty else {
-                throw invalid("\(place): expected name:password in UTF-8")
+                throw invalid("\(location): expected name:password in UTF-8")
             }
             do throws(EtcdError) {
                 try AuthStore.checkLength(of: texts[0])
                 let hash = try Bcrypt.hash(texts[1], cost: Bcrypt.defaultCost)
                 users.append(Startup.RootUser(name: texts[0], passwordHash: hash))
             } catch {
-                throw invalid("\(place): \(error)")
+                throw invalid("\(location): \(error)")
             }
         }
         guard !users.isEmpty else { throw invalid("\(path) lists no users") }

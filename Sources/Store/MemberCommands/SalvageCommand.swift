@@ -31,8 +31,8 @@ enum SalvageCommand {
             "etcd-member snapshot salvage --data-dir /tmp/copy.etcd --output salvaged.db -w json"
         ]
     ) { call throws(Fatal) in
-        let path = try given("data-dir", call)
-        let output = try given("output", call)
+        let path = try call.requiredPath("data-dir")
+        let output = try call.requiredPath("output")
         try AtomicFile.refuseExisting(output, on: call.disk)
         let stamp = RetiredMarker(
             why: "a snapshot was salvaged from this directory, treating its whole WAL as committed",
@@ -49,17 +49,6 @@ enum SalvageCommand {
         }
         StandardStream.output.write(try row(salvage, status).text(call.format))
         return .stopped
-    }
-
-    private static func given(_ flag: String, _ call: Command.Call) throws(Fatal) -> String {
-        guard !call.flags.value(flag).isEmpty else {
-            throw Fatal(
-                .configuration,
-                "--\(flag) is required",
-                remedy: "see etcd-member snapshot salvage --help"
-            )
-        }
-        return call.path(call.flags.value(flag))
     }
 
     private static func salvaged(

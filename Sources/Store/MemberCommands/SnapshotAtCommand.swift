@@ -33,21 +33,13 @@ enum SnapshotAtCommand {
             "etcd-member snapshot at backup.db 1.delta 2.delta --output latest.db -w json",
         ]
     ) { call throws(Fatal) in
-        guard !call.flags.value("output").isEmpty else {
-            throw Fatal(
-                .configuration,
-                "--output is required",
-                remedy: "see etcd-member snapshot at --help"
-            )
-        }
-        let asked = try revision("revision", of: call)
-        let raised = try revision("revoke-leases-at", of: call)
+        let output = try call.requiredPath("output")
+        let asked = try call.revision("revision")
+        let raised = try call.revision("revoke-leases-at")
         let file = try call.open(call.operand)
         defer { file.close() }
         try refuseDamaged(file)
-        let saved = try SnapshotCommands.damaged { () throws(SnapshotError) in
-            try SnapshotView(of: file)
-        }
+        let saved = try SnapshotCommands.view(of: file)
         let base = try inBackend { () throws(BackendError) -> any BackendView in
             if raised == 0 { return saved }
             return try LeasesRevokedView(of: saved, raisedTo: raised)
@@ -64,8 +56,7 @@ enum SnapshotAtCommand {
                 usersOf: last
             )
         }
-        let status = try AtomicFile.make(call.path(call.flags.value("output")), on: call.disk) {
-            target throws(Fatal) in
+        let status = try AtomicFile.make(output, on: call.disk) { target throws(Fatal) in
             try SnapshotCommands.damaged { () throws(SnapshotError) in
                 try SnapshotFile.save(past, to: target).status
             }
@@ -74,24 +65,10 @@ enum SnapshotAtCommand {
         return .stopped
     }
 
-    private static func revision(_ flag: String, of call: Command.Call) throws(Fatal) -> Int64 {
-        guard let revision = Int64(call.flags.value(flag)) else {
-            throw Fatal(
-                .configuration,
-                "--\(flag)=\(call.flags.value(flag)) is too large",
-                remedy: "use a value below 2^63"
-            )
-        }
-        return revision
-    }
-
     /// Rejects a file with a wrong checksum, since output derived from it would look intact.
     static func refuseDamaged(_ file: any DiskFile) throws(Fatal) {
-        do throws(DiskError) {
-            guard case .wrong = try SnapshotChecksum(of: file) else { return }
-        } catch {
-            throw .disk(error)
-        }
+        let checksum = try onDisk { () throws(DiskError) in try SnapshotChecksum(of: file) }
+        guard case .wrong = checksum else { return }
         throw Fatal(
             .corruption,
             "\(file.path) does not match its checksum",
@@ -102,13 +79,11 @@ enum SnapshotAtCommand {
     /// The paths of the delta files. A directory stands for all its files, in name order.
     static func paths(of call: Command.Call) throws(Fatal) -> [String] {
         var paths: [String] = []
-        do throws(DiskError) {
+        try onDisk { () throws(DiskError) in
             for path in call.flags.operands.dropFirst().map(call.path) {
                 let isFolder = try call.disk.status(path)?.isDirectory == true
                 paths += isFolder ? try call.disk.list(path).map { "\(path)/\($0)" } : [path]
             }
-        } catch {
-            throw .disk(error)
         }
         return paths
     }

@@ -136,6 +136,10 @@ enum SnapshotCommands {
         Command.writeOut,
     ]
 
+    static func view(of file: any DiskFile) throws(Fatal) -> SnapshotView {
+        try damaged { () throws(SnapshotError) in try SnapshotView(of: file) }
+    }
+
     /// Converts a snapshot error into a `Fatal`.
     static func damaged<Result>(
         _ body: () throws(SnapshotError) -> Result
@@ -157,41 +161,14 @@ enum SnapshotCommands {
 extension SnapshotStatus {
     var row: OutputRow {
         var values: [OutputRow.Value] = [
-            .init(
-                head: "hash",
-                json: "hash",
-                field: "Hash",
-                content: .number(Int64(hash)),
-                shown: String(hash, radix: 16)
-            ),
-            .init(
-                head: "revision",
-                json: "revision",
-                field: "Revision",
-                content: .number(revision)
-            ),
-            .init(
-                head: "total keys",
-                json: "totalKey",
-                field: "Keys",
-                content: .number(Int64(rowCount))
-            ),
-            .init(
-                head: "total size",
-                json: "totalSize",
-                field: "Size",
-                content: .number(size),
-                shown: ByteText.readable(size)
-            ),
+            .init("hash", "hash", field: "Hash", Int64(hash), shown: String(hash, radix: 16)),
+            .init("revision", "revision", field: "Revision", revision),
+            .init("total keys", "totalKey", field: "Keys", Int64(rowCount)),
+            .init("total size", "totalSize", field: "Size", size, shown: ByteText.readable(size)),
         ]
         if !storageVersion.isEmpty {
             values.append(
-                .init(
-                    head: "storage version",
-                    json: "version",
-                    field: "Version",
-                    content: .text(storageVersion)
-                )
+                .init("storage version", "version", field: "Version", text: storageVersion)
             )
         }
         return OutputRow(values: values)

@@ -41,12 +41,7 @@ enum StageCommand {
             for segment in segments { try store.apply(try DeltaFiles.read(segment, on: call.disk)) }
             if store.needsCompaction { try store.compact() }
         }
-        let revision = OutputRow.Value(
-            head: "revision",
-            json: "revision",
-            field: "Revision",
-            content: .number(store.revision)
-        )
+        let revision = OutputRow.Value("revision", "revision", field: "Revision", store.revision)
         StandardStream.output.write(OutputRow(values: [revision]).text(call.format))
         return .stopped
     }

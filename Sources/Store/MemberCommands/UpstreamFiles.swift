@@ -26,19 +26,11 @@ struct UpstreamFiles {
 
     /// Durably writes both files from a backend that was restored for this cluster.
     func write(_ backend: any Backend, of cluster: InitialCluster) throws(Fatal) {
-        let view: any BackendView
-        do {
-            view = try backend.openView()
-        } catch {
-            throw .backend(error)
-        }
+        let view = try inBackend { () throws(BackendError) in try backend.openView() }
         defer { view.close() }
-        let database: any DiskFile
-        do throws(DiskError) {
+        let database = try onDisk { () throws(DiskError) in
             try disk.createDirectory(snapshots)
-            database = try disk.open(snapshots + "/db", .create)
-        } catch {
-            throw .disk(error)
+            return try disk.open(snapshots + "/db", .create)
         }
         defer { database.close() }
         let summary: SnapshotSummary
@@ -48,13 +40,11 @@ struct UpstreamFiles {
             throw Fatal(.failure, "\(error)", remedy: "use another snapshot file")
         }
         let snapshot = summary.snapshot(data: Membership(members: cluster.members).v2Store)
-        do throws(DiskError) {
+        try onDisk { () throws(DiskError) in
             try database.sync()
             let numbers = [snapshot.term.rawValue, snapshot.index.rawValue]
             let name = numbers.map { paddedHexadecimal($0) }.joined(separator: "-")
             try disk.replace("\(snapshots)/\(name).snap", with: Self.file(snapshot))
-        } catch {
-            throw .disk(error)
         }
     }
 

@@ -24,9 +24,7 @@ enum UsageCommand {
     ) { call throws(Fatal) in
         let file = try call.open(call.operand)
         try SnapshotAtCommand.refuseDamaged(file)
-        let view = try SnapshotCommands.damaged { () throws(SnapshotError) in
-            try SnapshotView(of: file)
-        }
+        let view = try SnapshotCommands.view(of: file)
         var counter = UsageCounter(
             prefix: Array(call.flags.value("prefix").utf8),
             depth: Int(call.flags.value("depth")) ?? .max

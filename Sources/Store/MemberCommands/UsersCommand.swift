@@ -19,24 +19,16 @@ enum UsersCommand {
         flags: [Flag("output", .text, "", "File to create; it must not exist.")],
         examples: ["etcd-member snapshot users backup.db --output users.delta"]
     ) { call throws(Fatal) in
-        guard let output = call.flags.nonEmpty("output") else {
-            throw Fatal(
-                .configuration,
-                "--output is required",
-                remedy: "see etcd-member snapshot users --help"
-            )
-        }
+        let output = try call.requiredPath("output")
         let file = try call.open(call.operand)
         defer { file.close() }
         try SnapshotAtCommand.refuseDamaged(file)
-        let view = try SnapshotCommands.damaged { () throws(SnapshotError) in
-            try SnapshotView(of: file)
-        }
+        let view = try SnapshotCommands.view(of: file)
         let delta = try inBackend { () throws(BackendError) in try Delta(usersOf: view) }
         guard let bytes: [UInt8] = try? delta.serializedBytes() else {
             throw Fatal(.corruption, "the users exceed 2 GiB", remedy: "use another snapshot file")
         }
-        try AtomicFile.make(call.path(output), on: call.disk) { target throws(Fatal) in
+        try AtomicFile.make(output, on: call.disk) { target throws(Fatal) in
             try onDisk { () throws(DiskError) in
                 try target.write(bytes, at: 0)
                 try target.sync()
