@@ -31,7 +31,6 @@ package enum MD5Algorithm: HashAlgorithm {
 package struct RunningHash<Algorithm: HashAlgorithm>: Sendable {
     private var state: HashState
 
-    /// The size of a digest.
     package static var byteCount: Int { Algorithm.byteCount }
 
     package static func hash(data: [UInt8]) -> [UInt8] {

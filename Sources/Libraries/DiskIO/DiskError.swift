@@ -1,6 +1,5 @@
 import Libc
 
-/// A failed disk operation, with its path and the system's reason.
 package struct DiskError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The cases callers act on; everything else is `.other`.
     package enum Kind: Hashable, Sendable {
@@ -48,9 +47,7 @@ package struct DiskError: Error, Hashable, Sendable, CustomStringConvertible {
         self.operation = operation
         self.path = path
         self.errno = errno
-        self.reason =
-            unsafe strerror(errno).map { text in unsafe String(cString: text) }
-            ?? "error \(errno)"
+        self.reason = systemMessage(errno)
     }
 
     /// The file system was mounted read-only, as the kernel does after an error.

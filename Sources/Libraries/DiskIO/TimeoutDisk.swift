@@ -22,27 +22,27 @@ package struct TimeoutDisk: Disk {
     }
 
     fileprivate func run<Value: Sendable>(
-        on place: String?,
+        on mount: String?,
         _ operation: String,
         _ path: String,
         _ body: @escaping @Sendable () throws(DiskError) -> Value
     ) throws(DiskError) -> Value {
-        guard let place else { return try body() }
+        guard let mount else { return try body() }
         let hung = DiskError(.ioFailure, operation, path, reason: "the disk does not respond")
-        guard Self.blocked.withLock({ $0[place, default: 0] == 0 }) else { throw hung }
+        guard Self.blocked.withLock({ $0[mount, default: 0] == 0 }) else { throw hung }
         let call = Call<Value>()
         DispatchQueue(label: "disk").async {
             let result = Result(catching: body)
             call.state.withLock { state in
                 state.result = result
-                if state.isAbandoned { Self.blocked.withLock { $0[place, default: 0] -= 1 } }
+                if state.isAbandoned { Self.blocked.withLock { $0[mount, default: 0] -= 1 } }
             }
             call.done.signal()
         }
         _ = call.done.wait(timeout: .now() + seconds)
         let result = call.state.withLock { state in
             state.isAbandoned = state.result == nil
-            if state.isAbandoned { Self.blocked.withLock { $0[place, default: 0] += 1 } }
+            if state.isAbandoned { Self.blocked.withLock { $0[mount, default: 0] += 1 } }
             return state.result.take()
         }
         return try (result ?? .failure(hung)).get()
@@ -74,13 +74,13 @@ package struct TimeoutDisk: Disk {
     package func open(_ path: String, _ mode: OpenMode, permissions: UInt16) throws(DiskError)
         -> any DiskFile
     {
-        guard let place = locate(path, true) else {
+        guard let mount = locate(path, true) else {
             return try base.open(path, mode, permissions: permissions)
         }
-        let file = try run(on: place, "open", path) { () throws(DiskError) in
+        let file = try run(on: mount, "open", path) { () throws(DiskError) in
             try base.open(path, mode, permissions: permissions)
         }
-        return TimeoutFile(file, on: place, self)
+        return TimeoutFile(file, on: mount, self)
     }
 
     package func rename(_ from: String, to: String) throws(DiskError) {
@@ -127,19 +127,19 @@ package struct TimeoutDisk: Disk {
 
 private final class TimeoutFile: DiskFile {
     private let file: any DiskFile
-    private let place: String
+    private let mount: String
     private let disk: TimeoutDisk
 
-    init(_ file: any DiskFile, on place: String, _ disk: TimeoutDisk) {
+    init(_ file: any DiskFile, on mount: String, _ disk: TimeoutDisk) {
         self.file = file
-        self.place = place
+        self.mount = mount
         self.disk = disk
     }
 
     var path: String { file.path }
 
     func read(at offset: Int64, count: Int) throws(DiskError) -> [UInt8] {
-        try disk.run(on: place, "read", path) { [file] () throws(DiskError) in
+        try disk.run(on: mount, "read", path) { [file] () throws(DiskError) in
             try file.read(at: offset, count: count)
         }
     }
@@ -147,27 +147,27 @@ private final class TimeoutFile: DiskFile {
     func write(_ bytes: RawSpan, at offset: Int64) throws(DiskError) {
         // The call may outlive the caller's buffer.
         let copy = unsafe bytes.withUnsafeBytes { unsafe [UInt8]($0) }
-        try disk.run(on: place, "write", path) { [file] () throws(DiskError) in
+        try disk.run(on: mount, "write", path) { [file] () throws(DiskError) in
             try file.write(copy, at: offset)
         }
     }
 
     func sync() throws(DiskError) {
-        try disk.run(on: place, "sync", path) { [file] () throws(DiskError) in try file.sync() }
+        try disk.run(on: mount, "sync", path) { [file] () throws(DiskError) in try file.sync() }
     }
 
     func truncate(to size: Int64) throws(DiskError) {
-        try disk.run(on: place, "truncate", path) { [file] () throws(DiskError) in
+        try disk.run(on: mount, "truncate", path) { [file] () throws(DiskError) in
             try file.truncate(to: size)
         }
     }
 
     func size() throws(DiskError) -> Int64 {
-        try disk.run(on: place, "examine", path) { [file] () throws(DiskError) in try file.size() }
+        try disk.run(on: mount, "examine", path) { [file] () throws(DiskError) in try file.size() }
     }
 
     /// While a call is blocked, the file is closed with its last reference instead.
     func close() {
-        try? disk.run(on: place, "close", path) { [file] () throws(DiskError) in file.close() }
+        try? disk.run(on: mount, "close", path) { [file] () throws(DiskError) in file.close() }
     }
 }

@@ -88,7 +88,6 @@ extension EtcdClient {
         }
     }
 
-    /// Whether this client holds an auth token.
     package var hasAuthToken: Bool { token != nil }
 
     /// Whether the member issues a token for exactly this name and password.
@@ -119,10 +118,10 @@ extension EtcdClient {
             return response.token
         } catch {
             // Older etcd-member releases have no Auth service.
-            let letsEverybodyIn =
+            let isAuthDisabled =
                 error.code == .unimplemented
                 || error.message.contains("authentication is not enabled")
-            if letsEverybodyIn { return nil }
+            if isAuthDisabled { return nil }
             if error.message.contains("authentication failed"), let line = user.untrimmedLine,
                 let untrimmed = EtcdUser(parsing: line)
             {

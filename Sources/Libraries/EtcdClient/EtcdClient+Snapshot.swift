@@ -71,7 +71,7 @@ package struct SnapshotStream {
             bytes.reserveCapacity(batch.reduce(0) { $0 + $1.readableBytes })
             var left: UInt64 = 0
             for message in batch {
-                let answer = try SnapshotResponse(decoding: message)
+                let answer: SnapshotResponse = try decode(Array(message.readableBytesView))
                 bytes.append(contentsOf: answer.blob)
                 left = answer.remainingBytes
             }
@@ -83,15 +83,5 @@ package struct SnapshotStream {
 
     static func failure(_ status: GRPCStatus, _ endpoint: String) -> EtcdClientError {
         EtcdClientError(endpoint: endpoint, operation: operation, status: status)
-    }
-}
-
-extension SnapshotResponse {
-    fileprivate init(decoding message: ByteBuffer) throws(GRPCStatus) {
-        do {
-            try self.init(serializedBytes: Array(message.readableBytesView))
-        } catch {
-            throw GRPCStatus(.internalError, "cannot decode the response: \(error)")
-        }
     }
 }

@@ -35,7 +35,6 @@ extension EtcdClient {
     }
 }
 
-/// The responses of a watch.
 package struct WatchStream: Sendable {
     static let operation = "Watch/Watch"
 
@@ -50,7 +49,7 @@ package struct WatchStream: Sendable {
             var answers: [WatchResponse] = []
             answers.reserveCapacity(batch.count)
             for message in batch {
-                let answer = try WatchStream.decode(message)
+                let answer: WatchResponse = try decode(Array(message.readableBytesView))
                 // The stream stays open after a cancellation, so the caller would wait forever.
                 if answer.canceled, answer.compactRevision == 0 {
                     throw GRPCStatus(.cancelled, "the watch was canceled: \(answer.cancelReason)")
@@ -60,14 +59,6 @@ package struct WatchStream: Sendable {
             return .success(answers)
         } catch {
             return .failure(WatchStream.failure(error, endpoint))
-        }
-    }
-
-    private static func decode(_ message: ByteBuffer) throws(GRPCStatus) -> WatchResponse {
-        do {
-            return try WatchResponse(serializedBytes: Array(message.readableBytesView))
-        } catch {
-            throw GRPCStatus(.internalError, "cannot decode the response: \(error)")
         }
     }
 

@@ -53,8 +53,7 @@ package actor EtcdClient {
     package func close() async {
         isClosed = true
         login?.cancel()
-        let last = connection
-        connection = nil
+        let last = connection.take()
         // If the attempt succeeds, its connection closes with the last reference.
         attempt = nil
         await last?.close()
@@ -81,16 +80,6 @@ package actor EtcdClient {
             return try message.serializedBytes()
         } catch {
             throw GRPCStatus(.internalError, "cannot encode the request: \(error)")
-        }
-    }
-
-    func decode<Answer: SwiftProtobuf.Message>(
-        _ bytes: [UInt8]
-    ) throws(GRPCStatus) -> Answer {
-        do {
-            return try Answer(serializedBytes: bytes)
-        } catch {
-            throw GRPCStatus(.internalError, "cannot decode the response: \(error)")
         }
     }
 
@@ -133,5 +122,13 @@ package actor EtcdClient {
         let made = SharedConnectAttempt(address, group: group, configuration: configuration)
         attempt = made
         return made
+    }
+}
+
+func decode<Answer: SwiftProtobuf.Message>(_ bytes: [UInt8]) throws(GRPCStatus) -> Answer {
+    do {
+        return try Answer(serializedBytes: bytes)
+    } catch {
+        throw GRPCStatus(.internalError, "cannot decode the response: \(error)")
     }
 }

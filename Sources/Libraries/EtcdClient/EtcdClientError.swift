@@ -10,12 +10,6 @@ package struct EtcdClientError: Error, Sendable, Hashable, CustomStringConvertib
     /// etcd's own text and code; Unavailable if it could not be reached.
     package let status: GRPCStatus
 
-    package init(endpoint: String, operation: String, status: GRPCStatus) {
-        self.endpoint = endpoint
-        self.operation = operation
-        self.status = status
-    }
-
     /// The member does not implement the method, so retrying is pointless.
     package var isUnimplementedMethod: Bool { status.code == .unimplemented }
 

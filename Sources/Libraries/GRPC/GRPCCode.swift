@@ -1,4 +1,3 @@
-/// A gRPC status code.
 package enum GRPCCode: Int, Sendable, Hashable, CaseIterable {
     case ok = 0
     case cancelled = 1

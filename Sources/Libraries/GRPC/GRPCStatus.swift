@@ -1,4 +1,3 @@
-/// The outcome of a call.
 package struct GRPCStatus: Error, Sendable, Hashable, CustomStringConvertible {
     package let code: GRPCCode
     package let message: String

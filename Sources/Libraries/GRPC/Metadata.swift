@@ -80,7 +80,6 @@ extension Metadata {
         ends.append(Int32(clamping: bytes.count))
     }
 
-    /// Removes all entries, keeping the capacity.
     mutating func removeAll() {
         bytes.removeAll(keepingCapacity: true)
         ends.removeAll(keepingCapacity: true)

@@ -110,15 +110,8 @@ private final class Worker: @unchecked Sendable {
         request.headers.append((name: "Expect", value: ""))
         var receiver: HTTPConnection.Receiver?
         if let receive { receiver = { piece, _ in receive(piece) } }
-        do {
-            let response = try connection.send(
-                request,
-                receive: receiver,
-                isCanceled: { self.isCanceled }
-            )
-            return .success(response)
-        } catch {
-            return .failure(error)
+        return Result { () throws(HTTPError) in
+            try connection.send(request, receive: receiver, isCanceled: { self.isCanceled })
         }
     }
 }

@@ -30,16 +30,14 @@ package struct Certificate: Hashable, Sendable {
         defer { unsafe ctls_certificates_free(list) }
         var found: [Certificate] = []
         while let next = unsafe ctls_certificates_at(list, Int32(found.count)) {
-            let certificate = unsafe Certificate(parsed: next)
-            found.append(certificate)
+            found.append(unsafe Certificate(parsed: next))
         }
         return found
     }
 
     /// The first certificate in the text.
     package init(pem: String) throws(PKIError) {
-        let all = try Certificate.all(in: pem)
-        self = all[0]
+        self = try Certificate.all(in: pem)[0]
     }
 
     private init(parsed: OpaquePointer) {

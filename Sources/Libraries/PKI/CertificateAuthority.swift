@@ -5,11 +5,6 @@ package struct IssuedCertificate: Sendable {
     package let certificate: String
     package let key: String
 
-    package init(certificate: String, key: String) {
-        self.certificate = certificate
-        self.key = key
-    }
-
     /// A self-signed server and client certificate without a common name.
     package static func selfSigned(
         hosts: [String],

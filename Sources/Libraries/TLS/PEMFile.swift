@@ -56,7 +56,5 @@ extension PEMSource {
 }
 
 private func systemError(_ number: Int32, prefix: String) -> TLSError {
-    guard let text = unsafe strerror(number) else { return TLSError(prefix + "error \(number)") }
-    let reason = unsafe String(cString: text)
-    return TLSError(prefix + reason)
+    TLSError(prefix + systemMessage(number))
 }

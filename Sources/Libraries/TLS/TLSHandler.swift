@@ -1,9 +1,7 @@
 package import NIOCore
 
 /// The user inbound event that precedes the first decrypted bytes.
-package struct TLSHandshakeCompleted: Sendable {
-    package init() {}
-}
+package struct TLSHandshakeCompleted: Sendable {}
 
 /// Encrypts a channel of `ByteBuffer`s, and otherwise behaves like the socket beneath it.
 ///
@@ -257,9 +255,7 @@ package final class TLSHandler: ChannelDuplexHandler {
             return fail(error, context)
         }
         if isLast { session.close() }
-        let promise = writePromise
-        writePromise = nil
-        sendCiphertext(context, promise: promise)
+        sendCiphertext(context, promise: writePromise.take())
     }
 
     private func sendCiphertext(
@@ -319,9 +315,7 @@ package final class TLSHandler: ChannelDuplexHandler {
         phase = .closed
         timer?.cancel()
         timer = nil
-        let dropped = writePromise
-        writePromise = nil
-        return dropped
+        return writePromise.take()
     }
 }
 

@@ -1,4 +1,3 @@
-/// Where certificates or a key come from.
 package enum PEMSource: Hashable, Sendable, CustomStringConvertible, CustomReflectable {
     case file(String)
     case text(String)

@@ -1,4 +1,3 @@
-/// Limits on the size and complexity of YAML input.
 package struct YAMLLimits: Hashable, Sendable {
     /// Applies to the input, and to its keys and values with each use of an alias counted in full.
     package var maxBytes = 1 << 20

@@ -1,7 +1,6 @@
 // The only file that calls libyaml. It wraps the parser and the emitter in Swift types.
 private import CLibYAML
 
-/// A parser event and its position.
 struct ParseEvent {
     enum Kind {
         case streamStart
@@ -102,16 +101,16 @@ struct ParseEvent {
             let offset = unsafe parser.pointee.problem_offset
             return YAMLError(message, at: mark(ofByte: offset))
         }
-        let place = unsafe Mark(parser.pointee.problem_mark)
-        if let plain = friendlyMessage(for: message, at: place) {
-            return YAMLError(plain, at: place)
+        let position = unsafe Mark(parser.pointee.problem_mark)
+        if let plain = friendlyMessage(for: message, at: position) {
+            return YAMLError(plain, at: position)
         }
         if let context = unsafe parser.pointee.context {
             let start = unsafe Mark(parser.pointee.context_mark)
             message += unsafe " (\(String(cString: context)) that began at \(start))"
         }
-        if line(at: place).contains("::") { message += "; write an IPv6 address in quotes" }
-        return YAMLError(message, at: place)
+        if line(at: position).contains("::") { message += "; write an IPv6 address in quotes" }
+        return YAMLError(message, at: position)
     }
 
     /// Replaces libyaml's message for common mistakes with one that says how to fix them.

@@ -54,13 +54,7 @@ package struct Node: Hashable, Sendable {
     }
 
     /// True for a null scalar, which includes a document that is empty or has only comments.
-    package var isNull: Bool {
-        if case .scalar(let scalar) = content {
-            CoreSchema.resolve(scalar, tag: tag) == .null
-        } else {
-            false
-        }
-    }
+    package var isNull: Bool { resolved == .null }
 
     /// A scalar's typed value; nil for a sequence or mapping.
     package var resolved: ScalarValue? {

@@ -48,12 +48,12 @@ package struct ScalarEdit {
         _ path: [String],
         _ value: ScalarValue?,
         _ document: Int,
-        _ place: Mark
+        _ mark: Mark
     ) throws(YAMLError) -> Mark {
         let doubt = YAMLError(
             "cannot set \(path.joined(separator: ".")) without changing other values; edit the "
                 + "file by hand",
-            at: place
+            at: mark
         )
         guard let after = try? Node.parse(edited), after.count == before.count else { throw doubt }
         let node = path.reduce(after[document] as Node?) { node, key in node?.child(key) }
@@ -62,7 +62,7 @@ package struct ScalarEdit {
             let rest = index == document ? path[...] : []
             guard old.without(rest).unmarked == new.without(rest).unmarked else { throw doubt }
         }
-        return node?.mark ?? place
+        return node?.mark ?? mark
     }
 }
 
@@ -326,7 +326,6 @@ extension Node {
         return items[index]
     }
 
-    /// The tree without source positions.
     fileprivate var unmarked: Node {
         let bare: Content =
             switch content {

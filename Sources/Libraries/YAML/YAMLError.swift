@@ -1,4 +1,3 @@
-/// A YAML error and its position.
 package struct YAMLError: Error, Hashable, Sendable, CustomStringConvertible {
     package let message: String
     package let mark: Mark

@@ -1,13 +1,11 @@
 // Field numbers must be below 16 throughout this file, so that a tag is one byte.
 
-/// The encoded size of a varint field.
 @inlinable
 package func fieldSize(varint value: UInt64) -> Int {
     let bits = UInt64.bitWidth - (value | 1).leadingZeroBitCount
     return 1 + (bits + 6) / 7
 }
 
-/// The encoded size of a length-delimited field.
 @inlinable
 package func fieldSize(length: Int) -> Int {
     fieldSize(varint: UInt64(length)) + length

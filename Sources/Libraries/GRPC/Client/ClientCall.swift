@@ -4,7 +4,6 @@ import NIOCore
 final class ClientCall {
     /// Callbacks to the call's owner, invoked on the event loop.
     struct Events {
-        /// A message has arrived.
         var message: (ByteBuffer) -> Void
         /// Bytes have left the send queue.
         var sent: () -> Void
@@ -79,7 +78,6 @@ final class ClientCall {
         return GRPCStatus(.internalError, text)
     }
 
-    /// The status of a stream that was reset.
     static func status(reset code: UInt32) -> GRPCStatus {
         let name = HTTP2ErrorCode.name(of: code)
         let text = "stream terminated by RST_STREAM with error code: \(name)"

@@ -51,9 +51,7 @@ final class ClientConnection: HTTP2Connection {
 
     override func stopped(because reason: String) {
         refuse(because: reason)
-        let ready = onReady
-        onReady = nil
-        ready?(reason)
+        onReady.take()?(reason)
         numbers.removeAll()
         for call in calls.removeAll() { call.finish(unavailable(reason)) }
     }
@@ -66,9 +64,7 @@ final class ClientConnection: HTTP2Connection {
 
     private func refuse(because reason: String) {
         if refusal == nil { refusal = reason }
-        let told = onRefusal
-        onRefusal = nil
-        told?()
+        onRefusal.take()?()
     }
 
     private func closeIfUnused() {
@@ -115,7 +111,7 @@ final class ClientConnection: HTTP2Connection {
         numbers[call.number] = call
         if let timeout = call.timeout {
             call.deadline = eventLoop.assumeIsolated().scheduleTask(in: timeout) { [weak self] in
-                self?.abandon(call, GRPCStatus(.deadlineExceeded, "context deadline exceeded"))
+                self?.abandon(call, .deadlineExceeded)
             }
         }
         sendSoon()
@@ -145,6 +141,10 @@ final class ClientConnection: HTTP2Connection {
         guard !isEnding else { return }
         reset(call.id, .cancel)
         sendSoon()
+    }
+
+    func cancel(_ number: UInt64) {
+        if let call = call(number) { abandon(call, Cancellation.status) }
     }
 
     /// Releases the flow-control window withheld for a slow reader.
@@ -226,13 +226,13 @@ final class ClientConnection: HTTP2Connection {
     override func streamEnded(_ stream: Int32, slot: Int?) {
         guard let slot, let call = calls[slot], !call.isFinished else { return }
         // Check this first: finishing the call discards queued messages.
-        let hasSaidAll = call.hasEnded && call.queue.bytes == 0
+        let hasSentAll = call.hasEnded && call.queue.bytes == 0
         if call.code == GRPCCode.ok.rawValue, !call.reader.isAtBoundary {
             finish(call, GRPCStatus(.internalError, "the stream ended within a message"))
         } else {
             finish(call, call.endStatus)
         }
-        if !hasSaidAll { reset(stream, .cancel) }
+        if !hasSentAll { reset(stream, .cancel) }
     }
 
     override func streamClosed(_ stream: Int32, slot: Int?, code: UInt32) {
@@ -256,9 +256,7 @@ final class ClientConnection: HTTP2Connection {
     override func controlFrame(_ frame: ControlFrame) {
         switch frame {
         case .settings:
-            let ready = onReady
-            onReady = nil
-            ready?(nil)
+            onReady.take()?(nil)
         case .goaway(_, let code, let debug):
             let name = HTTP2ErrorCode.name(of: code)
             let text = debug.isEmpty ? name : "\(name), \(debug)"

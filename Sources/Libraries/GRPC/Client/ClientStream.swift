@@ -18,10 +18,7 @@ package final class ClientStream: Sendable {
     deinit {
         // Cancel the call, which can no longer be read or written.
         let (connection, number) = (connection, number)
-        connection.eventLoop.execute {
-            let calls = connection.loop.value
-            if let call = calls.call(number) { calls.abandon(call, Cancellation.status) }
-        }
+        connection.eventLoop.execute { connection.loop.value.cancel(number) }
     }
 
     /// Queues a message, and waits while the send queue is full. Throws the call's status if it has
@@ -53,12 +50,7 @@ package final class ClientStream: Sendable {
 
     /// Cancels the call. `messages` then throws Cancelled.
     package func cancel() {
-        connection.eventLoop.execute {
-            let connection = self.connection.loop.value
-            if let call = connection.call(self.number) {
-                connection.abandon(call, Cancellation.status)
-            }
-        }
+        connection.eventLoop.execute { self.connection.loop.value.cancel(self.number) }
     }
 
     /// The server's messages, for a single reader. The sequence ends if the call succeeds, and

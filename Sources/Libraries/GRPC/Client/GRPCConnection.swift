@@ -125,7 +125,8 @@ extension GRPCConnection {
                 }
             }
         } onCancel: {
-            self.cancel(number, cancellation)
+            cancellation.cancel()
+            eventLoop.execute { self.loop.value.cancel(number) }
         }
         return try result.get()
     }
@@ -174,16 +175,6 @@ extension GRPCConnection {
         call.queue.append(request)
         call.hasEnded = true
         connection.start(call)
-    }
-
-    func cancel(_ number: UInt64, _ cancellation: Cancellation) {
-        cancellation.cancel()
-        eventLoop.execute {
-            let connection = self.loop.value
-            if let call = connection.call(number) {
-                connection.abandon(call, Cancellation.status)
-            }
-        }
     }
 }
 

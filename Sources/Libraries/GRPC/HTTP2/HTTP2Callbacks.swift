@@ -60,8 +60,8 @@ private func newCallbacks() -> OpaquePointer? {
     return unsafe callbacks
 }
 
-private let carryOn: Int32 = 0
-private let cutConnection = Int32(NGHTTP2_ERR_CALLBACK_FAILURE.rawValue)
+private let success: Int32 = 0
+private let callbackFailure = Int32(NGHTTP2_ERR_CALLBACK_FAILURE.rawValue)
 private let endStreamFlag = UInt8(NGHTTP2_FLAG_END_STREAM.rawValue)
 private let ackFlag = UInt8(NGHTTP2_FLAG_ACK.rawValue)
 
@@ -74,10 +74,10 @@ private func with<R>(_ user: UnsafeMutableRawPointer?, _ body: (HTTP2Session) ->
 }
 
 private let headersBegan: nghttp2_on_begin_headers_callback = { _, frame, user in
-    guard let frame = unsafe frame else { return cutConnection }
+    guard let frame = unsafe frame else { return callbackFailure }
     let stream = unsafe cnghttp2_header_of(frame).pointee.stream_id
     unsafe with(user) { $0.headersBegan(stream) }
-    return carryOn
+    return success
 }
 
 private let headerArrived: nghttp2_on_header_callback = {
@@ -92,7 +92,7 @@ private let headerArrived: nghttp2_on_header_callback = {
     let name = unsafe RawSpan(_unsafeBytes: .init(start: name, count: nameCount))
     let value = unsafe RawSpan(_unsafeBytes: .init(start: value, count: valueCount))
     unsafe with(user) { $0.header(name: name, value: value) }
-    return carryOn
+    return success
 }
 
 private let dataArrived: nghttp2_on_data_chunk_recv_callback = {
@@ -102,27 +102,27 @@ private let dataArrived: nghttp2_on_data_chunk_recv_callback = {
     start,
     count,
     user in
-    guard let start = unsafe start else { return cutConnection }
+    guard let start = unsafe start else { return callbackFailure }
     unsafe with(user) { unsafe $0.deliver(stream, start, count) }
-    return carryOn
+    return success
 }
 
 private let streamClosed: nghttp2_on_stream_close_callback = { _, stream, code, user in
     unsafe with(user) { $0.streamClosed(stream, slot: $0.slot(of: stream), code: code) }
-    return carryOn
+    return success
 }
 
 private let frameSent: nghttp2_on_frame_send_callback = { _, frame, user in
-    guard let frame = unsafe frame else { return cutConnection }
+    guard let frame = unsafe frame else { return callbackFailure }
     let header = unsafe cnghttp2_header_of(frame).pointee
     if header.type == UInt8(NGHTTP2_HEADERS.rawValue), header.flags & endStreamFlag != 0 {
         unsafe with(user) { $0.endSent(header.stream_id) }
     }
-    return carryOn
+    return success
 }
 
 private let frameNotSent: nghttp2_on_frame_not_send_callback = { _, frame, _, user in
-    guard let frame = unsafe frame else { return cutConnection }
+    guard let frame = unsafe frame else { return callbackFailure }
     let header = unsafe cnghttp2_header_of(frame).pointee
     let request = Int32(NGHTTP2_HCAT_REQUEST.rawValue)
     if header.type == UInt8(NGHTTP2_HEADERS.rawValue),
@@ -130,11 +130,11 @@ private let frameNotSent: nghttp2_on_frame_not_send_callback = { _, frame, _, us
     {
         unsafe with(user) { $0.requestRefused(header.stream_id) }
     }
-    return carryOn
+    return success
 }
 
 private let frameArrived: nghttp2_on_frame_recv_callback = { _, frame, user in
-    guard let frame = unsafe frame else { return cutConnection }
+    guard let frame = unsafe frame else { return callbackFailure }
     let header = unsafe cnghttp2_header_of(frame).pointee
     let stream = header.stream_id
     let ends = header.flags & endStreamFlag != 0
@@ -153,10 +153,10 @@ private let frameArrived: nghttp2_on_frame_recv_callback = { _, frame, user in
             $0.headersEnded(stream, slot: slot, isFirst: isFirst, endsStream: ends)
         }
     default:
-        guard let control = unsafe controlFrame(header, frame) else { return carryOn }
+        guard let control = unsafe controlFrame(header, frame) else { return success }
         unsafe with(user) { $0.controlFrame(control) }
     }
-    return carryOn
+    return success
 }
 
 private func controlFrame(
@@ -215,7 +215,7 @@ private let readData: nghttp2_data_source_read_callback = {
 
 private let writeData: nghttp2_send_data_callback = { _, _, frameHeader, count, source, user in
     guard let frameHeader = unsafe frameHeader, let source = unsafe source else {
-        return cutConnection
+        return callbackFailure
     }
     let slot = Int(unsafe source.pointee.fd)
     unsafe with(user) { session in
@@ -224,5 +224,5 @@ private let writeData: nghttp2_send_data_callback = { _, _, frameHeader, count, 
         )
         if count > 0 { session.write(slot: slot, count: count) }
     }
-    return carryOn
+    return success
 }

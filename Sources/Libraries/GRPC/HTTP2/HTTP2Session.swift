@@ -20,7 +20,6 @@ import NIOCore
         var resetsPerSecond: UInt64
     }
 
-    /// The data that a stream has ready to send.
     struct Outgoing {
         /// Bytes that can be written now.
         var available: Int
@@ -217,7 +216,6 @@ import NIOCore
             || nghttp2_session_want_write(session) != 0
     }
 
-    /// Frames waiting to be sent.
     final var queuedFrames: Int { unsafe nghttp2_session_get_outbound_queue_size(session) }
 
     // MARK: Events, for subclasses

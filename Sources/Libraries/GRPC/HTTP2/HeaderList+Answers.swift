@@ -1,4 +1,3 @@
-/// Response headers and trailers.
 extension HeaderList {
     static let okHeaders: HeaderList = [
         ":status": "200", "content-type": "application/grpc",

@@ -8,8 +8,6 @@ struct HeaderList: Sendable {
     private(set) var bytes: [UInt8] = []
     private(set) var ends: [Int] = []
 
-    init() {}
-
     var count: Int { ends.count / 2 }
 
     /// Adds a field. The name must be in lower case.

@@ -5,7 +5,6 @@ struct SlotTable<Element: AnyObject> {
 
     var count: Int { elements.count - free.count }
 
-    /// Stores the object and returns its slot.
     mutating func insert(_ element: Element) -> Int {
         if let slot = free.popLast() {
             elements[slot] = element

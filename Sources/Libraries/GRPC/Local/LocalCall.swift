@@ -36,7 +36,6 @@ package final class LocalCall: IndirectClient {
     /// Sends a request. The caller must bound how much it sends: unread requests are all kept.
     package func send(_ message: ByteBuffer) { served?.received(message: message) }
 
-    /// Tells the method that no more requests follow.
     package func finishSending() { served?.receivedEnd() }
 
     /// Holds responses back. They count toward the stream's `bufferedBytes` until `resume`.

@@ -12,8 +12,8 @@ package final class LoopInbox: Sendable {
 
     private struct State {
         var work: [Work] = []
-        /// The pipe's writing end; nil once closed.
-        var bell: Int32?
+        /// Nil once closed.
+        var writeEnd: Int32?
     }
 
     package let eventLoop: any EventLoop
@@ -24,7 +24,7 @@ package final class LoopInbox: Sendable {
         var ends: [Int32] = [-1, -1]
         guard unsafe pipe(&ends) == 0 else { throw IOError(errnoCode: errno, reason: "pipe") }
         self.eventLoop = eventLoop
-        state = Mutex(State(bell: ends[1]))
+        state = Mutex(State(writeEnd: ends[1]))
         do {
             _ = try await NIOPipeBootstrap(group: eventLoop)
                 .channelOption(.maxMessagesPerRead, value: 1)
@@ -40,20 +40,20 @@ package final class LoopInbox: Sendable {
 
     package func post(_ work: @escaping Work) {
         state.withLock { state in
-            guard let bell = state.bell else { return }
+            guard let writeEnd = state.writeEnd else { return }
             state.work.append(work)
             guard state.work.count == 1 else { return }
             // The pipe never holds more than this byte, so the write cannot block. It fails only
             // if the loop has shut down, and then no work can run.
             var byte: UInt8 = 0
-            _ = unsafe write(bell, &byte, 1)
+            _ = unsafe write(writeEnd, &byte, 1)
         }
     }
 
     /// Drops the work that has not started, and all that is posted later.
     package func close() {
         state.withLock { state in
-            if let bell = state.bell { Libc.close(bell) }
+            if let writeEnd = state.writeEnd { Libc.close(writeEnd) }
             state = State()
         }
     }

@@ -42,7 +42,6 @@ package final class MethodMetrics {
         isTimed = durations != nil || onEnd != nil
     }
 
-    /// The number of calls that ended with this code.
     package func handled(_ code: GRPCCode) -> Int { ended[code.rawValue] }
 
     /// Wraps `method` so that its calls are counted.

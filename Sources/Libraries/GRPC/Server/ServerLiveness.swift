@@ -21,7 +21,6 @@ struct ServerLiveness {
     /// Whether the client's SETTINGS frame has arrived.
     var isGreeted = false
 
-    /// The delay until the first check.
     let firstCheck: TimeAmount
 
     /// The deadline for the client's SETTINGS frame.

@@ -47,10 +47,7 @@ package final class UnaryCall: ServerCall {
         metrics?.finished(self, .ok)
         onCancel = nil
         connection.enqueue(message, self)
-        let end =
-            trailers.isEmpty
-            ? HeaderList.okTrailers : HeaderList.trailers(.ok, trailers)
-        connection.end(self, end)
+        connection.end(self, trailers.isEmpty ? .okTrailers : .trailers(.ok, trailers))
     }
 
     package func fail(_ status: GRPCStatus) {
