@@ -4,7 +4,6 @@ import Encoding
 /// A backup's manifest. It is stored last, and data without a manifest does not count as a backup
 /// (safety rule 27).
 package struct Backup: Hashable, Sendable, Codable {
-    /// Why the backup was taken.
     package enum Cause: String, Hashable, Sendable, Codable {
         case scheduled = "Scheduled"
         /// Requested by a user.
@@ -50,7 +49,6 @@ package struct Backup: Hashable, Sendable, Codable {
     package var compactRevision: Int64
     /// `HashKV` at `revision`, computed from the file.
     package var hash: UInt32
-    /// The member that the snapshot was taken from.
     package var member: String
     /// Another member that had the same hash; nil if no other member was available.
     package var confirmedBy: String?
@@ -132,8 +130,6 @@ package struct Backup: Hashable, Sendable, Codable {
         self.resource = resource
     }
 
-    /// The name for a backup that starts at `time`.
-    ///
     /// - Parameter random: Distinguishes two backups from the same second.
     package static func name(at time: Timestamp, random: UInt32) -> String {
         let moment = Timestamp(seconds: time.seconds).description.filter {
@@ -148,7 +144,6 @@ package struct Backup: Hashable, Sendable, Codable {
     var folder: String { "\(namespace)/\(cluster)/\(timelineName)" }
     var manifestName: String { "\(folder)/\(name).json" }
     var tombstoneName: String { "\(folder)/\(name).deleted" }
-    /// The name of the marker object that records that the backup's data was found damaged.
     var damageName: String { "\(folder)/\(name).damaged" }
     var objectName: String { "\(folder)/\(name).db.zst\(keyID == nil ? "" : ".sealed")" }
 
@@ -161,7 +156,7 @@ package struct Backup: Hashable, Sendable, Codable {
         let parts = [namespace, cluster, uid, name]
         return format >= 1 && parts.allSatisfy { !$0.isEmpty && !$0.contains("/") && $0 != ".." }
             && self.manifestName == manifestName
-            && (0...DeltaObject.mostRevisions).contains(revision)
+            && (0...DeltaObject.maxRevision).contains(revision)
             && (0...Backup.maxCounter).contains(counter ?? 0)
             && origin?.isPlausible != false
             && [snapshot.size, object.size].allSatisfy((0...Backup.largest).contains)

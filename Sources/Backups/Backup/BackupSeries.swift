@@ -44,7 +44,6 @@ package struct BackupSeries {
         self.store = store
     }
 
-    /// The result of listing the store.
     package struct Contents: Hashable, Sendable {
         /// The backups whose data has the expected size, oldest first.
         package var backups: [Backup] = []
@@ -355,12 +354,7 @@ package struct BackupSeries {
         try store.store(object, as: backup.objectName, progress: progress)
         let size = backup.object.size
         try check(backup, ring) { progress(size + $0) }
-        let encoder = JSONEncoder()
-        encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
-        guard let manifest = try? encoder.encode(backup) else {
-            fatalError("cannot encode the manifest of \(backup.name)")
-        }
-        try add(manifest: Array(manifest), of: backup)
+        try add(manifest: Self.encode(backup), of: backup)
     }
 
     func add(manifest: [UInt8], of backup: Backup) throws(StoreError) {

@@ -109,7 +109,6 @@ package struct Fence: Hashable, Sendable, Codable {
     }
 }
 
-/// The result of reading an `epoch-<number>` object.
 private enum EpochMarker: Equatable {
     case missing
     /// The marker is archived, or its encryption key is refused.
@@ -175,7 +174,6 @@ extension BackupSeries {
         return try admits(writer) ? claimed : nil
     }
 
-    /// The error for a writer that another operator has superseded.
     package func takenOver(from writer: Fence, in contents: Contents) -> StoreError {
         StoreError(
             .denied,
@@ -209,10 +207,8 @@ extension BackupSeries {
     fileprivate func renewMarker(of writer: Fence) throws(StoreError) -> EpochMarker {
         let found = try marker(of: writer.epoch, writer.timelineName)
         guard found == .missing else { return found }
-        _ = try store.create(
-            epochName(writer.epoch, of: writer.timelineName),
-            Array(writer.place.utf8)
-        )
+        let name = epochName(writer.epoch, of: writer.timelineName)
+        _ = try store.create(name, Array(writer.place.utf8))
         let renewed = try marker(of: writer.epoch, writer.timelineName)
         return renewed == .missing ? .unreadable : renewed
     }
@@ -238,9 +234,8 @@ extension BackupSeries {
         }
     }
 
-    /// The name of an epoch's marker object.
     func epochName(_ epoch: Int, of timelineName: String) -> String {
-        "\(cluster.namespace)/\(cluster.name)/\(timelineName)/epoch-\(epoch)"
+        "\(folder)/\(timelineName)/epoch-\(epoch)"
     }
 
     /// The error for a store that has lost its data. An unmounted volume also looks like an empty

@@ -144,7 +144,7 @@ package enum Retention {
 }
 
 extension [String] {
-    /// The elements without duplicates, in order of first occurrence.
+    /// In order of first occurrence.
     fileprivate var uniqued: [String] {
         var seen: Set<String> = []
         return filter { seen.insert($0).inserted }

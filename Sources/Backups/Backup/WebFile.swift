@@ -6,7 +6,7 @@ package struct WebFile {
     private let request: HTTPRequest
     private let connection = HTTPConnection()
     private let pause: (Duration) -> Void
-    private static let patience = 5
+    private static let maxAttempts = 5
 
     /// - Parameter pause: Blocks for the given time before a retry.
     package init(_ url: String, pause: @escaping (Duration) -> Void) {
@@ -31,13 +31,11 @@ package struct WebFile {
         var tries = 0
         while true {
             tries += 1
-            let failure: StoreError
             do throws(StoreError) {
                 return try fetchOnce(to: target, progress: progress)
             } catch {
-                failure = error
+                guard error.kind == .unavailable, tries < WebFile.maxAttempts else { throw error }
             }
-            guard failure.kind == .unavailable, tries < WebFile.patience else { throw failure }
             pause(.milliseconds(500) * (1 << tries))
         }
     }
@@ -63,13 +61,13 @@ package struct WebFile {
             }
         } catch {
             if let failure { throw failure }
-            let isPassing = error.kind == .unreachable || error.kind == .timeout
-            throw StoreError(isPassing ? .unavailable : .other, error.description)
+            let isTransient = error.kind == .unreachable || error.kind == .timeout
+            throw StoreError(isTransient ? .unavailable : .other, error.description)
         }
         guard answer.isSuccess else {
-            let isPassing = answer.status == 429 || answer.status >= 500
+            let isTransient = answer.status == 429 || answer.status >= 500
             throw StoreError(
-                isPassing ? .unavailable : answer.status == 404 ? .notFound : .denied,
+                isTransient ? .unavailable : answer.status == 404 ? .notFound : .denied,
                 "\(place): the server returned HTTP status \(answer.status)"
             )
         }

@@ -162,13 +162,20 @@ extension ClusterDirectory {
         return cluster
     }
 
+    func bootstrappedRecord() throws(OperatorError) -> ClusterRecord {
+        guard let record = try record(), record.activity.hasBootstrapped else {
+            throw OperatorError(.notFound, "\(name) is not bootstrapped yet")
+        }
+        return record
+    }
+
     /// Where to find the data that a restore replaced: a snapshot file, a backup made of it since,
     /// or a member's directory in the trash if there is no snapshot yet. Nil if it is gone.
     package func saved(before restore: RestoreRecord) throws(OperatorError) -> ClusterSpec.Restore?
     {
         var place = ClusterSpec.Restore()
         let file = backups.safetyPath(of: restore.id)
-        if (try? disk.status(file)) ?? nil != nil {
+        if (try? disk.status(file)) != nil {
             place.file = file
             return place
         }
@@ -240,10 +247,10 @@ extension ClusterDirectory {
         // If the clock was set back, the newest backup does not have the latest time.
         let limit = host.clocks.wallNow().advanced(by: .seconds(300))
         let incarnation = memory.backups.map(\.incarnation).max()
-        let ofLife = memory.backups.filter { $0.incarnation == incarnation }
-        let last = ofLife.inOrder(upTo: limit).last
+        let ofIncarnation = memory.backups.filter { $0.incarnation == incarnation }
+        let last = ofIncarnation.inOrder(upTo: limit).last
         seen.last = last.map(BackupObservation.Summary.init)
-        seen.last?.generation = ofLife.compactMap(\.generation).max() ?? 0
+        seen.last?.generation = ofIncarnation.compactMap(\.generation).max() ?? 0
         seen.requested = memory.requested ?? [:]
         // The next rewind reports a file that cannot be read.
         seen.rewinds = (try? backups.rewinds()).flatMap { $0.isEmpty ? nil : $0 }
@@ -301,7 +308,7 @@ extension ClusterDirectory {
             .map(\.revision).filter { $0 >= start }.min()
         if let log = seen.log { seen.log?.first = max(log.first, oldest ?? start) }
         let first = seen.log?.first ?? 0
-        let bases = ofLife.filter {
+        let bases = ofIncarnation.filter {
             $0.revision >= first && ($0.keyID == nil || spec.keyFile != nil)
         }
         seen.oldest = bases.min { $0.revision < $1.revision }.map(BackupObservation.Summary.init)

@@ -19,7 +19,7 @@ extension BackupJob {
         _ memory: inout CachedBackupState
     ) async throws(OperatorError) -> [String: String] {
         let disk = directory.disk
-        let folder = directory.path + "/safety"
+        let folder = cluster.safetyFolder
         let names = try onDisk { () throws(DiskError) in
             try disk.createDirectory(directory.spool)
             return try disk.status(folder) == nil ? [] : try disk.list(folder)
@@ -27,16 +27,7 @@ extension BackupJob {
         var unsaved: [String: String] = [:]
         for name in names where name.hasSuffix(".json") {
             do throws(OperatorError) {
-                try await storeSafety(
-                    name,
-                    in: folder,
-                    record,
-                    fence,
-                    ring,
-                    contents,
-                    &targets,
-                    &memory
-                )
+                try await storeSafety(name, record, fence, ring, contents, &targets, &memory)
             } catch {
                 // A store error would affect the other safety backups too.
                 if error.code == .store { throw error }
@@ -48,7 +39,6 @@ extension BackupJob {
 
     private func storeSafety(
         _ name: String,
-        in folder: String,
         _ record: ClusterRecord,
         _ fence: Fence,
         _ ring: KeyRing,
@@ -57,13 +47,9 @@ extension BackupJob {
         _ memory: inout CachedBackupState
     ) async throws(OperatorError) {
         let disk = directory.disk
+        let folder = cluster.safetyFolder
         let path = "\(folder)/\(name.dropLast(5)).db"
-        guard
-            let saved = try StateFile.load(
-                SafetyBackup.self,
-                at: "\(folder)/\(name)",
-                on: disk
-            ),
+        guard let saved = try StateFile.load(SafetyBackup.self, at: "\(folder)/\(name)", on: disk),
             try onDisk({ () throws(DiskError) in try disk.status(path) }) != nil
         else { return }
         tell("storing the safety backup taken before restore \(saved.restore)")
@@ -90,13 +76,13 @@ extension BackupJob {
             incarnation: saved.incarnation,
             name: backup
         )
-        let sums = try SnapshotPacker(
+        let packer = SnapshotPacker(
             snapshot: snapshot,
             object: object,
             ring: ring,
             context: context
         )
-        .run()
+        let sums = try packer.run()
         var manifest = Backup(
             name: backup,
             of: record.cluster,

@@ -45,9 +45,7 @@ package struct BackupJob: Sendable {
 
     /// Returns the backup once it is completely stored. A failure is also recorded for the status.
     package func run(_ order: BackupOptions) async throws(OperatorError) -> Backup {
-        guard let record = try cluster.record(), record.activity.hasBootstrapped else {
-            throw OperatorError(.notFound, "\(cluster.name) is not bootstrapped yet")
-        }
+        let record = try cluster.bootstrappedRecord()
         let lock = try directory.lock()
         defer { lock.release() }
         var memory = directory.memory().forStores(of: record.accepted.spec.backup)
@@ -120,11 +118,11 @@ package struct BackupJob: Sendable {
         (contents.deltas, contents.listings) = ([], [])
         let unsaved = try await storeSafety(record, fence, ring, contents, &targets, &memory)
 
-        let broken = try resumableBackup(order, fence, ring)
+        let resumed = try resumableBackup(order, fence, ring)
         // This backup may not satisfy a later request from the delta log for a full backup.
-        let need = broken == nil ? LogDirectory(of: directory).observation()?.need : nil
+        let need = resumed == nil ? LogDirectory(of: directory).observation()?.need : nil
         let (backup, object) =
-            if let broken { broken } else {
+            if let resumed { resumed } else {
                 try await prepare(order, record, fence, ring, contents, memory, history)
             }
         defer { object.close() }
@@ -166,12 +164,12 @@ package struct BackupJob: Sendable {
         let disk = directory.disk
         // If the manifest is unreadable, a new backup is taken.
         let known = try? StateFile.load(Backup.self, at: directory.spool + "/backup.json", on: disk)
-        if let backup = known ?? nil, order.cause == .scheduled || order.request != nil,
+        if let backup = known, order.cause == .scheduled || order.request != nil,
             backup.cause == order.cause, backup.request == order.request,
             backup.timelineName == fence.timelineName, backup.epoch == fence.epoch,
             // It may have been packed before an encryption key was configured.
             backup.keyID == ring.sealingKey,
-            host.clocks.wallNow().since(backup.time) < BackupJob.patience
+            host.clocks.wallNow().since(backup.time) < BackupJob.retryPeriod
         {
             let path = "\(directory.spool)/\(backup.name).object"
             let object = try onDisk { () throws(DiskError) in try disk.open(path, .read) }
@@ -185,7 +183,7 @@ package struct BackupJob: Sendable {
     }
 
     /// How long a failed upload of a backup is retried.
-    private static let patience = Duration.seconds(3 * 3600)
+    private static let retryPeriod = Duration.seconds(3 * 3600)
 
     /// Creates the backup object and its manifest in the spool, ready for upload.
     private func prepare(

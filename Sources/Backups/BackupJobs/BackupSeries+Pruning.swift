@@ -20,13 +20,10 @@ extension BackupSeries {
         _ contents: inout Contents
     ) throws(StoreError) {
         let now = contents.now
-        var verdicts = contents.verdicts(
-            on: contents.kept,
-            for: record,
-            store: store,
-            keeping: needed,
-            at: now
-        )
+        func judge(_ listed: Contents) -> [Retention.Verdict] {
+            listed.verdicts(on: listed.kept, for: record, store: store, keeping: needed, at: now)
+        }
+        var verdicts = judge(contents)
         var probed: Set<String> = []
         // A backup that cannot be read must not count towards retention and displace one that can.
         while verdicts.contains(where: { !$0.isKept }) {
@@ -37,13 +34,7 @@ extension BackupSeries {
                 probed.insert(backup.name)
                 if let unreadable = try probe(backup) { contents.add(unreadable) }
             }
-            verdicts = contents.verdicts(
-                on: contents.kept,
-                for: record,
-                store: store,
-                keeping: needed,
-                at: now
-            )
+            verdicts = judge(contents)
         }
         for verdict in verdicts where !verdict.isKept {
             try delete(verdict.backup)
@@ -111,9 +102,7 @@ extension BackupSeries.Contents {
         store: Int,
         keeping needed: [String: String] = [:],
         at now: Timestamp
-    )
-        -> [Retention.Verdict]
-    {
+    ) -> [Retention.Verdict] {
         let spec = record.accepted.spec.backup
         let restore = record.restores?.last
         return Retention.verdicts(

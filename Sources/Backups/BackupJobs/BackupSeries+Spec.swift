@@ -11,7 +11,6 @@ extension ClusterSpec.Backup {
     /// The primary store, and the secondary if there is one.
     var stores: [Store] { secondary.store.isThere ? [store, secondary.store] : [store] }
 
-    /// The encryption keys for backups.
     package func keyRing() throws(OperatorError) -> KeyRing {
         guard let keyFile else { return .none }
         try checkSecret(keyFile)
@@ -60,14 +59,13 @@ extension BackupSeries {
         let series = try BackupSeries(of: cluster, spec)
         func withLog(_ store: any ObjectStore) -> any ObjectStore {
             guard let known else { return store }
-            return StoreWithLog(store, LogDirectory(of: known.backups), of: cluster)
+            let log = LogDirectory(of: known.backups)
+            return StoreWithLog(store: store, log: log, cluster: cluster)
         }
         self.init(of: cluster, in: withLog(series.store), secondary: series.secondary.map(withLog))
         hasKey = series.hasKey
     }
-}
 
-extension BackupSeries {
     /// Finds a backup by name, or `latest`. A backup that was found damaged is returned if it is
     /// named, so that the user can inspect it.
     ///

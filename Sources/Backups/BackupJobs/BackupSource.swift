@@ -24,10 +24,10 @@ struct BackupSource: Sendable {
         _ members: any JobMembers
     ) async throws(OperatorError) -> BackupSource {
         let voters = record.voters.filter { $0.departure == nil }
-        let looks = await members.lookPatiently(at: voters.map(\.clientURL))
-        let alarms = looks.flatMap(\.alarms).filter { $0.kind == .corrupt }.map(\.memberID)
-        let serving = zip(voters, looks).filter { voter, look in
-            look.probe.isServing && look.probe.clusterID == record.clusterID
+        let results = await members.lookPatiently(at: voters.map(\.clientURL))
+        let alarms = results.flatMap(\.alarms).filter { $0.kind == .corrupt }.map(\.memberID)
+        let serving = zip(voters, results).filter { voter, result in
+            result.probe.isServing && result.probe.clusterID == record.clusterID
                 && !alarms.contains(voter.id ?? "")
         }
         guard alarms.isEmpty || VoterSet.isMajority(serving.count, of: record.voters.count) else {
@@ -41,21 +41,21 @@ struct BackupSource: Sendable {
         let followers = serving.filter { $0.1.probe.leaderID != $0.1.probe.memberID }
         let newest = HashComparison.revision(among: serving.compactMap(\.1.probe.revision)) ?? 0
         var chosen: (ClusterRecord.Member, MemberProbeResult)?
-        for (voter, look) in followers.reversed() + serving where chosen == nil {
+        for (voter, result) in followers.reversed() + serving where chosen == nil {
             // Skip a member that stopped applying writes: the others would confirm its stale
             // snapshot.
             let url = voter.clientURL
-            let reached = try? await members.revision(of: url, look.probe, expecting: newest)
-            if let reached, reached >= newest { chosen = (voter, look) }
+            let reached = try? await members.revision(of: url, result.probe, expecting: newest)
+            if let reached, reached >= newest { chosen = (voter, result) }
         }
-        guard let (voter, look) = chosen else {
+        guard let (voter, result) = chosen else {
             throw OperatorError(.member, "no member of \(record.cluster) is healthy")
         }
         return BackupSource(
             member: voter.name,
             url: voter.clientURL,
-            version: look.probe.version ?? "",
-            dbSize: look.probe.dbSize ?? 0,
+            version: result.probe.version ?? "",
+            dbSize: result.probe.dbSize ?? 0,
             witnesses: serving.filter { $0.0.name != voter.name }.map {
                 ($0.0.name, $0.0.clientURL)
             }
@@ -112,9 +112,7 @@ struct BackupSource: Sendable {
         guard let url else { return nil }
         return try? await members.hash(at: revision, of: url)
     }
-}
 
-extension BackupSource {
     /// Writes the member's snapshot to a file, and verifies its checksum.
     func copy(
         to file: any DiskFile,

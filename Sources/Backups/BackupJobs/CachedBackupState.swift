@@ -33,7 +33,6 @@ struct CachedBackupState: Hashable, Codable {
     var answered: UInt32?
     /// The delta log has a gap, so it cannot be replayed to the present from before this revision.
     var firstLost: Int64?
-    /// The error of the last attempt to prune.
     var pruneFailure: String?
     /// Describes the archived backups. Archiving is deliberate, so they are not `problems`.
     var archiveWarning: String?
@@ -51,7 +50,7 @@ struct CachedBackupState: Hashable, Codable {
     /// two together.
     var stores: [CachedStoreState]?
 
-    private static let most = 4000
+    private static let maxBackups = 4000
     /// The key in `problems` for a problem of the delta log.
     private static let log = "log"
 
@@ -67,9 +66,9 @@ struct CachedBackupState: Hashable, Codable {
         for backup in contents.backups + contents.damaged { count(backup) }
         looked = host.clocks.wallNow()
         if all.omitted.isEmpty { listedAll = looked }
-        backups = contents.kept.suffix(CachedBackupState.most).map(\.brief)
+        backups = contents.kept.suffix(CachedBackupState.maxBackups).map(\.brief)
         // Limit the number of entries, so that the state file stays within its maximum size.
-        let room = CachedBackupState.most - backups.count
+        let room = CachedBackupState.maxBackups - backups.count
         if contents.outage == nil {
             lost = contents.lost.suffix(room).map(\.brief)
             problems = contents.problems
@@ -94,9 +93,7 @@ struct CachedBackupState: Hashable, Codable {
         }
         requested = Dictionary(known) { first, _ in first }.merging(requested ?? [:]) { $1 }
     }
-}
 
-extension CachedBackupState {
     /// Lists the cluster's backups and the log after the newest. The older segments are listed
     /// once a day, and while something may be wrong with them.
     func list(_ series: BackupSeries, of record: ClusterRecord, checking check: SegmentCheck)

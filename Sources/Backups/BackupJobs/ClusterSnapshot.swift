@@ -4,7 +4,6 @@ import Machine
 
 /// A cluster's current or past data, for commands that inspect it.
 package enum ClusterSnapshot {
-    /// `now`, or a past point in time.
     package enum Moment: Hashable, Sendable {
         case now
         case past(PointInTime)

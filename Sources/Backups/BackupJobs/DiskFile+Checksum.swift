@@ -16,7 +16,6 @@ extension DiskFile {
         return hash.finalize()
     }
 
-    /// Whether the file has this size and SHA-256.
     func matches(_ sum: ObjectFile.FileDigest) throws(DiskError) -> Bool {
         guard try size() == sum.size else { return false }
         return hexadecimal(try sha256(ofFirst: sum.size)) == sum.sha256

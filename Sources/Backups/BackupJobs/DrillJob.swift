@@ -26,10 +26,7 @@ package struct DrillJob: Sendable {
     ) throws(OperatorError) {
         self.state = state
         self.cluster = state.cluster(cluster)
-        guard let record = try self.cluster.record(), record.activity.hasBootstrapped else {
-            throw OperatorError(.notFound, "\(cluster) is not bootstrapped yet")
-        }
-        self.record = record
+        record = try self.cluster.bootstrappedRecord()
         drill = try RestoreDrill(
             of: record.accepted.spec.engine,
             record,
@@ -166,7 +163,6 @@ extension BackupDirectory {
 
     /// The result of the last drill. Nil if it is unreadable, so that the drill is repeated.
     package var drill: DrillObservation? {
-        (try? StateFile.load(DrillObservation.self, at: drillPlace.path + "/state.json", on: disk))
-            ?? nil
+        try? StateFile.load(DrillObservation.self, at: drillPlace.path + "/state.json", on: disk)
     }
 }

@@ -11,7 +11,7 @@ package struct PrefixLeases: Hashable, Sendable {
         case plan
     }
 
-    private static let mostNamed = 3
+    private static let maxNamed = 3
 
     private let action: Action
     private var revoked = 0
@@ -41,8 +41,8 @@ package struct PrefixLeases: Hashable, Sendable {
     var summary: String? {
         let count = "leases \(action == .plan ? "to revoke" : "revoked"): \(revoked)"
         if kept.isEmpty { return action == .keep ? nil : count }
-        var names = kept.sorted().prefix(Self.mostNamed).joined(separator: ", ")
-        if kept.count > Self.mostNamed { names += " and \(kept.count - Self.mostNamed) more" }
+        var names = kept.sorted().prefix(Self.maxNamed).joined(separator: ", ")
+        if kept.count > Self.maxNamed { names += " and \(kept.count - Self.maxNamed) more" }
         let advice = "restart the clients that hold \(names), which may have cached the undone data"
         if action == .keep { return "leases kept: \(kept.count); \(advice)" }
         return "\(count), kept because they have other keys too: \(kept.count); \(advice)"

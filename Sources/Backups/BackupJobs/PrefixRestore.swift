@@ -22,7 +22,6 @@ package struct PrefixRestore {
         let lease: Int64?
     }
 
-    /// Counts of the restored, deleted and skipped keys.
     package struct Outcome: Hashable, Sendable {
         var restored = 0
         var removed = 0
@@ -217,7 +216,7 @@ package struct PrefixRestore {
     ) throws(OperatorError) -> [Change]? {
         var group: [Change] = []
         var size = 0
-        while group.count < PrefixRestore.mostOperations, size < PrefixRestore.mostBytes,
+        while group.count < PrefixRestore.maxOperations, size < PrefixRestore.maxBytes,
             let change = try reader.next()
         {
             guard !change.isLeased else {
@@ -231,8 +230,8 @@ package struct PrefixRestore {
     }
 
     /// etcd's default limits are 128 operations and 1.5 MiB per transaction.
-    private static let mostOperations = 100
-    private static let mostBytes = 1 << 18
+    private static let maxOperations = 100
+    private static let maxBytes = 1 << 18
 
     /// The result of a transaction, which is atomic.
     private enum TxnResult {

@@ -10,11 +10,8 @@ package struct PresentSnapshot {
     private let record: ClusterRecord
 
     package init(of cluster: ClusterDirectory) throws(OperatorError) {
-        guard let record = try cluster.record(), record.activity.hasBootstrapped else {
-            throw OperatorError(.notFound, "\(cluster.name) is not bootstrapped yet")
-        }
         self.cluster = cluster
-        self.record = record
+        record = try cluster.bootstrappedRecord()
     }
 
     /// Writes a snapshot file that etcd's tools can read. Returns the source member's client URL.

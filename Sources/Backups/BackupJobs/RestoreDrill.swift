@@ -28,7 +28,6 @@ package final class RestoreDrill: Sendable {
     private let tools: MemberTools
     private let snapshots: SnapshotReader
     private let memberBinary: String?
-    /// The binary that the member runs.
     private let program: String
     private let isEtcd: Bool
     /// False for a pinned `etcd-member` that runs without TLS, because it may predate it.

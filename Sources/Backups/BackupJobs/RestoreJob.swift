@@ -118,7 +118,8 @@ package struct RestoreJob: Sendable {
         let record = try cluster.record()
         prepared.generation = record?.accepted.metadata.generation
         place.tell("locating the restore source")
-        let (source, past) = try RestoreSearch(state, cluster).source(of: wanted, record)
+        let search = RestoreSearch(state: state, cluster: cluster)
+        let (source, past) = try search.source(of: wanted, record)
         if case .nothing = source { return }
         prepared.past = past
         // An etcd left by an earlier attempt may still use its copy (safety rule 12).
@@ -177,8 +178,7 @@ package struct RestoreJob: Sendable {
                 )
             }
             prepared.parent = rest.point
-            prepared.source =
-                rest.point.describe(basedOn: prepared.source)
+            prepared.source = rest.point.describe(basedOn: prepared.source)
             if let caveat = rest.caveat { prepared.source += " (\(caveat))" }
             guard let series = rest.series, let record, !rest.legs.isEmpty else { return revision }
             let spec = record.accepted.spec.backup
@@ -484,7 +484,6 @@ package struct RestoreJob: Sendable {
 }
 
 extension ClusterDirectory {
-    /// Where restores are prepared.
     package var restorePlace: JobDirectory { JobDirectory(path: path + "/restore", disk: disk) }
 
     /// Removes the files fetched for a restore, unless a restore job is running.

@@ -6,7 +6,6 @@ import DiskIO
 import Machine
 import Planning
 
-/// The data that a restore starts from.
 enum RestoreSource {
     /// A new cluster with no earlier data.
     case nothing
@@ -47,13 +46,8 @@ enum RestoreSource {
 
 /// Finds the source of a restore, in the cluster's own store or elsewhere.
 struct RestoreSearch {
-    private let state: StateDirectory
-    private let cluster: ClusterDirectory
-
-    init(_ state: StateDirectory, _ cluster: ClusterDirectory) {
-        self.state = state
-        self.cluster = cluster
-    }
+    let state: StateDirectory
+    let cluster: ClusterDirectory
 
     /// The requested source, or the backups of an earlier cluster with this name.
     ///
@@ -74,13 +68,8 @@ struct RestoreSearch {
                 past = contents.present.last.map {
                     InheritedMetadata(from: $0.timeline, in: contents)
                 }
-                let earlierClusterSource = try earlierClusterSource(
-                    of: record,
-                    wanted,
-                    in: contents,
-                    series
-                )
-                if let earlierClusterSource { return earlierClusterSource }
+                let earlier = try earlierClusterSource(of: record, wanted, in: contents, series)
+                if let earlier { return earlier }
             } catch {
                 guard [.store, .damaged].contains(error.code), let file = wanted.file else {
                     throw error

@@ -85,10 +85,10 @@ package struct RewindJob {
             return order.restore.isAhead(of: host.clocks.wallNow())
         }
         let members = host.members(cluster)
-        let looks = await members.look(at: record.voters.map(\.clientURL))
+        let results = await members.look(at: record.voters.map(\.clientURL))
         await members.close()
         // If no member responds, the next attempt decides.
-        return looks.compactMap(\.probe.revision).max().map { revision > $0 } ?? false
+        return results.compactMap(\.probe.revision).max().map { revision > $0 } ?? false
     }
 
     private func mayYetBeLogged(_ spec: ClusterSpec.Backup, _ uploaded: StoredChange?) -> Bool {

@@ -36,15 +36,13 @@ extension ClusterDirectory {
             member: source.survivor,
             hasHash: recovery.salvaged?.hasHash
         )
-        do throws(DiskError) {
+        try onDisk { () throws(DiskError) in
             if let salvaged = recovery.salvaged {
                 let snapshot = "\(path)/\(salvaged.snapshot)"
                 if try disk.status(snapshot) != nil { try keep(snapshot, as: facts) }
             } else if let deferred = recovery.deferred {
                 try savePending(PendingSafetyBackup(facts: facts, sources: deferred))
             }
-        } catch {
-            throw OperatorError(state: error)
         }
     }
 

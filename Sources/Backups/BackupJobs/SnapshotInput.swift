@@ -13,13 +13,11 @@ struct SnapshotInput {
     private static let checkInterval: Int64 = 16 << 20
 
     init(_ file: any DiskFile, named name: String) throws(OperatorError) {
-        let container: SnapshotContainer
         do throws(StoreError) {
             container = try SnapshotContainer(file)
         } catch {
             throw Self.failure(error, name)
         }
-        self.container = container
         self.name = name
     }
 

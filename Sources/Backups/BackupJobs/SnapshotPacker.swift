@@ -42,15 +42,13 @@ struct SnapshotPacker: Sendable {
         defer { progress.finish() }
         return await withCheckedContinuation { (waiter: CheckedContinuation<Outcome, Never>) in
             host.offload {
-                do throws(OperatorError) {
-                    let sums = try run(known: known) { done in
+                let outcome = Outcome { () throws(OperatorError) in
+                    try run(known: known) { done in
                         progress.yield(done)
                         throttle.block()
                     }
-                    waiter.resume(returning: .success(sums))
-                } catch {
-                    waiter.resume(returning: .failure(error))
                 }
+                waiter.resume(returning: outcome)
             }
         }
     }

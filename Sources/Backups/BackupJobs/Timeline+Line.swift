@@ -1,7 +1,6 @@
 import Backup
 import ClusterAPI
 
-/// Finding the timeline that a time or revision lies in.
 extension Timeline {
     /// This timeline and those that served its clients before, newest first: its cluster's earlier
     /// ones, and then those of the cluster that it was promoted or restored from.

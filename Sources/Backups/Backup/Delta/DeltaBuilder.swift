@@ -76,7 +76,7 @@ package struct DeltaBuilder: Sendable {
         events += fragments[..<count]
         fragments.removeFirst(count)
         let size = fragments.reduce(0) { $0 + DeltaBuilder.size(of: $1) }
-        guard size <= DeltaBuilder.largestRevision else { throw .tooLarge(last + 1) }
+        guard size <= DeltaBuilder.maxRevisionBytes else { throw .tooLarge(last + 1) }
     }
 
     /// Records a linearizable read.
@@ -92,9 +92,8 @@ package struct DeltaBuilder: Sendable {
     package mutating func add(_ term: LeaseTerm) { terms[term.id] = term.ttl }
 
     /// Bytes of keys and values in one delta, unless a single revision has more.
-    private static let mostBytes = 32 << 20
-    /// The maximum size of a single revision, in bytes.
-    private static let largestRevision = 128 << 20
+    private static let maxBytes = 32 << 20
+    private static let maxRevisionBytes = 128 << 20
 
     /// The approximate size of an event, in memory and on the wire.
     private static func size(of event: Event) -> Int {
@@ -107,7 +106,7 @@ package struct DeltaBuilder: Sendable {
         var end = moments.lastIndex { $0.revision <= last }
         var target = end.map { moments[$0].revision } ?? 0
         // The watch is still catching up, and has not reached the revision of any read.
-        if target < first, byteCount > DeltaBuilder.mostBytes { target = last }
+        if target < first, byteCount > DeltaBuilder.maxBytes { target = last }
         // A key with a lease is saved only together with the lease's TTL.
         let unknown = events.first { $0.kv.lease != 0 && terms[$0.kv.lease] == nil }
         if let revision = unknown?.kv.modRevision { target = min(target, revision - 1) }
@@ -117,7 +116,7 @@ package struct DeltaBuilder: Sendable {
             let revision = event.kv.modRevision
             size += event.kv.key.count + event.kv.value.count
             if revision > target { break }
-            if size > DeltaBuilder.mostBytes, revision > first {
+            if size > DeltaBuilder.maxBytes, revision > first {
                 target = revision - 1
                 break
             }

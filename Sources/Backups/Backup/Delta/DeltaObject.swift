@@ -35,7 +35,7 @@ package struct DeltaObject: Hashable, Sendable {
 
     /// An upper bound on real revisions. A name with a higher one is forged, and could make
     /// revisions overflow.
-    static let mostRevisions: Int64 = 1 << 60
+    static let maxRevision: Int64 = 1 << 60
 
     /// The `previous` hash of the first segment.
     package static let none = String(repeating: "0", count: 16)
@@ -75,7 +75,7 @@ package struct DeltaObject: Hashable, Sendable {
         let words = stem.split(separator: UInt8(ascii: "-")).map { Substring($0) }
         guard words.count == 6, let first = Int64(words[1]), let last = Int64(words[2]),
             let time = Int64(words[3]), 0 < first, first <= last,
-            last <= DeltaObject.mostRevisions, time >= 0,
+            last <= DeltaObject.maxRevision, time >= 0,
             words[4].utf8.count == 16, let own = UInt64(words[4], radix: 16),
             words[5].utf8.count == 16, let before = UInt64(words[5], radix: 16)
         else { return nil }
@@ -204,7 +204,7 @@ extension BackupSeries {
     package func add(_ part: DeltaObject, _ packed: [UInt8]) throws(StoreError) {
         let name = name(of: part)
         do throws(StoreError) {
-            if try put(packed, as: name, atMost: BackupSeries.mostDelta) == nil { return }
+            if try put(packed, as: name, atMost: BackupSeries.maxDeltaBytes) == nil { return }
         } catch {
             // If the store did not respond, the segment may have been stored. The next attempt
             // checks.
@@ -212,7 +212,7 @@ extension BackupSeries {
         }
         // A crash may have left a partial object under this name.
         try store.remove(name)
-        guard try put(packed, as: name, atMost: BackupSeries.mostDelta) == nil else {
+        guard try put(packed, as: name, atMost: BackupSeries.maxDeltaBytes) == nil else {
             throw StoreError(.unavailable, "another process is writing \(store.place)/\(name)")
         }
         try store.remove(damageName(of: part))
@@ -242,7 +242,6 @@ extension BackupSeries {
         }
     }
 
-    /// Fetches and decodes a segment.
     package func delta(_ part: DeltaObject, _ ring: KeyRing) throws(StoreError) -> Delta {
         let content = try fetch(part, ring)
         do {
@@ -263,7 +262,7 @@ extension BackupSeries {
             }
         }
         do throws(StoreError) {
-            let stored = try store.read(name(of: part), atMost: BackupSeries.mostDelta)
+            let stored = try store.read(name(of: part), atMost: BackupSeries.maxDeltaBytes)
             return try unpack(stored, of: part, ring)
         } catch {
             throw StoreError(error.kind, "segment \(part.fileName) cannot be used: \(error)")
@@ -295,7 +294,7 @@ extension BackupSeries {
         let decompressor = Decompressor()
         try decompressor.add(packed) { bytes throws(StoreError) in
             content += bytes
-            guard content.count <= BackupSeries.mostDelta else {
+            guard content.count <= BackupSeries.maxDeltaBytes else {
                 throw StoreError(.damaged, "the decompressed data is larger than expected")
             }
         }
@@ -305,6 +304,6 @@ extension BackupSeries {
         return content
     }
 
-    /// The maximum size of a segment in bytes. Segments are normally cut far below it.
-    static let mostDelta = 1 << 28
+    /// Segments are normally cut far below this.
+    static let maxDeltaBytes = 1 << 28
 }

@@ -22,8 +22,7 @@ package struct LogTail: Hashable, Sendable, Codable {
                 hash.update(data: Array(numbers.utf8))
                 hash.update(data: Array(pair.value))
             }
-            var sum: UInt32 = 0
-            for byte in hash.finalize().prefix(4) { sum = sum << 8 | UInt32(byte) }
+            let sum = hash.finalize().prefix(4).reduce(UInt32(0)) { $0 << 8 | UInt32($1) }
             if event.type == .put { puts &+= sum } else { deletions &+= sum }
         }
     }

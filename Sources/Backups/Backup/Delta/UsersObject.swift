@@ -191,11 +191,11 @@ extension BackupSeries {
         }
         object.size = bytes.count
         let name = object.name(in: self)
-        guard let found = try put(bytes, as: name, atMost: Self.mostDelta) else { return }
+        guard let found = try put(bytes, as: name, atMost: Self.maxDeltaBytes) else { return }
         // An earlier attempt has stored it with another nonce, or a crash has left a part of it.
         if (try? object.decode(found, in: self, ring)) != nil { return }
         try store.remove(name)
-        if try put(bytes, as: name, atMost: Self.mostDelta) == nil { return }
+        if try put(bytes, as: name, atMost: Self.maxDeltaBytes) == nil { return }
         throw StoreError(.unavailable, "another process is writing \(store.place)/\(name)")
     }
 
@@ -206,7 +206,7 @@ extension BackupSeries {
         }
         let name = object.name(in: self)
         do throws(StoreError) {
-            return try object.decode(store.read(name, atMost: Self.mostDelta), in: self, ring)
+            return try object.decode(store.read(name, atMost: Self.maxDeltaBytes), in: self, ring)
         } catch {
             throw StoreError(error.kind, "\(name) cannot be used: \(error)")
         }

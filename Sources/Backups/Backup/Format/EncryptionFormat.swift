@@ -27,7 +27,6 @@ enum EncryptionFormat {
     }
 }
 
-/// Encrypts a stream of bytes.
 struct StreamEncryptor {
     private let secret: EncryptionKey
     private let context: [UInt8]
@@ -69,7 +68,6 @@ struct StreamEncryptor {
     }
 }
 
-/// Decrypts a stream of bytes.
 struct StreamDecryptor {
     private let ring: KeyRing
     private let context: [UInt8]

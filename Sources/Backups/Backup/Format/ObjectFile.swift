@@ -8,7 +8,6 @@ import Encoding
 /// Without a key the object is an ordinary zstd file, so `zstd -d` and `etcdutl snapshot restore`
 /// can restore it without the operator.
 package enum ObjectFile {
-    /// The size and checksum of a file.
     package struct FileDigest: Hashable, Sendable, Codable {
         package let size: Int64
         /// SHA-256 in lower-case hexadecimal.

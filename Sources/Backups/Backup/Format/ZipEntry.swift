@@ -1,6 +1,5 @@
 import DiskIO
 
-/// A file in a zip archive.
 struct ZipEntry {
     let name: String
     let content: EncodedRange

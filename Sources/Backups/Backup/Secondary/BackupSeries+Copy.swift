@@ -45,7 +45,7 @@ extension BackupSeries {
         into contents: Contents,
         _ ring: KeyRing
     ) throws(StoreError) {
-        let stored = try source.store.read(name(of: segment), atMost: Self.mostDelta)
+        let stored = try source.store.read(name(of: segment), atMost: Self.maxDeltaBytes)
         do throws(StoreError) {
             _ = try unpack(stored, of: segment, ring)
         } catch {

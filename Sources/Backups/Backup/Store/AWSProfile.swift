@@ -12,8 +12,6 @@ struct AWSProfile {
         "login_session",
     ]
 
-    init(name: String) { self.name = name }
-
     /// Adds the settings under `[name]` or `[profile name]`, which replace earlier ones. Lines
     /// before the first section belong to `default`.
     mutating func merge(_ text: String) {
@@ -44,7 +42,6 @@ struct AWSProfile {
         )
     }
 
-    /// True if either key is set, even without the other.
     var hasAnyKey: Bool {
         settings["aws_access_key_id"] != nil || settings["aws_secret_access_key"] != nil
     }

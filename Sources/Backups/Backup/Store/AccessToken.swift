@@ -19,8 +19,6 @@ struct AccessToken: Codable {
         let errorDescription: String?
     }
 
-    /// Requests a token.
-    ///
     /// - Parameters:
     ///   - remedy: What to do if that fails.
     ///   - usesProxy: False for a metadata server, whose tokens a proxy must not see.

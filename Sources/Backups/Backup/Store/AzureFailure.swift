@@ -1,6 +1,5 @@
 import HTTPClient
 
-/// An error response of Azure Blob Storage.
 struct AzureFailure: ServiceFailure {
     private let status: Int
     private let code: String

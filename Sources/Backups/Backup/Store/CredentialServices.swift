@@ -5,11 +5,7 @@ import HTTPClient
 
 /// Fetches temporary credentials from STS, a container's agent or the instance metadata service.
 struct CredentialServices {
-    private let variable: (String) -> String?
-
-    init(variable: @escaping (String) -> String?) {
-        self.variable = variable
-    }
+    let variable: (String) -> String?
 
     func assumeRole(
         _ role: String,

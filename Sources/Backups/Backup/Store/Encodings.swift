@@ -55,16 +55,7 @@ func encodedAsJSON(_ value: some Encodable) -> [UInt8] {
 
 /// Escapes text for use as the content of an XML element.
 func escapedForXML(_ text: String) -> String {
-    var escaped = ""
-    for character in text {
-        switch character {
-        case "&": escaped += "&amp;"
-        case "<": escaped += "&lt;"
-        case ">": escaped += "&gt;"
-        default: escaped.append(character)
-        }
-    }
-    return escaped
+    text.replacing("&", with: "&amp;").replacing("<", with: "&lt;").replacing(">", with: "&gt;")
 }
 
 package func withoutTrailingSlashes(_ url: String) -> String {

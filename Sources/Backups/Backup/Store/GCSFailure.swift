@@ -1,7 +1,6 @@
 import FoundationEssentials
 import HTTPClient
 
-/// An error response of a Google API.
 struct GCSFailure: ServiceFailure {
     private struct Document: Decodable {
         struct Detail: Decodable { let reason: String? }

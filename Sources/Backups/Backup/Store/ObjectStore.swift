@@ -41,7 +41,6 @@ package protocol ObjectStore {
     func abandonUploads(_ folder: String, before limit: Timestamp) throws(StoreError)
 }
 
-/// The result of a conditional create.
 package enum CreateResult: Hashable, Sendable {
     case made
     /// Created after checking that the name was free. The store has no conditional writes, so two
@@ -51,7 +50,6 @@ package enum CreateResult: Hashable, Sendable {
     case refused
 }
 
-/// An entry in a store's listing.
 package struct StoredObject: Hashable, Sendable {
     package let name: String
     package let size: Int64

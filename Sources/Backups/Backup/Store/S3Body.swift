@@ -3,7 +3,6 @@ import DiskIO
 import Encoding
 import HTTPClient
 
-/// The body of an S3 request, with its checksums.
 struct S3Body {
     let content: HTTPBody
     /// In hexadecimal, for the signature.

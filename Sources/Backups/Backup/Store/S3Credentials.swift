@@ -172,9 +172,7 @@ package final class S3Credentials {
             "instance", variable("AWS_EC2_METADATA_SERVICE_ENDPOINT"),
             variable("AWS_EC2_METADATA_DISABLED"),
         ]
-        return try saved(for: identity) { () throws(StoreError) in
-            try services.instanceCredentials()
-        }
+        return try saved(for: identity, fetch: services.instanceCredentials)
     }
 
     private func assume(_ role: String, token: String, from path: String, region: String)
@@ -191,14 +189,8 @@ package final class S3Credentials {
     private func saved(
         for identity: [String?],
         fetch: () throws(StoreError) -> ResolvedCredentials?
-    )
-        throws(StoreError) -> ResolvedCredentials?
-    {
-        try cache.saved.current(
-            of: identity,
-            expiry: { (known: ResolvedCredentials?) in known?.expiry },
-            fetch: fetch
-        )
+    ) throws(StoreError) -> ResolvedCredentials? {
+        try cache.saved.current(of: identity, expiry: { $0?.expiry }, fetch: fetch)
     }
 
     // MARK: - Files

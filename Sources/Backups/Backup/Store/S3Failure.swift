@@ -24,19 +24,18 @@ struct S3Failure: ServiceFailure {
         bucketRegion = response.headers["x-amz-bucket-region"]
     }
 
-    /// The same request may succeed later. Some of these codes come with status 400 or 200.
+    /// Some of these codes come with status 400 or 200.
     var isTransient: Bool {
         if S3Failure.transientCodes.contains(code) { return true }
         return status == 429 || (status >= 500 && status != 501)
     }
 
-    /// Renewed credentials may help. Expired ones give 400, without a code in response to HEAD.
+    /// Expired credentials give 400, without a code in response to HEAD.
     var mayNeedNewCredentials: Bool {
         if status == 400 { return code.isEmpty || code == "ExpiredToken" }
         return status == 403 && code != "InvalidObjectState"
     }
 
-    /// The error code and the server's message.
     var summary: String {
         let name = code.isEmpty ? "HTTP status \(status)" : code
         return message.isEmpty ? name : "\(name): \(message)"
@@ -49,7 +48,6 @@ struct S3Failure: ServiceFailure {
         return code == "AccessDenied" && marks.contains { message.contains($0) }
     }
 
-    /// - Parameter name: The requested object; nil for a request to the bucket.
     func error(in place: String, object name: String?) -> StoreError {
         let location = name.map { "\(place)/\($0)" } ?? place
         let what = "\(location): \(summary)"

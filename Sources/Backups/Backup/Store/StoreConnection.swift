@@ -1,6 +1,5 @@
 import HTTPClient
 
-/// An error response of a storage service.
 protocol ServiceFailure {
     init(_ response: HTTPResponse)
 

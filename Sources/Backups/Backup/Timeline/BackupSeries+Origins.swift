@@ -68,6 +68,6 @@ extension BackupSeries {
 extension TimelineOrigin {
     var isPlausible: Bool {
         [firstRevision, dataRevision, parent?.revision ?? 0]
-            .allSatisfy((0...DeltaObject.mostRevisions).contains)
+            .allSatisfy((0...DeltaObject.maxRevision).contains)
     }
 }

@@ -5,7 +5,6 @@ package import ClusterAPI
 /// A cluster's timelines are ordered by number. Between clusters, the last decision of a user
 /// counts, as recorded by origins and takeovers. Clocks are not used.
 package enum TimelineChoice: Hashable, Sendable {
-    /// The timelines to choose from.
     package enum Scope: Hashable, Sendable {
         /// Any cluster with the name.
         case name

@@ -53,6 +53,16 @@ package protocol JobClient: Sendable {
     func close() async
 }
 
+extension JobClient {
+    /// Makes a linearizable read that returns no keys.
+    func readHeader() async throws(MemberError) -> ResponseHeader {
+        var request = RangeRequest()
+        request.key = Data([0])
+        request.countOnly = true
+        return try await range(request).header
+    }
+}
+
 extension EtcdMembers: JobMembers {
     package func managedUsers(at url: String) async throws(MemberError) -> [String] {
         try await EtcdAuth(self).managedUsers(at: url)

@@ -17,9 +17,9 @@ package struct JobHost: Sendable {
     /// For files outside the state directory.
     package var disk: any Disk = FileDisk()
     /// Returns early if the task is canceled, or the signal fires.
-    package var sleep: @Sendable (Duration, WakeSignal?) async -> Void = { duration, bell in
-        if let bell {
-            await bell.wait(atMost: duration)
+    package var sleep: @Sendable (Duration, WakeSignal?) async -> Void = { duration, signal in
+        if let signal {
+            await signal.wait(atMost: duration)
         } else {
             try? await Task.sleep(for: duration)
         }

@@ -2,7 +2,6 @@ import Backup
 package import Controller
 import DiskIO
 import EtcdProto
-import FoundationEssentials
 import Glibc
 package import Machine
 import Planning
@@ -37,9 +36,7 @@ package struct DeltaJob: Sendable {
     }
 
     package func run() async throws(OperatorError) {
-        guard let record = try cluster.record(), record.activity.hasBootstrapped else {
-            throw OperatorError(.notFound, "\(cluster.name) is not bootstrapped yet")
-        }
+        let record = try cluster.bootstrappedRecord()
         if record.isPastLastFlush { return }
         let lock = try directory.place.hold(
             "another process is already writing the delta log of \(cluster.name)"
@@ -66,7 +63,7 @@ package struct DeltaJob: Sendable {
     private func follow(_ record: ClusterRecord) async throws(OperatorError) {
         let writer = try DeltaWriter(record, cluster, directory)
         // The queued segments are the only copy, and there is no space for more.
-        if writer.isCrowded, case .waits = writer.makeRoom() { throw DeltaJob.crowded }
+        if writer.isQueueFull, case .waits = writer.makeRoom() { throw DeltaJob.queueFull }
         let members = host.members(cluster)
         var starts = writer.starts
         var losses = 0
@@ -81,13 +78,7 @@ package struct DeltaJob: Sendable {
             let source: BackupSource
             do throws(OperatorError) {
                 source = try await .choose(of: now, members)
-                try await writer.confirm(
-                    writer.history,
-                    of: now,
-                    on: source,
-                    members,
-                    isStart: isStart
-                )
+                try await writer.confirmHistory(of: now, on: source, members, isStart: isStart)
                 isStart = false
             } catch {
                 // No member serves during a leader election, which is brief.
@@ -110,7 +101,7 @@ package struct DeltaJob: Sendable {
             )
             let end = await session.run()
             var present: Int64?
-            if case .flaw(.compacted) = end { present = await revision(of: client) }
+            if case .flaw(.compacted) = end { present = try? await client.readHeader().revision }
             await client.close()
             switch end {
             case .lost(let next, let why):
@@ -135,26 +126,19 @@ package struct DeltaJob: Sendable {
                 // save all changes from now on while it is taken.
                 starts = [present + 1]
                 writer.begin(at: starts[0], after: flaw)
-            case .crowded: throw DeltaJob.crowded
+            case .queueFull: throw DeltaJob.queueFull
             case .failed(let error): throw error
             case .changed: return try cluster.announceEndOfLog(of: record, writer.fence)
             }
         }
     }
 
-    private static let crowded = OperatorError(
+    private static let queueFull = OperatorError(
         .store,
         "the local queue of delta log segments waiting for upload is full",
         remedy: "fix the backup store before the cluster compacts the newer revisions"
     )
 
-    /// Nil if the member does not respond.
-    private func revision(of client: any JobClient) async -> Int64? {
-        var request = RangeRequest()
-        request.key = Data([0])
-        request.countOnly = true
-        return try? await client.range(request).header.revision
-    }
 }
 
 extension ClusterRecord {

@@ -2,19 +2,16 @@ import Backup
 import ClusterAPI
 import Controller
 import EtcdProto
-import FoundationEssentials
 import Machine
 import Planning
 
 /// One watch on one member, whose changes are cut into segments and uploaded.
 struct DeltaSession: Sendable {
-    /// Why the session ended.
     enum End: Sendable {
         /// The member stopped responding. Has the revision to resume from, and the reason.
         case lost(Int64, String)
         case flaw(DeltaBuilder.Discontinuity)
-        /// The upload queue is full.
-        case crowded
+        case queueFull
         /// The cluster's timeline, spec or operator has changed, or it is stopping.
         case changed
         case failed(OperatorError)
@@ -27,8 +24,7 @@ struct DeltaSession: Sendable {
     private let collector: DeltaCollector
     private let start: Int64
     private let isSuperseded: @Sendable () -> Bool
-    /// Signaled when a segment is queued for upload.
-    private let bell = WakeSignal()
+    private let uploadDue = WakeSignal()
     private let usersChanged = WakeSignal()
     private let copyUsers: @Sendable () async throws(OperatorError) -> Void
 
@@ -51,7 +47,7 @@ struct DeltaSession: Sendable {
         self.start = start
         let id = UInt64(record.clusterID, radix: 16) ?? 0
         var builder = DeltaBuilder(of: id, from: start)
-        if let look = writer.look(before: start) { builder.add(look) }
+        if let sample = writer.sample(before: start) { builder.add(sample) }
         collector = DeltaCollector(builder)
     }
 
@@ -74,7 +70,7 @@ struct DeltaSession: Sendable {
     }
 
     /// The limit on bytes received but not yet persisted; further changes wait in the member.
-    private static let mostHeld: Int64 = 128 << 20
+    private static let maxBufferedBytes: Int64 = 128 << 20
     /// Waking up for every change costs more than handling it, so changes gather for this long.
     private static let batchPause = Duration.milliseconds(50)
     /// No pause follows a batch of this many bytes, because the watch may be behind.
@@ -94,7 +90,7 @@ struct DeltaSession: Sendable {
                 if await collector.byteCount - before < DeltaSession.smallBatch {
                     await host.sleep(DeltaSession.batchPause, nil)
                 }
-                while await collector.byteCount > DeltaSession.mostHeld, !Task.isCancelled {
+                while await collector.byteCount > DeltaSession.maxBufferedBytes, !Task.isCancelled {
                     await host.sleep(.milliseconds(20), nil)
                 }
                 return true
@@ -156,7 +152,7 @@ struct DeltaSession: Sendable {
                         delta.authRevision = authRevision ?? writer.unknownAuthRevision
                         try writer.add(delta)
                     }
-                    if !deltas.isEmpty { bell.ring() }
+                    if !deltas.isEmpty { uploadDue.ring() }
                     note(authRevision, after: read)
                     try writer.tell()
                 } else if writer.users.hasChangedLately, read != nil {
@@ -199,7 +195,7 @@ struct DeltaSession: Sendable {
             do throws(OperatorError) {
                 try await copyUsers()
                 failures = 0
-                bell.ring()
+                uploadDue.ring()
             } catch {
                 failures += 1
                 guard failures >= 3, !Task.isCancelled else {
@@ -268,15 +264,12 @@ struct DeltaSession: Sendable {
     /// - Parameter term: The term in the previous response. This response's term may have started
     ///   after the read, so it is only valid for the next one.
     private func read(since term: inout UInt64) async -> ClusterRead? {
-        var request = RangeRequest()
-        request.key = Data([0])
-        request.countOnly = true
         var moment = Moment()
         moment.begun = host.clocks.wallNow().milliseconds
-        guard let answer = try? await client.range(request) else { return nil }
+        guard let header = try? await client.readHeader() else { return nil }
         moment.ended = host.clocks.wallNow().milliseconds
-        moment.revision = answer.header.revision
-        defer { term = answer.header.raftTerm }
+        moment.revision = header.revision
+        defer { term = header.raftTerm }
         return ClusterRead(moment: moment, term: term)
     }
 
@@ -299,7 +292,7 @@ struct DeltaSession: Sendable {
                 // A newer operator may have the credentials that the failing store needs.
                 if writer.hasFailingStore, isSuperseded() { return .changed }
                 pause = .seconds(1)
-                await host.sleep(pause, bell)
+                await host.sleep(pause, uploadDue)
             case .waits:
                 // The next operator may have what this one lacks, such as new credentials. Changes
                 // can be compacted while a new job starts, so hand over only after repeated
@@ -313,7 +306,7 @@ struct DeltaSession: Sendable {
                 let what = "another operator has taken over the backups of \(cluster.name)"
                 return .failed(OperatorError(.refused, what))
             }
-            if writer.isCrowded { return .crowded }
+            if writer.isQueueFull { return .queueFull }
         }
         return .changed
     }

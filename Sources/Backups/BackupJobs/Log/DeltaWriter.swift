@@ -24,7 +24,6 @@ final class DeltaWriter: Sendable {
     private let directory: LogDirectory
     private let spec: ClusterSpec.Backup
     private let timelineName: String
-    /// The fence that authorizes this writer's uploads.
     let fence: Fence
     private let state: Mutex<State>
     /// Used only by `sendAll`, which may block indefinitely.
@@ -47,7 +46,7 @@ final class DeltaWriter: Sendable {
 
     /// The size limit of the upload queue. Further changes remain in the cluster until it compacts
     /// them.
-    private static let mostWaiting: Int64 = 1 << 30
+    private static let maxQueuedBytes: Int64 = 1 << 30
 
     /// The revisions at which a watch may start: after the last saved one or, if that is too old,
     /// after the newest full backup.
@@ -161,21 +160,21 @@ final class DeltaWriter: Sendable {
     }
 
     /// The last clock sample before `revision`; nil if unknown.
-    func look(before revision: Int64) -> Moment? {
+    func sample(before revision: Int64) -> Moment? {
         guard let last = state.withLock({ $0.seen.sampled?.last }), last.revision == revision - 1
         else { return nil }
-        var look = Moment()
-        look.revision = last.revision
-        (look.begun, look.ended) = (last.time.milliseconds, last.time.milliseconds)
-        return look
+        var sample = Moment()
+        sample.revision = last.revision
+        (sample.begun, sample.ended) = (last.time.milliseconds, last.time.milliseconds)
+        return sample
     }
 
     /// Keeps a clock sample for the next watch, which starts without one.
-    func remember(_ look: Moment) {
+    func remember(_ sample: Moment) {
         state.withLock { state in
             let saved = max(state.seen.saved ?? 0, state.seen.revision)
-            guard look.revision <= saved else { return }
-            state.seen.sampled = SampledSpan(.init(look), after: state.seen.sampled)
+            guard sample.revision <= saved else { return }
+            state.seen.sampled = SampledSpan(.init(sample), after: state.seen.sampled)
         }
     }
 
@@ -256,7 +255,6 @@ final class DeltaWriter: Sendable {
     /// The evidence of a revert, set once a store has contradicted the queued segments.
     var revert: String? { queueCheck == nil ? nil : directory.revert(of: timelineName) }
 
-    /// Whether one of two stores keeps failing.
     var hasFailingStore: Bool { pair?.hasFailingStore ?? false }
 
     /// Whether an upload is in progress or pending, and the last one has not failed.
@@ -266,16 +264,15 @@ final class DeltaWriter: Sendable {
         return !hasFailed && (isSending || isQueued || users.isUploadDue)
     }
 
-    /// Whether the upload queue is full.
-    var isCrowded: Bool {
+    var isQueueFull: Bool {
         let waiting = (try? directory.waiting(of: timelineName)) ?? []
-        return waiting.reduce(0) { $0 + $1.size } >= DeltaWriter.mostWaiting
+        return waiting.reduce(0) { $0 + $1.size } >= DeltaWriter.maxQueuedBytes
     }
 
     /// Uploads until the spool has space again or an upload fails. May block indefinitely.
     func makeRoom() -> UploadStatus {
         guard pair != nil else { return sendAll() }
-        while isCrowded {
+        while isQueueFull {
             let sent = send()
             guard sent == .done else { return sent }
             host.block(.milliseconds(200))

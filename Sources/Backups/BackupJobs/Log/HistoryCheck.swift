@@ -1,7 +1,6 @@
 package import Backup
 package import Controller
 import EtcdProto
-import FoundationEssentials
 import Planning
 
 /// Whether a cluster still has the changes that were saved from it.
@@ -146,10 +145,7 @@ struct HistoryCheck: Sendable {
 
     private func compareLog(with client: any JobClient) async throws(MemberError) -> HistoryVerdict
     {
-        var request = RangeRequest()
-        request.key = Data([0])
-        request.countOnly = true
-        let revision = try await client.range(request).header.revision
+        let revision = try await client.readHeader().revision
         guard revision >= end else {
             return .reverted("it is at revision \(revision), but \(end) is already backed up")
         }

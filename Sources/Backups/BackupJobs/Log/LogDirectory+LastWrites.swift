@@ -28,9 +28,7 @@ extension LogDirectory {
             return try disk.read(path, maxSize: 64 << 20)
         }
         guard let bytes else { return }
-        var hash = SHA256()
-        hash.update(data: bytes)
-        let digest = hexadecimal(hash.finalize())
+        let digest = hexadecimal(SHA256.hash(data: bytes))
         guard (file.sha256 ?? digest) == digest, let tail = try? Delta(serializedBytes: bytes),
             let end = writes.end, tail.last == end.revision
         else { throw OperatorError(.refused, "the copy of the last writes is damaged", at: path) }
@@ -45,7 +43,7 @@ extension LogDirectory {
         }
         if start != writer.starts[0] { writer.begin(at: start, after: compacted) }
         var builder = try Self.builder(of: tail, from: start, record)
-        if let look = writer.look(before: start) { builder.add(look) }
+        if let sample = writer.sample(before: start) { builder.add(sample) }
         var moment = Moment()
         moment.revision = tail.last
         moment.begun = writes.time.milliseconds
@@ -88,7 +86,7 @@ extension LogDirectory {
 extension BackupDirectory {
     private var lastFlushFile: String { path + "/last-flush" }
 
-    var wantsLastFlush: Bool { ((try? disk.status(lastFlushFile)) ?? nil) != nil }
+    var wantsLastFlush: Bool { (try? disk.status(lastFlushFile)) != nil }
 
     /// Asks the delta log writer to store the cluster's current changes and exit, or cancels that
     /// request.

@@ -23,7 +23,7 @@ struct LogDirectory: Sendable {
 
     /// Nil if the file is unreadable; the writer then rebuilds it.
     func observation() -> LogObservation? {
-        (try? StateFile.load(LogObservation.self, at: path + "/state.json", on: disk)) ?? nil
+        try? StateFile.load(LogObservation.self, at: path + "/state.json", on: disk)
     }
 
     /// The observation of the cluster's current timeline, or an empty one if there is none yet.

@@ -4,7 +4,6 @@ package import Planning
 
 /// The position at which the delta log resumes or starts.
 package struct LogStart: Hashable, Sendable {
-    /// The progress of the delta log.
     package let seen: LogObservation
     /// The hash of the last segment; `DeltaObject.none` if unknown.
     package let previous: String

@@ -121,8 +121,7 @@ extension DeltaWriter {
     /// Throws, and ends the log permanently, if the cluster lacks changes that were saved from it.
     ///
     /// - Parameter isStart: The job has not watched the cluster yet.
-    func confirm(
-        _ history: SavedHistory,
+    func confirmHistory(
         of record: ClusterRecord,
         on source: BackupSource,
         _ members: any JobMembers,

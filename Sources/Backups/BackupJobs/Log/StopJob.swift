@@ -270,6 +270,6 @@ extension BackupDirectory {
 
     /// Nil if the file is unreadable, so that the job runs again.
     var stopResult: StopResult? {
-        (try? StateFile.load(StopResult.self, at: stopFile, on: disk)) ?? nil
+        try? StateFile.load(StopResult.self, at: stopFile, on: disk)
     }
 }

@@ -5,15 +5,9 @@ import DiskIO
 /// A view of a store for reading, which includes the segments still queued for upload on this
 /// machine.
 struct StoreWithLog: ObjectStore {
-    private let store: any ObjectStore
-    private let log: LogDirectory
-    private let cluster: ClusterName
-
-    init(_ store: any ObjectStore, _ log: LogDirectory, of cluster: ClusterName) {
-        self.store = store
-        self.log = log
-        self.cluster = cluster
-    }
+    let store: any ObjectStore
+    let log: LogDirectory
+    let cluster: ClusterName
 
     var place: String { store.place }
 

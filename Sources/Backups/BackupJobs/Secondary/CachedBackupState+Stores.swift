@@ -2,7 +2,6 @@ import Backup
 import ClusterAPI
 import Planning
 
-/// The cached state of one of two stores.
 struct CachedStoreState: Hashable, Codable {
     var seen: StoreObservation
     /// The last epoch that was claimed in this store, and whether the store enforces it.

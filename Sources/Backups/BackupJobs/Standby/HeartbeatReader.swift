@@ -29,8 +29,6 @@ package struct HeartbeatReader: Codable {
     /// Whether a heartbeat has named another backup or timeline, or other users.
     var hasNews = false
 
-    package init() {}
-
     package mutating func poll(
         _ series: BackupSeries,
         for order: StandbyFetchRequest,

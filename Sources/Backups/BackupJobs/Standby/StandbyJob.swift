@@ -202,9 +202,8 @@ package struct StandbyJob: Sendable {
         var point = StandbyPoint(backup)
         point.authRevision = past.authRevision
         if past.point.timeline != backup.timeline {
-            (point.uid, point.incarnation) = (
-                past.point.timeline.uid, past.point.timeline.incarnation
-            )
+            point.uid = past.point.timeline.uid
+            point.incarnation = past.point.timeline.incarnation
             // The restore has changed the auth revision, so the timeline's first backup is loaded
             // too.
             (point.revision, point.authRevision, point.isDetached) = (past.revision, nil, false)
