@@ -61,15 +61,9 @@ package struct BackupProcess: BackupWork {
             try await run("prepare", ["--restore", restore.argument] + secret) { process in
                 fetching.process.withLock { $0 = process }
             }
-        case .rewind(let order):
-            let text = String(decoding: JSON.encode(order, pretty: false), as: UTF8.self)
-            try await run("rewind", ["--order", text])
-        case .follow(let order):
-            let text = String(decoding: JSON.encode(order, pretty: false), as: UTF8.self)
-            try await run("stand-by", ["--order", text])
-        case .announce(let order):
-            let text = String(decoding: JSON.encode(order, pretty: false), as: UTF8.self)
-            try await run("announce", ["--order", text])
+        case .rewind(let order): try await run("rewind", ["--order", jsonArgument(order)])
+        case .follow(let order): try await run("stand-by", ["--order", jsonArgument(order)])
+        case .announce(let order): try await run("announce", ["--order", jsonArgument(order)])
         case .drill: try await run("verify", ["latest", "--restore", "--scheduled"], niceness: 19)
         }
     }
@@ -103,7 +97,7 @@ extension ClusterSpec.Restore {
     package var argument: String {
         var shown = self
         shown.url = nil
-        return String(decoding: JSON.encode(shown, pretty: false), as: UTF8.self)
+        return jsonArgument(shown)
     }
 
     /// Parses the format of `argument`.
@@ -113,4 +107,8 @@ extension ClusterSpec.Restore {
         }
         self = restore
     }
+}
+
+private func jsonArgument(_ value: some Encodable) -> String {
+    String(decoding: JSON.encode(value, pretty: false), as: UTF8.self)
 }

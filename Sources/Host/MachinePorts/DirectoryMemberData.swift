@@ -8,7 +8,6 @@ import Planning
 import Storage
 import Synchronization
 
-/// One member's directory.
 struct DirectoryMemberData: MemberData, DirectoryPort {
     let volumes: DirectoryVolumes
 

@@ -7,7 +7,6 @@ import Planning
 import Storage
 import Synchronization
 
-/// Reads the members' directories.
 struct DirectoryReader: VolumeReader, DirectoryPort {
     let volumes: DirectoryVolumes
 

@@ -91,7 +91,7 @@ extension DirectoryPort {
     }
 
     func checkSpace(forCopies count: Int64, of data: String) throws(OperatorError) {
-        do throws(DiskError) {
+        try onDisk { () throws(DiskError) in
             let needed = Quantity(bytes: count * (try directory.disk.size(of: data)))
             let free = Quantity(bytes: try directory.disk.freeSpace(directory.path))
             guard free.bytes - DiskSpace.reserve.bytes < needed.bytes else { return }
@@ -102,8 +102,6 @@ extension DirectoryPort {
                 reason: "not enough free space: have \(free), need \(needed) plus a reserve of "
                     + "\(DiskSpace.reserve)"
             )
-        } catch {
-            throw OperatorError(state: error)
         }
     }
 }

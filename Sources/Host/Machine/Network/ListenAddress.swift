@@ -58,16 +58,9 @@ package enum ListenAddress {
         var next = unsafe list
         while let entry = unsafe next {
             var buffer = [CChar](repeating: 0, count: 128)
+            let address = unsafe entry.pointee.ai_addr
             let length = unsafe entry.pointee.ai_addrlen
-            if unsafe getnameinfo(
-                entry.pointee.ai_addr,
-                length,
-                &buffer,
-                128,
-                nil,
-                0,
-                NI_NUMERICHOST
-            ) == 0 {
+            if unsafe getnameinfo(address, length, &buffer, 128, nil, 0, NI_NUMERICHOST) == 0 {
                 let bytes = buffer.prefix(while: { $0 != 0 }).map(UInt8.init(bitPattern:))
                 found.append(String(decoding: bytes, as: UTF8.self))
             }

@@ -19,9 +19,7 @@ package struct EtcdDatabase: Sendable {
         guard let bytes = try value(of: "consistent_index", in: "meta"), bytes.count == 8 else {
             return nil
         }
-        var index: UInt64 = 0
-        for byte in bytes { index = (index << 8) | UInt64(byte) }
-        return index
+        return bytes.reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
     }
 
     /// The minor version that the members agreed on; nil when the database does not record one.

@@ -21,7 +21,6 @@ package final class FileEvents: Sendable {
         var nextKey: UInt64 = 1
     }
 
-    /// Identifies a watched descriptor.
     struct Key: Hashable, Sendable {
         fileprivate let value: UInt64
     }

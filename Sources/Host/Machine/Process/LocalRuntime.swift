@@ -28,14 +28,12 @@ package final class LocalRuntime: ProcessHost {
         var foreign: [String: String] = [:]
         var ended: [String: [ExitedProcess]] = [:]
         var scanned: Duration?
-        /// How long the last scan took.
         var scanDuration = Duration.zero
     }
 
     private let table: ProcessTable
     private let scanner: ProcessScanner
     private let events: FileEvents
-    /// Returns the environment for a member's process.
     private let environment: @Sendable () -> [String]
     private let state = Mutex(State())
     /// Held from the start of a scan or spawn until the resulting processes are tracked, so that a
@@ -153,7 +151,6 @@ package final class LocalRuntime: ProcessHost {
         state.withLock { $0.ended.removeValue(forKey: data) ?? [] }
     }
 
-    /// The data directories below `directory` that a managed or foreign process is using.
     package func directoriesInUse(below directory: String) -> [String] {
         state.withLock { state in
             (Array(state.running.keys) + Array(state.foreign.keys))
@@ -161,7 +158,6 @@ package final class LocalRuntime: ProcessHost {
         }
     }
 
-    /// Starts a binary on a data directory. Throws if any process is already using the directory.
     package func start(
         _ program: String,
         _ arguments: [String],
@@ -201,14 +197,7 @@ package final class LocalRuntime: ProcessHost {
         _ data: String,
         _ output: Int32
     ) throws(OperatorError) -> Int32 {
-        let id = spawn(program, [program] + arguments, environment(), output)
-        guard id > 0 else {
-            throw OperatorError(
-                .binaryMissing,
-                "cannot execute the binary: \(systemMessage(-id))",
-                at: program
-            )
-        }
+        let id = try spawn(program, arguments, environment(), output)
         // A child stays in /proc, at least as a zombie, until it is reaped.
         do throws(OperatorError) {
             guard let facts = table.facts(id), try track(facts, data, isChild: true) else {
@@ -445,18 +434,24 @@ extension ExitStatus {
     }
 }
 
-/// Calls `clinux_spawn` with Swift strings. Returns the pid, or a negated error number.
+/// Starts a binary with its output going to a descriptor, and returns the pid.
 func spawn(
     _ program: String,
     _ arguments: [String],
     _ environment: [String],
     _ output: Int32
-) -> Int32 {
-    var argumentPointers = unsafe arguments.map { unsafe strdup($0) } + [nil]
+) throws(OperatorError) -> Int32 {
+    let command = [program] + arguments
+    var argumentPointers = unsafe command.map { unsafe strdup($0) } + [nil]
     var environmentPointers = unsafe environment.map { unsafe strdup($0) } + [nil]
     defer {
         unsafe argumentPointers.forEach { unsafe free($0) }
         unsafe environmentPointers.forEach { unsafe free($0) }
     }
-    return unsafe clinux_spawn(program, &argumentPointers, &environmentPointers, output)
+    let id = unsafe clinux_spawn(program, &argumentPointers, &environmentPointers, output)
+    guard id > 0 else {
+        let what = "cannot execute the binary: \(systemMessage(-id))"
+        throw OperatorError(.binaryMissing, what, at: program)
+    }
+    return id
 }

@@ -14,7 +14,7 @@ package struct MemberLog {
     private let disk: any Disk
     private let maxBytes: Int64
     private let kept = 4
-    private static let mostCopied: Int64 = 64 << 20
+    private static let maxCopiedBytes: Int64 = 64 << 20
 
     /// - Parameter maxBytes: The size above which a running member's log is rotated.
     package init(path: String, disk: any Disk, maxBytes: Int64 = 16 << 20) {
@@ -40,7 +40,7 @@ package struct MemberLog {
 
     /// Copies and truncates a running member's log if it exceeds `maxBytes`.
     package func trim() throws(OperatorError) {
-        do throws(DiskError) {
+        try onDisk { () throws(DiskError) in
             guard let status = try disk.status(path), status.size > maxBytes else { return }
             try shift()
             let source = try disk.open(path, .write)
@@ -53,8 +53,6 @@ package struct MemberLog {
                 if try disk.status(path + ".1") != nil { try disk.remove(path + ".1") }
             }
             try source.truncate(to: 0)
-        } catch {
-            throw OperatorError(state: error)
         }
     }
 
@@ -62,7 +60,7 @@ package struct MemberLog {
         let copy = try disk.open(path, .create)
         defer { copy.close() }
         // A member may have run for weeks without an operator, so copy only the end of its log.
-        let start = max(0, try source.size() - MemberLog.mostCopied)
+        let start = max(0, try source.size() - MemberLog.maxCopiedBytes)
         var offset = start
         while true {
             let piece = try source.read(at: offset, count: 1 << 20)

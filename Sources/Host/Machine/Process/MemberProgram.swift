@@ -115,14 +115,12 @@ package final class MemberProgram: BinaryStore {
     /// Copies the binary, unless an intact copy already exists.
     package func pin(_ source: String) throws(OperatorError) -> PinnedBinary {
         try checkAccess(source)
-        do throws(DiskError) {
+        return try onDisk { () throws(DiskError) in
             guard let status = try disk.status(source), !status.isDirectory else {
                 throw DiskError(.other, "execute", source, reason: "is a directory")
             }
             let pinned = pinnedBinary(try sum(source, status), source)
             return try isIntact(pinned) ? pinned : try copy(source, status)
-        } catch {
-            throw OperatorError(state: error)
         }
     }
 

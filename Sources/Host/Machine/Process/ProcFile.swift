@@ -28,17 +28,21 @@ package enum ProcFile {
         read("/proc/\(process)/cmdline")
     }
 
-    /// Roughly how many bytes a process has read, written or paged in; nil if it is gone. Only its
-    /// growth is meaningful: it shows that the process works through data.
-    package static func processedBytes(by process: Int32) -> Int64? {
+    /// The fields of `/proc/PID/stat` after the name, which may contain any character.
+    static func statFields(of process: Int32) -> [Substring]? {
         guard let line = text("/proc/\(process)/stat"), let close = line.lastIndex(of: ")") else {
             return nil
         }
+        return line[line.index(after: close)...].split(separator: " ")
+    }
+
+    /// Roughly how many bytes a process has read, written or paged in; nil if it is gone. Only its
+    /// growth is meaningful: it shows that the process works through data.
+    package static func processedBytes(by process: Int32) -> Int64? {
         // A mapped database that is in the page cache shows only as page faults.
-        let fields = line[line.index(after: close)...].split(separator: " ")
-        guard fields.count > 9, let minor = Int64(fields[7]), let major = Int64(fields[9]) else {
-            return nil
-        }
+        guard let fields = statFields(of: process), fields.count > 9,
+            let minor = Int64(fields[7]), let major = Int64(fields[9])
+        else { return nil }
         var total: Int64 = (minor + major) * 4096
         // Some kernels have no I/O accounting.
         for counter in (text("/proc/\(process)/io") ?? "").split(separator: "\n") {

@@ -47,7 +47,6 @@ extension ProcessHost {
     package func killedAt(_ data: String) -> Duration? { nil }
 }
 
-/// A process's exit.
 package struct ExitedProcess: Hashable, Sendable {
     package let status: ExitStatus
     /// On the monotonic clock.

@@ -21,15 +21,11 @@ final class ProcessScanner: Sendable {
     /// is skipped, only the lock on its data shows that such a member is running.
     private let hung = Mutex<Set<String>>([])
 
-    /// The timeout for one query.
     private static let queryTimeout = Duration.seconds(2)
     /// The timeout for the whole scan, including retries, in case no single query is to blame.
     private static let scanTimeout = Duration.seconds(30)
 
-    /// - Parameters:
-    ///   - identity: Returns a path's device and inode; nil if they cannot be determined.
-    ///   - names: Lists a directory; nil on failure.
-    ///   - command: Reads a process's command line.
+    /// The closures are those of `ProcessTable.BlockingQueries`, and return nil on failure.
     init(
         _ table: ProcessTable,
         identity: @escaping @Sendable (String) -> FileIdentity?,

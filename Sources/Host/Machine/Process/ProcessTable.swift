@@ -147,14 +147,10 @@ struct ProcessTable: Sendable {
         _ id: Int32,
         _ command: (Int32) -> [UInt8]? = ProcFile.command
     ) -> ProcessFacts? {
-        guard let line = ProcFile.text("\(root)/\(id)/stat"), let close = line.lastIndex(of: ")")
-        else {
-            return nil
-        }
-        // The name may contain any character. The state follows it, and the start time is 19 fields
-        // after the state.
-        let fields = line[line.index(after: close)...].split(separator: " ")
-        guard fields.count > 19, let start = UInt64(fields[19]) else { return nil }
+        // The state comes first, and the start time 19 fields later.
+        guard let fields = ProcFile.statFields(of: id), fields.count > 19,
+            let start = UInt64(fields[19])
+        else { return nil }
         let words = command(id) ?? []
         var info = stat()
         let known = unsafe stat("\(root)/\(id)", &info) == 0

@@ -92,11 +92,7 @@ extension DatabaseTraits {
     ) async throws(OperatorError) -> DatabaseTraits {
         let arguments = ["inspect", path, "--write-out", "json"]
         let text = try await runner.answer(of: binary, arguments, within: .seconds(30))
-        guard let line = text.split(separator: "\n").last(where: { $0.hasPrefix("{") }),
-            let output = try? JSON.decode(Output.self, from: Array(line.utf8))
-        else {
-            throw OperatorError(.process, "`inspect` printed no result: \(text.suffix(300))")
-        }
+        let output = try toolResult(Output.self, in: text, failure: "`inspect` printed no result")
         var traits = DatabaseTraits(
             isAuthEnabled: output.authentication == "enabled",
             storageVersion: EtcdVersion(output.storageVersion)

@@ -1,8 +1,7 @@
 import Glibc
 
-/// Finds loopback ports that are currently unused.
 enum FreePort {
-    /// Returns `count` distinct ports, chosen by the kernel.
+    /// Returns `count` distinct loopback ports that are unused now, chosen by the kernel.
     static func several(_ count: Int) -> [Int] {
         var sockets: [Int32] = []
         defer { for socket in sockets { close(socket) } }

@@ -64,12 +64,8 @@ package struct MemberTools: RecoveryTools {
     private static func revision(in output: String, of command: String) throws(OperatorError)
         -> Int64
     {
-        guard let line = output.split(separator: "\n").last(where: { $0.hasPrefix("{") }),
-            let result = try? JSON.decode(ToolResult.self, from: Array(line.utf8))
-        else {
-            throw OperatorError(.process, "`\(command)` printed no result: \(output.suffix(300))")
-        }
-        return result.revision
+        try toolResult(ToolResult.self, in: output, failure: "`\(command)` printed no result")
+            .revision
     }
 
     package func traits(of path: String) async throws(OperatorError) -> DatabaseTraits {
@@ -90,10 +86,7 @@ package struct MemberTools: RecoveryTools {
             arguments,
             within: .seconds(10)
         )
-        guard let line = text.split(separator: "\n").last(where: { $0.hasPrefix("{") }),
-            let end = try? JSON.decode(DatabaseEnd.self, from: Array(line.utf8))
-        else { throw OperatorError(.process, "`tail` printed no result: \(text.suffix(300))") }
-        return end
+        return try toolResult(DatabaseEnd.self, in: text, failure: "`tail` printed no result")
     }
 
     package func enforcesAuthentication(_ binary: String) async throws(OperatorError) -> Bool {

@@ -35,7 +35,6 @@ package protocol RecoveryTools: Sendable {
     ) async throws(OperatorError) -> Int64
 }
 
-/// A copy of a survivor's data.
 package struct SurvivorCopy: Hashable, Sendable {
     /// The directory for the salvage's output and logs.
     package var folder: String

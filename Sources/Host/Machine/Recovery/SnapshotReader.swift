@@ -168,9 +168,6 @@ package struct SnapshotReader: SnapshotTools {
     package func facts(of path: String) async throws(OperatorError) -> SnapshotFacts {
         let arguments = ["hashkv", path, "--write-out", "json"]
         let output = try await runner.run(program, arguments, log: path + ".log")
-        guard let line = output.split(separator: "\n").last(where: { $0.hasPrefix("{") }),
-            let facts = try? JSON.decode(SnapshotFacts.self, from: Array(line.utf8))
-        else { throw OperatorError(.process, "cannot read the snapshot: \(output.suffix(300))") }
-        return facts
+        return try toolResult(SnapshotFacts.self, in: output, failure: "cannot read the snapshot")
     }
 }

@@ -32,11 +32,7 @@ package struct TemporaryMember: Sendable {
         self.data = data
         clientURL = "\(scheme)://127.0.0.1:\(ports[0])"
         peerURL = "\(scheme)://127.0.0.1:\(ports[1])"
-        if let directory {
-            files = try TemporaryMember.issueCertificate(in: directory)
-        } else {
-            files = nil
-        }
+        files = try directory.map(TemporaryMember.issueCertificate)
     }
 
     package var access: ClusterAccess {

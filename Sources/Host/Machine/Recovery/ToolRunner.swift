@@ -33,7 +33,8 @@ package struct ToolRunner: Sendable {
         let process = try start(program, arguments, environment: environment, log: log)
         begun(process)
         await process.waitForEnd()
-        let output = text(log)
+        // Tools print their result at the end.
+        let output = MemberLog(path: log, disk: FileDisk()).tail(bytes: 1 << 20)
         // The status can be taken only once.
         let status = process.takeStatus()
         guard status == .code(0) else {
@@ -114,14 +115,7 @@ package struct ToolRunner: Sendable {
         _ environment: [String],
         _ output: Int32
     ) throws(OperatorError) -> ToolProcess {
-        let id = spawn(program, [program] + arguments, environment, output)
-        guard id > 0 else {
-            throw OperatorError(
-                .binaryMissing,
-                "cannot execute the binary: \(systemMessage(-id))",
-                at: program
-            )
-        }
+        let id = try spawn(program, arguments, environment, output)
         applyNiceness(id)
         return try ToolProcess(id, events)
     }
@@ -149,15 +143,20 @@ package struct ToolRunner: Sendable {
             if niceness == 19 { _ = clinux_last_io(thread) }
         }
     }
+}
 
-    /// The last 1 MiB of a log. Tools print their result at the end.
-    private func text(_ path: String) -> String {
-        // An unreadable log is treated as empty: the caller's error message then lacks the output.
-        guard let file = try? FileDisk().open(path, .read) else { return "" }
-        defer { file.close() }
-        let start = max(0, ((try? file.size()) ?? 0) - 1 << 20)
-        return String(decoding: (try? file.read(at: start, count: 1 << 20)) ?? [], as: UTF8.self)
-    }
+/// Decodes the last line of a tool's output that is a JSON object.
+///
+/// - Parameter failure: The start of the error message if there is no such result.
+func toolResult<Value: Decodable>(
+    _ type: Value.Type,
+    in output: String,
+    failure: String
+) throws(OperatorError) -> Value {
+    guard let line = output.split(separator: "\n").last(where: { $0.hasPrefix("{") }),
+        let result = try? JSON.decode(type, from: Array(line.utf8))
+    else { throw OperatorError(.process, "\(failure): \(output.suffix(300))") }
+    return result
 }
 
 /// A child process that the operator waits for.

@@ -25,21 +25,18 @@ package final class Ballast: Sendable {
     /// free space: measured again after a deletion, otherwise `free`.
     package func adjust(to free: Int64) throws(DiskError) -> Int64 {
         guard free < Ballast.full || free > Ballast.plenty else { return free }
-        let result = mutex.withLock { _ in
-            Result { () throws(DiskError) -> Int64 in
-                let size = try disk.status(path)?.size
-                if free < Ballast.full, size != nil {
-                    try disk.remove(path)
-                    return try disk.freeSpace(path.parent)
-                }
-                guard free > Ballast.plenty, size != Int64(Ballast.size) else { return free }
-                // A partly written file would free too little space, so rewrite it.
-                if size != nil { try disk.remove(path) }
-                try fill()
-                return free
+        return try mutex.withLock { _ throws(DiskError) -> Int64 in
+            let size = try disk.status(path)?.size
+            if free < Ballast.full, size != nil {
+                try disk.remove(path)
+                return try disk.freeSpace(path.parent)
             }
+            guard free > Ballast.plenty, size != Int64(Ballast.size) else { return free }
+            // A partly written file would free too little space, so rewrite it.
+            if size != nil { try disk.remove(path) }
+            try fill()
+            return free
         }
-        return try result.get()
     }
 
     /// Deletes the file if the disk is full. Called at startup, because on a full disk the operator

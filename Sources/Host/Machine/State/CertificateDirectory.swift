@@ -27,7 +27,7 @@ package struct CertificateDirectory: CertificateStore, CertificateDelivery {
     // MARK: - Store
 
     package func load(_ document: CertificateDocument) async throws(OperatorError) -> [UInt8]? {
-        try content(of: "\(path)/\(document.rawValue).json")
+        try disk.readIfPresent("\(path)/\(document.rawValue).json", maxSize: Self.maxSize)
     }
 
     package func save(
@@ -90,19 +90,9 @@ package struct CertificateDirectory: CertificateStore, CertificateDelivery {
 
     // MARK: - Files
 
-    /// Nil if there is no such file.
-    private func content(of file: String) throws(OperatorError) -> [UInt8]? {
-        do throws(DiskError) {
-            return try disk.read(file, maxSize: Self.maxSize)
-        } catch {
-            if error.kind == .notFound { return nil }
-            throw OperatorError(state: error)
-        }
-    }
-
     /// Replaces the file by a rename, unless it has this content already.
     private func write(_ bytes: [UInt8], to file: String) throws(OperatorError) {
-        if (try? content(of: file)) == bytes { return }
+        if (try? disk.read(file, maxSize: Self.maxSize)) == bytes { return }
         try onDisk { () throws(DiskError) in
             try disk.createDirectory(file.parent)
             try disk.replace(file, with: bytes)

@@ -113,10 +113,8 @@ package struct ClusterDirectory: Sendable {
     /// Describes the files, other than the record, that show that the cluster was once created.
     package func traces() throws(OperatorError) -> [String] {
         var found: [String] = []
-        do throws(DiskError) {
+        try onDisk { () throws(DiskError) in
             if try disk.status(previousRecord) != nil { found.append("\(previousRecord) exists") }
-        } catch {
-            throw OperatorError(state: error)
         }
         // A damaged status file is harmless, and is not evidence of a cluster.
         if let status = try? status(), let id = status.clusterID {
@@ -166,13 +164,11 @@ package struct ClusterDirectory: Sendable {
 
     /// Persists the spec from a spec file, for use until there is a record.
     package func keep(declaration cluster: EtcdCluster) throws(OperatorError) {
-        do throws(DiskError) {
+        try onDisk { () throws(DiskError) in
             let bytes = StateFile.encode(cluster)
             if try disk.status(declaration) != nil, try disk.read(declaration) == bytes { return }
             try disk.createDirectory(path)
             try disk.replace(declaration, with: bytes)
-        } catch {
-            throw OperatorError(state: error)
         }
     }
 
@@ -183,7 +179,7 @@ package struct ClusterDirectory: Sendable {
             try traces().isEmpty
         else { return false }
         let logs = ["events.jsonl", "events.jsonl.1", "journal.jsonl", "journal.jsonl.1"]
-        do throws(DiskError) {
+        return try onDisk { () throws(DiskError) in
             let others = ["declared.json", "status.json", "underway.json", "members/.sentinel"]
             for name in others + ["members/trash", "members"] + logs {
                 if try disk.status("\(path)/\(name)") != nil { try disk.remove("\(path)/\(name)") }
@@ -191,8 +187,6 @@ package struct ClusterDirectory: Sendable {
             // Leave files that the operator did not create.
             if try disk.status(path) != nil, try disk.list(path).isEmpty { try disk.remove(path) }
             return true
-        } catch {
-            throw OperatorError(state: error)
         }
     }
 
@@ -249,7 +243,7 @@ package struct ClusterDirectory: Sendable {
         // Includes directories that were moved aside until their path is free.
         var data: [String] = []
         let names = try names(path + "/members")
-        do throws(DiskError) {
+        try onDisk { () throws(DiskError) in
             if try disk.status(path + "/members") != nil, let problem = sentinelProblem(uid) {
                 throw DiskError(.notFound, "lock the member data", path, reason: problem)
             }
@@ -257,8 +251,6 @@ package struct ClusterDirectory: Sendable {
             where try disk.status("\(path)/members/\(name)")?.isDirectory == true {
                 data.append(member(name).data)
             }
-        } catch {
-            throw OperatorError(state: error)
         }
         data += try trashNames().map { "\(trash)/\($0)/data" }
         var claims: [DataClaim] = []
@@ -285,7 +277,6 @@ package struct ClusterDirectory: Sendable {
         return names.compactMap { name in try? trash(name, on: device) }
     }
 
-    /// - Parameter name: The name of a directory in the trash.
     private func trash(_ name: String, on device: UInt64?) throws -> DiskSpace.Trash? {
         let data = "\(trash)/\(name)/data"
         guard let member = ClusterDirectory.member(inTrash: name),
@@ -333,11 +324,8 @@ package struct ClusterDirectory: Sendable {
     /// Recreates the sentinel if nothing else was lost. The members' identity files also prove that
     /// the right disk is mounted.
     package func renewSentinel(_ record: ClusterRecord) throws(OperatorError) {
-        do throws(DiskError) {
-            if try disk.status(path + "/members/.sentinel") != nil { return }
-        } catch {
-            throw OperatorError(state: error)
-        }
+        let sentinel = path + "/members/.sentinel"
+        if try onDisk({ () throws(DiskError) in try disk.status(sentinel) }) != nil { return }
         // Require every member's data. While a user is copying directories back, those not yet
         // copied would otherwise count as lost.
         let known = record.members.filter { $0.adopted == nil && ($0.launched || $0.hasLog) }
@@ -369,14 +357,12 @@ package struct ClusterDirectory: Sendable {
 
     /// Moves the cluster's directory to `trash`, a path in the state directory's trash.
     package func discard(to trash: String) throws(OperatorError) {
-        do throws(DiskError) {
+        try onDisk { () throws(DiskError) in
             guard try disk.status(path) != nil else { return }
             try disk.createDirectory(trash.parent)
             try disk.rename(path, to: trash)
             try disk.syncDirectory(path.parent)
             try disk.syncDirectory(trash.parent)
-        } catch {
-            throw OperatorError(state: error)
         }
     }
 
@@ -422,16 +408,12 @@ package struct ClusterDirectory: Sendable {
     }
 
     private func names(_ directory: String) throws(OperatorError) -> [String] {
-        do throws(DiskError) {
-            return try disk.status(directory) == nil ? [] : try disk.list(directory)
-        } catch {
-            throw OperatorError(state: error)
+        try onDisk { () throws(DiskError) in
+            try disk.status(directory) == nil ? [] : try disk.list(directory)
         }
     }
 
     package func createDirectory(_ directory: String) throws(OperatorError) {
-        try onDisk { () throws(DiskError) in
-            try disk.createDirectory(directory)
-        }
+        try onDisk { () throws(DiskError) in try disk.createDirectory(directory) }
     }
 }

@@ -33,7 +33,6 @@ extension ClusterDirectory {
     }
 }
 
-/// Reads a credentials file.
 func etcdUser(at path: String) throws(OperatorError) -> EtcdUser {
     guard let user = etcdUser(inFile: try readSecret(path)) else {
         throw OperatorError(

@@ -1,7 +1,6 @@
 import DiskIO
 import Libc
 
-/// The location of an operator's control socket.
 package enum ControlSocket {
     /// `sun_path` has 108 bytes, including the terminating NUL.
     private static let maxLength = 107

@@ -62,15 +62,9 @@ package final class DirectoryWatch: Sendable {
         return unsafe inotify_add_watch(inotify.number, directory, UInt32(mask)) >= 0
     }
 
-    /// Reads and discards the pending events. Their content is not needed.
+    /// Discards the pending events.
     private static func drain(_ descriptor: Int32) {
         var buffer = [UInt8](repeating: 0, count: 16_384)
-        while true {
-            let count = unsafe buffer.withUnsafeMutableBytes { bytes -> Int in
-                guard let start = bytes.baseAddress else { return 0 }
-                return unsafe read(descriptor, start, bytes.count)
-            }
-            if count <= 0 { return }
-        }
+        while unsafe read(descriptor, &buffer, buffer.count) > 0 {}
     }
 }

@@ -75,10 +75,8 @@ package struct GrowingFile {
 
     /// The trailing partial line, which has no newline yet.
     package func unfinished() throws(OperatorError) -> [UInt8] {
-        do throws(DiskError) {
-            return try chain.last?.file.read(at: offset, count: GrowingFile.chunk) ?? []
-        } catch {
-            throw OperatorError(state: error)
+        try onDisk { () throws(DiskError) in
+            try chain.last?.file.read(at: offset, count: GrowingFile.chunk) ?? []
         }
     }
 

@@ -18,10 +18,8 @@ package struct LineFile: Sendable {
     }
 
     package func append(_ value: some Encodable) throws(OperatorError) {
-        do throws(DiskError) {
+        try onDisk { () throws(DiskError) in
             try append(JSON.encode(value, pretty: false) + [UInt8(ascii: "\n")])
-        } catch {
-            throw OperatorError(state: error)
         }
     }
 
@@ -62,13 +60,7 @@ package struct LineFile: Sendable {
     package func load<Value: Decodable>(_ type: Value.Type) throws(OperatorError) -> [Value] {
         var values: [Value] = []
         for name in [path + ".1", path] {
-            let bytes: [UInt8]
-            do throws(DiskError) {
-                bytes = try disk.read(name, maxSize: Int(maxBytes) * 2)
-            } catch {
-                if error.kind == .notFound { continue }
-                throw OperatorError(state: error)
-            }
+            let bytes = try disk.readIfPresent(name, maxSize: Int(maxBytes) * 2) ?? []
             for line in bytes.split(separator: UInt8(ascii: "\n")) {
                 // A line that does not decode is torn. The next append removes it.
                 if let value = try? JSON.decode(type, from: line) { values.append(value) }

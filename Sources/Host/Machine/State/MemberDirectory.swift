@@ -44,11 +44,7 @@ package struct MemberDirectory: Sendable {
 
     /// Whether `data/` contains any file, valid or not.
     package func hasData() throws(OperatorError) -> Bool {
-        do throws(DiskError) {
-            return try dataHasFiles()
-        } catch {
-            throw OperatorError(state: error)
-        }
+        try onDisk(dataHasFiles)
     }
 
     /// Whether neither engine's database file exists. An unreadable file does not count as missing
@@ -78,7 +74,7 @@ package struct MemberDirectory: Sendable {
     package func create(on directory: String, of record: ClusterRecord) throws(OperatorError) {
         let home = "\(directory)/etcd-operator-\(record.uid)"
         let place = "\(home)/\(member)"
-        do throws(DiskError) {
+        try onDisk { () throws(DiskError) in
             if let target = try disk.target(of: path) {
                 // A member that may start empty gets a new directory if its old one was lost.
                 let isTargetLost = try isTargetLost(path, record.uid)
@@ -97,8 +93,6 @@ package struct MemberDirectory: Sendable {
             try disk.createDirectory(path.parent)
             try disk.link(path, to: place)
             try disk.syncDirectory(path.parent)
-        } catch {
-            throw OperatorError(state: error)
         }
     }
 
@@ -148,12 +142,8 @@ package struct MemberDirectory: Sendable {
         if let problem = cluster.sentinelProblem(copy.uid) {
             throw OperatorError(.state, problem, at: path)
         }
-        do throws(DiskError) {
-            guard try disk.status(path + "/record.json") != nil else { return }
-        } catch {
-            throw OperatorError(state: error)
-        }
-        try write(copy)
+        let status = try onDisk { () throws(DiskError) in try disk.status(path + "/record.json") }
+        if status != nil { try write(copy) }
     }
 
     private func write(_ copy: RecordCopy) throws(OperatorError) {
@@ -180,7 +170,7 @@ package struct MemberDirectory: Sendable {
                 at: path
             )
         }
-        do throws(DiskError) {
+        return try onDisk { () throws(DiskError) in
             // A dangling link is moved too.
             let target = try disk.target(of: path)
             if target == nil, try disk.status(path) == nil {
@@ -193,8 +183,6 @@ package struct MemberDirectory: Sendable {
             try disk.syncDirectory(path.parent)
             try disk.syncDirectory(cluster.trash)
             return place
-        } catch {
-            throw OperatorError(state: error)
         }
     }
 
@@ -252,17 +240,13 @@ package struct MemberDirectory: Sendable {
                 return isMovedAside ? .aside : .gone
             }
             guard status.isDirectory else { return .foreign("\(path) is not a directory") }
-            switch try readIdentity() {
-            case .absent:
-                guard try dataHasFiles() else { return .empty }
-                // The WAL also identifies the member, and `stamp` rewrites the lost identity file.
-                guard let owner = try loggedOwner(in: record) else {
-                    return .foreign("\(data) contains files of an unidentified member")
-                }
-                if owner != member { return .misplaced(owner: owner) }
-            case .unusable(let why):
-                return .unknown(why)
-            case .found(let identity):
+            let stamped: Identity?
+            do throws(OperatorError) {
+                stamped = try identity()
+            } catch {
+                return .unknown(error.description)
+            }
+            if let identity = stamped {
                 // A user may have swapped only `data/`, so the WAL overrides the identity file.
                 let owner = try loggedOwner(in: record) ?? identity.member
                 if identity.uid == record.uid, owner != member, record.member(owner) != nil {
@@ -272,6 +256,13 @@ package struct MemberDirectory: Sendable {
                     let owner = "\(identity.member) of \(identity.cluster)"
                     return .foreign("\(path) belongs to \(owner) (\(identity.uid))")
                 }
+            } else {
+                guard try dataHasFiles() else { return .empty }
+                // The WAL also identifies the member, and `stamp` rewrites the lost identity file.
+                guard let owner = try loggedOwner(in: record) else {
+                    return .foreign("\(data) contains files of an unidentified member")
+                }
+                if owner != member { return .misplaced(owner: owner) }
             }
             guard try firstSegment() != nil else { return .empty }
             return try damage().map(DirectoryState.damaged) ?? .intact
@@ -294,20 +285,6 @@ package struct MemberDirectory: Sendable {
         cluster.member(aside(member)).state(in: record) == .misplaced(owner: member)
     }
 
-    private enum IdentityReadResult {
-        case absent
-        case found(Identity)
-        case unusable(String)
-    }
-
-    private func readIdentity() throws(DiskError) -> IdentityReadResult {
-        do throws(OperatorError) {
-            return try identity().map(IdentityReadResult.found) ?? .absent
-        } catch {
-            return .unusable(error.description)
-        }
-    }
-
     /// Takes every lock that a member of either engine holds while it uses the data. This proves
     /// that no process uses it, not even one that is invisible from here (safety rule 12, proven
     /// stopped). Release the claim before starting a member.
@@ -321,7 +298,7 @@ package struct MemberDirectory: Sendable {
         do throws(OperatorError) {
             return try claim()
         } catch {
-            let target = (try? disk.target(of: path)) ?? nil
+            let target = try? disk.target(of: path)
             guard error.code != .foreign, target != nil else { throw error }
             return nil
         }
@@ -338,7 +315,7 @@ package struct MemberDirectory: Sendable {
             guard try disk.status(data) != nil else { return }
             try stamp.write(toDataDirectory: data, on: disk)
         } catch {
-            let target = (try? disk.target(of: path)) ?? nil
+            let target = try? disk.target(of: path)
             if target == nil { throw OperatorError(state: error) }
         }
     }

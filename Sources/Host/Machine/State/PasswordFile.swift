@@ -36,12 +36,7 @@ package struct PasswordFile: PasswordStore {
     }
 
     private func content() throws(OperatorError) -> [UInt8]? {
-        do throws(DiskError) {
-            return try disk.read(path, maxSize: 1 << 20)
-        } catch {
-            if error.kind == .notFound { return nil }
-            throw OperatorError(state: error)
-        }
+        try disk.readIfPresent(path, maxSize: 1 << 20)
     }
 }
 

@@ -30,7 +30,6 @@ package struct StateDirectory: Sendable {
     /// The state directory of the system service.
     package static let servicePath = "/var/lib/etcd-operator"
 
-    /// Opens an existing state directory.
     package init(existing path: String, on disk: any Disk = FileDisk()) throws(OperatorError) {
         let absolute = absolutePath(path)
         let names: [String]?
@@ -125,11 +124,7 @@ package struct StateDirectory: Sendable {
     /// The control socket of the operator that holds the lock. It is read from the lock file,
     /// because the computed path depends on the process's environment.
     package var socket: String {
-        // Without an operator there may be no such file.
-        let text = (try? disk.read(root + "/lock", maxSize: 4096)).map {
-            String(decoding: $0, as: UTF8.self)
-        }
-        let lines = text?.split(separator: "\n") ?? []
+        let lines = disk.lines(ofLockFile: root + "/lock")
         return lines.count > 1 ? String(lines[1]) : ControlSocket.path(for: root)
     }
 
@@ -159,8 +154,7 @@ package struct StateDirectory: Sendable {
     package var manager: Int32? {
         let listens = unsafe clinux_unix_listener(socket)
         guard listens == 0 || listens == -EAGAIN || listens == -EACCES else { return nil }
-        let text = try? disk.read(root + "/lock", maxSize: 4096)
-        let lines = String(decoding: text ?? [], as: UTF8.self).split(separator: "\n")
+        let lines = disk.lines(ofLockFile: root + "/lock")
         guard let process = lines.first.flatMap({ Int32($0) }) else { return nil }
         // Without permission to connect, trust the lock file if its process exists.
         return listens == -EACCES && !processExists(process) ? nil : process
@@ -176,7 +170,7 @@ package struct StateDirectory: Sendable {
 
     /// The clusters that have a directory, sorted by name.
     package func clusters() throws(OperatorError) -> [ClusterName] {
-        do throws(DiskError) {
+        try onDisk { () throws(DiskError) in
             var names: [ClusterName] = []
             for namespace in try subdirectories(root + "/clusters") {
                 for name in try subdirectories("\(root)/clusters/\(namespace)") {
@@ -184,8 +178,6 @@ package struct StateDirectory: Sendable {
                 }
             }
             return names.sorted()
-        } catch {
-            throw OperatorError(state: error)
         }
     }
 
@@ -207,7 +199,6 @@ package struct StateDirectory: Sendable {
     }
 }
 
-/// Holds the exclusive lock on a state directory.
 package final class StateLock: Sendable {
     private let lock: any DiskLock
     private let path: String
@@ -223,10 +214,7 @@ package final class StateLock: Sendable {
             try disk.replaceContent(of: path, with: Array("\(process)\n".utf8))
         } catch {
             guard error.kind == .locked else { throw OperatorError(state: error) }
-            let text = (try? disk.read(path, maxSize: 4096)).map {
-                String(decoding: $0, as: UTF8.self)
-            }
-            let holder = text?.split(separator: "\n").first.flatMap { Int32($0) }
+            let holder = disk.lines(ofLockFile: path).first.flatMap { Int32($0) }
             throw OperatorError(
                 .locked,
                 "the state directory is locked by another operator"
@@ -250,6 +238,21 @@ package final class StateLock: Sendable {
 }
 
 extension Disk {
+    /// Empty if the file cannot be read, as before the first operator has started.
+    fileprivate func lines(ofLockFile path: String) -> [Substring] {
+        let bytes = (try? read(path, maxSize: 4096)) ?? []
+        return String(decoding: bytes, as: UTF8.self).split(separator: "\n")
+    }
+
+    func readIfPresent(_ path: String, maxSize: Int) throws(OperatorError) -> [UInt8]? {
+        do throws(DiskError) {
+            return try read(path, maxSize: maxSize)
+        } catch {
+            if error.kind == .notFound { return nil }
+            throw OperatorError(state: error)
+        }
+    }
+
     /// Overwrites a file in place, without syncing. For files that must keep their inode, such as a
     /// lock file, or that need not survive a power loss.
     func replaceContent(of path: String, with bytes: [UInt8]) throws(DiskError) {
