@@ -1,5 +1,4 @@
 import Adapters
-import BackupJobs
 import ClusterAPI
 import Controller
 import DiskIO
@@ -9,7 +8,6 @@ import Planning
 import Storage
 import Synchronization
 
-/// One member's directory.
 struct DirectoryMemberData: MemberData, DirectoryPort {
     let volumes: DirectoryVolumes
 

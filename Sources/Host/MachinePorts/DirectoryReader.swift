@@ -1,5 +1,3 @@
-import Adapters
-import BackupJobs
 import ClusterAPI
 import Controller
 import DiskIO
@@ -9,7 +7,6 @@ import Planning
 import Storage
 import Synchronization
 
-/// Reads the members' directories.
 struct DirectoryReader: VolumeReader, DirectoryPort {
     let volumes: DirectoryVolumes
 

@@ -3,7 +3,6 @@ import AgentProtocol
 import Controller
 import DiskIO
 import Logging
-import Machine
 
 /// The commands that an agent must remember across restarts of its container.
 ///
@@ -67,12 +66,10 @@ struct CommandLedger: Sendable {
 
     mutating func forgetStart() throws(OperatorError) {
         start = nil
-        do throws(DiskError) {
+        try onDisk { () throws(DiskError) in
             guard try disk.status(startFile) != nil else { return }
             try disk.remove(startFile)
             try disk.syncDirectory(volume)
-        } catch {
-            throw OperatorError(state: error)
         }
     }
 

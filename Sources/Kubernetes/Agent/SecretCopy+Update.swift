@@ -3,7 +3,6 @@ import AgentProtocol
 import ClusterAPI
 import Controller
 import DiskIO
-import Machine
 
 extension SecretCopy {
     /// Writes the copy if the Secret has changed, and deletes it if the key is gone.
@@ -49,8 +48,7 @@ extension SecretCopy {
     }
 
     private func has(_ key: String, on disk: any Disk) throws(OperatorError) -> Bool {
-        let status = try onDisk { () throws(DiskError) in try disk.status("\(mountPath)/\(key)") }
-        return status != nil
+        try onDisk { () throws(DiskError) in try disk.status("\(mountPath)/\(key)") } != nil
     }
 
     /// A value that was made with `echo` ends in a newline.

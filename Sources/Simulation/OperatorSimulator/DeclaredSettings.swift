@@ -1,6 +1,5 @@
 import Planning
 import SeededRandom
-import SimulationKit
 
 /// The member settings in the simulated cluster's spec.
 struct DeclaredSettings: Hashable {
@@ -35,7 +34,6 @@ struct DeclaredSettings: Hashable {
     /// A flag that members reject at startup.
     static let nonsense = "nonsense"
 
-    /// Applies a random edit.
     mutating func change(_ generator: inout Generator) {
         isNonsense = false
         isRefused = false

@@ -1,10 +1,8 @@
 import DiskIO
 import Planning
-import SimulationKit
 import Storage
 import StorageDoubles
 
-/// Checks on moved and deleted directories.
 extension OperatorChecker {
     func moves(_ from: String, to: String) {
         checkUse(of: from)

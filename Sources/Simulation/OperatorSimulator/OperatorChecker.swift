@@ -3,7 +3,6 @@ import Controller
 import DiskIO
 import Planning
 import SimulationKit
-import Storage
 import StorageDoubles
 
 /// Checks the operator's actions against the safety rules. The numbers in the names of its checks
@@ -94,7 +93,6 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         newest = max(newest, generation)
     }
 
-    /// Whether the replica belongs to the newest cluster.
     func isOfNewest(_ replica: Replica) -> Bool { replica.clusterID == clusters.last }
 
     func raisesCorrupt() {

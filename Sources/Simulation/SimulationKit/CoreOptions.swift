@@ -1,4 +1,3 @@
-import Raft
 import SeededRandom
 
 /// Options specific to the Raft-only world.
@@ -20,8 +19,6 @@ package struct CoreOptions: Sendable {
     package var spares = 0
     /// Entries that stay in the log when a snapshot is taken.
     package var entriesKept: UInt64 = 10
-
-    package init() {}
 
     static func swarm(_ generator: inout Generator) -> CoreOptions {
         var options = CoreOptions()

@@ -1,5 +1,4 @@
 package import Adapters
-import ClusterAPI
 package import Controller
 import EtcdClient
 package import EtcdProto
@@ -52,6 +51,16 @@ package protocol JobClient: Sendable {
     func authRevision() async -> UInt64?
 
     func close() async
+}
+
+extension JobClient {
+    /// Makes a linearizable read that returns no keys.
+    func readHeader() async throws(MemberError) -> ResponseHeader {
+        var request = RangeRequest()
+        request.key = Data([0])
+        request.countOnly = true
+        return try await range(request).header
+    }
 }
 
 extension EtcdMembers: JobMembers {

@@ -1,4 +1,3 @@
-import ClusterAPI
 package import Planning
 
 /// What this operator has observed of one member over time. All times are monotonic.
@@ -117,7 +116,6 @@ package struct MemberHistory {
         slowSyncs.removeFirst(max(0, slowSyncs.count - 1000))
     }
 
-    /// The member was asked to exit because it is unresponsive.
     package mutating func recordRestart() {
         isRestarting = true
     }

@@ -1,11 +1,9 @@
-import Adapters
 import AgentProtocol
 import ClusterAPI
 import Controller
 import PKI
 import Planning
 
-/// Where a snapshot is read or written.
 enum SnapshotHolder {
     case member(String)
     case work
@@ -59,10 +57,8 @@ extension PodRuntime {
         } catch {
             result = .failure(error)
         }
-        do throws(OperatorError) {
+        await context.logger.warnOnFailure("cannot withdraw the offer of a snapshot") {
             _ = try await send(.withdraw, to: source)
-        } catch {
-            context.warn("cannot withdraw the offer of a snapshot", error)
         }
         return try result.get().required(\.sha256)
     }

@@ -1,12 +1,9 @@
 import ClusterAPI
-import Controller
-import KubernetesAPI
 import Planning
 import Synchronization
 
 /// Finds the members' zones, and whether one zone's failure would needlessly cost the quorum.
 package final class ZoneSpreadCheck: Sendable {
-
     private let context: ClusterContext
     private let reader: ObjectReader
 

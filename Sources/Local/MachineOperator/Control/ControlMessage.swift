@@ -1,6 +1,5 @@
 import ClusterAPI
 import Controller
-import Machine
 
 /// One command to a running operator: one line of JSON, answered by one line of JSON.
 struct ControlRequest: Hashable, Sendable, Codable {
@@ -34,7 +33,6 @@ struct ControlReply: Hashable, Sendable, Codable {
     var failure: Failure?
     var warning: String?
 
-    /// Throws the operator's error, if there is one.
     func check() throws(OperatorError) {
         guard let failure else { return }
         throw OperatorError(

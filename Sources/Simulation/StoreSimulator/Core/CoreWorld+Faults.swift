@@ -1,7 +1,6 @@
 import Raft
 import SeededRandom
 import SimulationKit
-import Storage
 
 extension CoreWorld: FaultTarget {
     var machineCount: Int { machines.count }
@@ -25,8 +24,6 @@ extension CoreWorld: FaultTarget {
         return (group.voters + group.learners + group.votersOutgoing + group.learnersNext)
             .contains(machine.id)
     }
-
-    func isGone(_ index: Int) -> Bool { false }
 
     func cut(_ from: Int, _ to: Int) { stage.network.cut(from, to) }
 

@@ -1,19 +1,12 @@
-import DiskIO
 import EtcdProto
 import Keyspace
-import KeyspaceDoubles
 import Member
-import Raft
 import SeededRandom
 import SimulationKit
 import StorageDoubles
 
 extension World: FaultTarget {
     var machineCount: Int { machines.count }
-
-    func isGone(_ index: Int) -> Bool {
-        machines[index].isGone
-    }
 
     func inject(_ fault: Fault, _ generator: inout Generator) -> Bool {
         switch fault {

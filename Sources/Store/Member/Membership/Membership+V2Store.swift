@@ -1,5 +1,4 @@
 import EtcdProto
-import Raft
 
 // The members in the form of etcd's old v2 store, which is what `Snapshot.Data` of a message to a
 // peer holds: etcd 3.5 knows of members, removed ones and the cluster version from there only.
@@ -14,7 +13,6 @@ import Raft
 // /1                                           (a directory: user data of the v2 API, long gone)
 // ```
 extension Membership {
-    /// The membership encoded as a v2 store.
     package var v2Store: [UInt8] {
         var tree = V2Tree()
         for member in members {

@@ -1,6 +1,5 @@
 import Keyspace
 import Raft
-import Storage
 
 /// Collects the rows of a snapshot's `meta` bucket, which give its index, term and conf state.
 struct SnapshotMeta {
@@ -20,9 +19,9 @@ struct SnapshotMeta {
     /// Combines the collected rows with the statistics of the `key` bucket.
     func summary(
         size: Int64,
-        lastRow: RecordKey?,
-        versionCount: Int,
-        ignoredBuckets: [String]
+        lastRow: RecordKey? = nil,
+        versionCount: Int = 0,
+        ignoredBuckets: [String] = []
     ) throws(SnapshotError) -> SnapshotSummary {
         let scheduled = try mark(MetaKey.scheduledCompaction)
         let finished = try mark(MetaKey.finishedCompaction)
