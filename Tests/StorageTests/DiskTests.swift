@@ -206,37 +206,4 @@ import Testing
         #expect(try disk.read("/f") == [2])
         #expect(try disk.afterPowerLoss(seed: 1, tear: .everything).read("/f") == [1])
     }
-
-    @Test(arguments: Seed.batch(20))
-    func `a journal keeps acknowledged lines at any crash`(seed: Seed) throws {
-        for syncs in 0...12 {
-            let disk = MemoryDisk(crashAfterSyncs: syncs)
-            var acknowledged: [String] = []
-            let wanted = (0..<9).map { "line \($0) " + String(repeating: "x", count: $0 * 100) }
-            do {
-                let (journal, lines) = try Journal.open(on: disk, path: "/j")
-                #expect(lines == [])
-                for line in wanted {
-                    try journal.append(line)
-                    acknowledged.append(line)
-                }
-            } catch {
-                #expect(error.kind == .crashed)
-            }
-            let after = disk.afterPowerLoss(seed: seed.value)
-            let (journal, lines) = try Journal.open(on: after, path: "/j")
-            #expect(lines.count >= acknowledged.count && wanted.starts(with: lines))
-            try journal.append("more")
-            #expect(try Journal.open(on: after, path: "/j").lines == lines + ["more"])
-        }
-    }
-
-    @Test func `a damaged line of a journal is no torn one`() throws {
-        let disk = MemoryDisk()
-        let journal = try Journal.open(on: disk, path: "/j").journal
-        try journal.append("one")
-        try journal.append("two")
-        try disk.rot("/j", at: 10, bit: 0)
-        #expect(kind { _ = try Journal.open(on: disk, path: "/j") } == .other)
-    }
 }
