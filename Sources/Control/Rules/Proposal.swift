@@ -29,6 +29,14 @@ package struct Proposal {
         return Proposal(Plan(steps: steps, reason: reason, phase: phase, recheckAfter: delay))
     }
 
+    static func act(
+        _ step: RebuildStep,
+        because reason: String,
+        _ phase: Plan.Phase = .recovering
+    ) -> Proposal {
+        act(.rebuild(step), because: reason, phase)
+    }
+
     /// Something is in progress and needs only time.
     static func wait(
         for what: String,
@@ -64,14 +72,4 @@ package struct Proposal {
 extension Plan {
     /// `spec.paused`: observe and report, but change nothing.
     static let paused = Proposal.refuse(.paused, because: "spec.paused is true", .paused).plan
-}
-
-extension Proposal {
-    static func act(
-        _ step: RebuildStep,
-        because reason: String,
-        _ phase: Plan.Phase = .recovering
-    ) -> Proposal {
-        act(.rebuild(step), because: reason, phase)
-    }
 }

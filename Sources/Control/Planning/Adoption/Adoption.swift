@@ -18,7 +18,6 @@ package struct Adoption: Hashable, Sendable, Codable {
     package let portNames: [String: Int]
     /// The name of the cluster's PDB, if the usual one is taken.
     package let budgetName: String?
-    /// The port on which the Pods serve clients.
     package var clientPort = 2379
     package var stage = Stage.joining
     /// The original members at the start of the adoption, by ordinal. Each is named after its Pod.
@@ -117,7 +116,6 @@ package struct Adoption: Hashable, Sendable, Codable {
     }
 }
 
-/// The parts of a client or peer URL.
 package struct MemberURL: Hashable, Sendable {
     package let scheme: String
     package let host: String

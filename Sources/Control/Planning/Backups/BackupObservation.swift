@@ -89,7 +89,6 @@ package struct BackupObservation: Hashable, Sendable, Codable {
     package var isFollowed = false
     /// The last attempt to tell the stores of a stop or a start.
     package var stop: StopResult?
-    /// The last restore drill.
     package var drill: DrillObservation?
     /// The first scheduled drill time after the last drill.
     package var nextDrill: Timestamp?
@@ -109,7 +108,6 @@ package struct BackupObservation: Hashable, Sendable, Codable {
     }
 }
 
-/// A request to take a full backup now.
 package struct BackupJobRequest: Hashable, Sendable, Codable {
     /// For display.
     package var reason: String

@@ -1,7 +1,6 @@
 package import ClusterAPI
 
 extension Observation {
-    /// The status of the `EtcdBackup` named `request`.
     package func backupRequestStatus(_ request: String) -> EtcdBackup.Status {
         func pending(_ message: String?, hasFailed: Bool) -> EtcdBackup.Status {
             var status = EtcdBackup.Status(.pending, message: message)
@@ -71,9 +70,7 @@ extension Observation {
     }
 
     /// The BackupHealthy condition: whether a recent enough backup exists, and if not, why.
-    func backupHealth(
-        _ backups: BackupObservation
-    ) -> ConditionValue {
+    func backupHealth(_ backups: BackupObservation) -> ConditionValue {
         if let absence = backupsAbsence, !absence.isTransient || backups.last == nil {
             return (absence.isTransient ? .unknown : .false, .backupUnavailable, absence.message)
         }

@@ -1,6 +1,5 @@
 package import ClusterAPI
 
-/// The members' reports on their clients' certificates.
 package struct ClientCertificateReports: Hashable, Sendable {
     /// One certificate that clients at one address have presented to one member.
     package struct Use: Hashable, Sendable {
@@ -40,8 +39,6 @@ package struct ClientCertificateReports: Hashable, Sendable {
         package var serialNumbers: [String] = []
         /// Younger connections are left alone.
         package var minAge = Duration.zero
-
-        package init() {}
     }
 
     package var takenAt: Timestamp

@@ -245,9 +245,7 @@ extension ExitCause: CustomStringConvertible {
             words
         }
     }
-}
 
-extension ExitCause {
     /// For conditions and events.
     package var reason: Reason {
         switch self {

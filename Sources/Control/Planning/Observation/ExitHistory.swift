@@ -20,14 +20,11 @@ package struct ExitHistory: Hashable, Sendable {
 
     package private(set) var last: Exit?
     /// The member served during its last run.
-    package private(set) var hadServed: Bool
+    package private(set) var hadServed = false
     /// The number of exits since the last good run began.
-    package private(set) var streak: Int
+    package private(set) var streak = 0
 
-    package init() {
-        streak = 0
-        hadServed = false
-    }
+    package init() {}
 
     /// A run is good, and resets the streak, if the member served and ran for at least two seconds,
     /// or was stopped on purpose.

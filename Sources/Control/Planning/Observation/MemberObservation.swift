@@ -1,4 +1,3 @@
-/// The observed state of one member of the record.
 package struct MemberObservation: Hashable, Sendable {
     package var name: String
     package var directory: DirectoryState
@@ -91,7 +90,6 @@ package struct MemberObservation: Hashable, Sendable {
     }
 }
 
-/// A member's PVC.
 package struct PVCObservation: Hashable, Sendable, Codable {
     package let name: String
     /// The PVC's actual and requested storage classes.
@@ -127,7 +125,6 @@ package enum DirectoryState: Hashable, Sendable, Codable {
     /// while a quorum serves, the member is replaced after `spec.healing.replaceAfter`.
     case unreachable(UnavailableReason)
 
-    /// It holds no data: it is empty or gone.
     package var isBlank: Bool { self == .empty || self == .gone }
 }
 
@@ -195,7 +192,6 @@ package struct WALEnd: Hashable, Sendable, Codable, CustomStringConvertible {
     package var description: String { "index \(index) of term \(term)" }
 }
 
-/// The state of a member's process.
 package enum ProcessState: Hashable, Sendable {
     case none
     /// The member's own process, started or reattached. `since` is on the monotonic clock.
@@ -209,7 +205,6 @@ package enum ProcessState: Hashable, Sendable {
     case unreachable
 }
 
-/// The result of probing a member.
 package struct Probe: Hashable, Sendable {
     /// A failed probe does not prove that a member is dead (safety rule 16), so the kinds of
     /// failure are distinguished.
@@ -252,7 +247,6 @@ package struct Probe: Hashable, Sendable {
     package var hasUsers = false
     /// The Raft term of `leaderID`.
     package var term: UInt64?
-    /// Index of the last applied log entry.
     package var appliedIndex: UInt64?
     /// The alarms, or why the probe failed; empty otherwise.
     package var message: String

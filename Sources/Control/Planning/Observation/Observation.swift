@@ -40,7 +40,6 @@ package struct Observation: Hashable, Sendable {
     package var comparedAt: Duration
     /// What has been done about the current NOSPACE alarm.
     package var quotaRemediation = QuotaRemediation()
-    /// The names of the members that are due for scheduled defragmentation.
     package var defragmentDue: Set<String> = []
     /// When each listed member that is not in the record was first observed, on the monotonic
     /// clock.
@@ -141,7 +140,6 @@ extension Observation {
         return memberList
     }
 
-    /// The IDs of the unmanaged voters that serve.
     package var servingUnmanagedIDs: Set<EtcdMemberID> {
         Set(unmanagedProbes.filter { $0.value.isServing && !$0.value.isLearner }.keys)
     }
@@ -169,7 +167,6 @@ extension Observation {
     }
 }
 
-/// A point in time on both the monotonic and the wall clock.
 package struct Instant: Hashable, Sendable {
     /// The time since a fixed point before the operator started. It never decreases.
     package var monotonic: Duration
@@ -255,7 +252,6 @@ package struct MemberList: Hashable, Sendable {
     }
 }
 
-/// An etcd alarm.
 package struct Alarm: Hashable, Sendable {
     package enum Kind: String, Hashable, Sendable {
         case noSpace = "NOSPACE"

@@ -86,7 +86,6 @@ extension ClusterRecord {
         /// never changes.
         let peerTLS: Bool?
 
-        /// The URLs of an adopted member.
         package struct Address: Hashable, Sendable, Codable {
             package let clientURL: String
             package let peerURL: String
@@ -152,12 +151,7 @@ package struct MemberLaunchConfig: Hashable, Sendable, Codable {
     /// Nil if it has no certificates.
     package var tls: MemberTLSConfig?
 
-    package init(
-        program: String,
-        sha256: String,
-        arguments: [String],
-        restartedAt: String? = nil
-    ) {
+    package init(program: String, sha256: String, arguments: [String], restartedAt: String? = nil) {
         self.program = program
         self.sha256 = sha256
         self.arguments = arguments

@@ -105,13 +105,7 @@ package struct ClusterRecord: Hashable, Sendable {
     /// (safety rule 10).
     package var sourceFolder: FileIdentity?
 
-    package init(
-        cluster: EtcdCluster,
-        uid: String,
-        token: String,
-        slots: [Slot],
-        source: String
-    ) {
+    package init(cluster: EtcdCluster, uid: String, token: String, slots: [Slot], source: String) {
         namespace = cluster.name.namespace
         name = cluster.name.name
         self.uid = uid

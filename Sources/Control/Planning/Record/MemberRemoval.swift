@@ -1,6 +1,5 @@
 package import ClusterAPI
 
-/// Why and when a member was marked for removal.
 package struct MemberRemoval: Hashable, Sendable, Codable {
     package enum Cause: String, Hashable, Sendable, Codable {
         /// The spec asks for fewer members.
@@ -21,7 +20,6 @@ package struct MemberRemoval: Hashable, Sendable, Codable {
     }
 
     package var cause: Cause
-    /// A human-readable explanation.
     package var why: String
     package var at: Timestamp
     /// When it was removed from the member list; nil while it may still be listed.
@@ -46,7 +44,6 @@ package struct MemberRemoval: Hashable, Sendable, Codable {
     }
 }
 
-/// A removed member.
 package struct RemovedMember: Hashable, Sendable, Codable {
     package var member: String
     /// Nil if the cluster never added it.

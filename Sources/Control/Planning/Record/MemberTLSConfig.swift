@@ -33,9 +33,7 @@ package struct MemberTLSConfig: Hashable, Sendable, Codable {
         if requiresClientCertificate { files.append(("trusted-ca-file", "client-ca.pem")) }
         return files.map { "--\($0.flag)=\(directory)/\($0.name)" }
     }
-}
 
-extension MemberTLSConfig {
     /// Nil if the spec uses no TLS.
     ///
     /// - Parameter trustHash: Nil is recorded as a hash that matches no bundle.

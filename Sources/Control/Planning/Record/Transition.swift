@@ -1,4 +1,3 @@
-/// A change of a cluster's activity.
 package enum Transition: Sendable {
     case start
     case serve

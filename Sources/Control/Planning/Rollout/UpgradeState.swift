@@ -1,6 +1,5 @@
 import ClusterAPI
 
-/// One cluster's state in a fleet upgrade.
 package enum UpgradeState: Hashable, Sendable {
     /// Ready, and every member has the wanted binary.
     case current

@@ -1,23 +1,18 @@
 package import ClusterAPI
 
 extension ClusterView {
+    /// Its PVC was deleted, or has another storage class than the spec's.
     package func needsNewVolume(_ member: MemberView) -> Bool {
         guard record.activity.hasBootstrapped, !record.activity.isAdopting, member.record.isVoter
-        else {
-            return false
-        }
+        else { return false }
         if member.hasDeletedClaim { return true }
         return record.movesVolumes == true && record.rollout?.halted == nil
-            && member.hasOtherStorageClass(than: spec)
+            && member.observed.claim?.lacksClass(of: spec) == true
     }
 }
 
 extension MemberView {
     package var hasDeletedClaim: Bool { observed.claim?.isDeleted == true && runsOnDeletedFiles }
-
-    fileprivate func hasOtherStorageClass(than spec: ClusterSpec) -> Bool {
-        observed.claim?.lacksClass(of: spec) ?? false
-    }
 }
 
 extension PVCObservation {

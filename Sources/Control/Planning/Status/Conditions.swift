@@ -1,9 +1,18 @@
 package import ClusterAPI
 
-/// The status, reason and message of a condition.
 package typealias ConditionValue = (status: Condition.Status, reason: Reason, message: String)
 
 extension ClusterStatus {
+    package mutating func set(
+        _ type: Condition.Kind,
+        _ status: Condition.Status,
+        reason: Reason,
+        message: String,
+        at now: Timestamp
+    ) {
+        set(type, status, reason: reason.rawValue, message: message, at: now)
+    }
+
     /// Nil removes the condition.
     mutating func set(_ type: Condition.Kind, _ value: ConditionValue?, at now: Timestamp) {
         guard let value else { return conditions.removeAll { $0.type == type } }

@@ -40,9 +40,7 @@ package struct Discrepancy: Hashable, Sendable, Codable {
     private static func ofFile(_ record: ClusterRecord, _ mistake: String?) -> [Discrepancy] {
         guard let mistake else { return [] }
         let found = "generation \(record.accepted.metadata.shownGeneration) (last accepted)"
-        return [
-            Discrepancy(subject: record.name, what: "file", wanted: mistake, found: found)
-        ]
+        return [Discrepancy(subject: record.name, what: "file", wanted: mistake, found: found)]
     }
 
     private static func ofOrder(_ record: ClusterRecord) -> [Discrepancy] {

@@ -1,5 +1,3 @@
-package import ClusterAPI
-
 /// The reason of an event, a condition or a blocked plan. Programs match on the raw values, so a
 /// released one never changes. Sources/Docs.docc/Reasons.md explains each.
 package enum Reason: String, Hashable, Sendable, CaseIterable, CustomStringConvertible {
@@ -191,16 +189,4 @@ package enum Reason: String, Hashable, Sendable, CaseIterable, CustomStringConve
     case writesPossiblyLost = "WritesPossiblyLost"
 
     package var description: String { rawValue }
-}
-
-extension ClusterStatus {
-    package mutating func set(
-        _ type: Condition.Kind,
-        _ status: Condition.Status,
-        reason: Reason,
-        message: String,
-        at now: Timestamp
-    ) {
-        set(type, status, reason: reason.rawValue, message: message, at: now)
-    }
 }

@@ -74,7 +74,7 @@ private func describe(
     let leaderID = seen.leaderID
     status.leader = record.members.first { $0.id != nil && $0.id == leaderID }?.name
     status.members = record.members.map { member in
-        let observed = seen.members.first { $0.name == member.name }
+        let observed = seen.member(member.name)
         let old = previous?.members.first { $0.name == member.name }
         return describe(member, observed, old, record, seen, leaderID)
     }

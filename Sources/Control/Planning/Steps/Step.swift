@@ -46,7 +46,6 @@ package enum Step: Hashable, Sendable {
     /// Record the ID under which the cluster already lists a learner.
     case recordLearner(member: String, id: EtcdMemberID)
     case promote(member: String)
-    /// Record that a member votes.
     case recordVoter(member: String)
     case markForRemoval(member: String, MemberRemoval)
     case cancelRemoval(member: String)
@@ -103,6 +102,15 @@ package enum Step: Hashable, Sendable {
     package var endsProcess: Bool {
         switch self {
         case .stop, .restart, .update, .rollBack: true
+        default: false
+        }
+    }
+
+    /// The step stops a working member, and can wait until new connections go to the others. A
+    /// restore, a rollback and the restart of an unresponsive member do not wait.
+    package var divertsClients: Bool {
+        switch self {
+        case .update, .remove: true
         default: false
         }
     }

@@ -19,16 +19,3 @@ package struct AuthObservation: Hashable, Sendable {
         self.isEnabled = isEnabled
     }
 }
-
-extension Observation {
-    /// The client URL of a voter to log in at, preferably the leader. A member that denies the
-    /// operator access will do, because it may accept another user.
-    package var loginURL: String? {
-        guard case .read(let record) = record else { return nil }
-        let denying = record.members.first { candidate in
-            guard candidate.isVoter, let probe = member(candidate.name)?.probe else { return false }
-            return probe.verdict == .denied && probe.clusterID == record.clusterID
-        }
-        return (healthyVoters(record).first ?? denying)?.clientURL
-    }
-}

@@ -1,6 +1,17 @@
 import ClusterAPI
 
 extension Observation {
+    /// The client URL of a voter to log in at, preferably the leader. A member that denies the
+    /// operator access will do, because it may accept another user.
+    package var loginURL: String? {
+        guard case .read(let record) = record else { return nil }
+        let denying = record.members.first { candidate in
+            guard candidate.isVoter, let probe = member(candidate.name)?.probe else { return false }
+            return probe.verdict == .denied && probe.clusterID == record.clusterID
+        }
+        return (healthyVoters(record).first ?? denying)?.clientURL
+    }
+
     /// What to do about an operator that knows no valid password; nil if it knows one.
     package var lockout: String? {
         guard auth?.isLockedOut == true else { return nil }

@@ -51,11 +51,8 @@ extension ClusterView {
             if awaitsFirstSave { return nil }
             // After a recovery or restore, earlier backups no longer describe the cluster.
             let isRebuilt = backups.last.map { $0.incarnation < record.incarnation } ?? false
-            return isRebuilt || takesBackups(backups)
-                ? BackupJobRequest(
-                    "the \(isRebuilt ? "new timeline" : "cluster") has no backup yet"
-                )
-                : nil
+            let why = "the \(isRebuilt ? "new timeline" : "cluster") has no backup yet"
+            return isRebuilt || takesBackups(backups) ? BackupJobRequest(why) : nil
         }
         guard takesBackups(backups) else { return nil }
         if backups.missingKey != nil {

@@ -16,7 +16,6 @@ package struct DryRun {
     /// What members run, apart from a rollout in progress.
     private var program: MemberLaunchConfig
 
-    /// A step that was simulated.
     package struct SimulatedStep: Hashable, Sendable {
         /// The time since the dry run began.
         package let after: Duration
@@ -234,8 +233,9 @@ package struct DryRun {
 
     private mutating func start(_ name: String) {
         let list = seen.memberList
-        let rollout = ClusterView(record, seen).joinsWithRollout ? record.rollout : nil
-        let spec = ClusterView(record, seen).specForNewMembers
+        let view = ClusterView(record, seen)
+        let rollout = view.joinsWithRollout ? record.rollout : nil
+        let spec = view.specForNewMembers
         let program = program
         let trustHash = seen.trustHash
         change { record in

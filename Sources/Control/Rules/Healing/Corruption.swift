@@ -1,4 +1,3 @@
-import ClusterAPI
 import Planning
 
 /// How long a hash comparison counts as evidence.

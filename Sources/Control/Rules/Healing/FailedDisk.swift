@@ -14,12 +14,8 @@ extension ClusterView {
             }
             let place = member.record.disk.map { " (on \($0))" } ?? ""
             let reason: Reason = isStalled ? .writesStalled : .diskFailure
-            findings.note(
-                .degraded,
-                reason,
-                "\(member.name)\(place): \(fault)",
-                member: member.name
-            )
+            let message = "\(member.name)\(place): \(fault)"
+            findings.note(.degraded, reason, message, member: member.name)
         }
     }
 

@@ -46,11 +46,8 @@ extension ClusterView {
         switch member.directory {
         case .foreign(let why): findings.block(name, .foreignData, "\(name): \(why)")
         case .misplaced(let owner):
-            findings.block(
-                name,
-                .foreignData,
-                "the directory at \(name)'s path belongs to \(owner)"
-            )
+            let message = "the directory at \(name)'s path belongs to \(owner)"
+            findings.block(name, .foreignData, message)
         case .unknown(let why) where member.isRunning:
             let message = "\(name) is running but could not be restarted if it exits: \(why)"
             findings.note(.degraded, .directoryUnknown, message, member: name)

@@ -15,7 +15,6 @@ extension ClusterView {
         }
     }
 
-    /// Marks the member that a user asked to replace.
     func replaceRequestedMember(_ findings: Findings) -> [Proposal] {
         guard let id = requestedID, let member = staying.first(where: { $0.id == id })
         else { return [] }

@@ -15,11 +15,9 @@ extension ClusterView {
                 + "member and in backup \(backup.name)"
             return Proposal.act(.purge(data: trash.path), because: why)
         }
-        var proposals = seen.shortDisks.compactMap { purge($0.trash, because: $0.summary) }
-        if let expired = purge(seen.expiredTrash, because: "the trash has expired") {
-            proposals.append(expired)
-        }
-        return proposals
+        let urgent = seen.shortDisks.map { purge($0.trash, because: $0.summary) }
+        let expired = purge(seen.expiredTrash, because: "the trash has expired")
+        return (urgent + [expired]).compactMap(\.self)
     }
 
     /// Without a backup, deleting is left to the user: the trash may hold the only copy of a write.

@@ -1,4 +1,3 @@
-import ClusterAPI
 import Planning
 
 extension ClusterView {

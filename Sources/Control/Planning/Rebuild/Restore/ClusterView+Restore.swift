@@ -7,6 +7,8 @@ package func restoreWithSnapshot(_ seen: Observation) -> ClusterSpec.Restore? {
 
 /// Which restore is due, and which snapshot it needs.
 extension ClusterView {
+    package static let seedProgress = "building the members of the restored cluster"
+
     /// The restore that has yet to begin, declared or automatic.
     package var wantedRestore: ClusterSpec.Restore? {
         guard permits(.restore), !isStandby else { return nil }
@@ -140,8 +142,4 @@ extension ClusterSpec.Restore {
         restore.backup = "latest"
         return restore
     }
-}
-
-extension ClusterView {
-    package static let seedProgress = "building the members of the restored cluster"
 }

@@ -32,9 +32,7 @@ package struct DeferredSafetyBackup: Hashable, Sendable, Codable {
         else { return nil }
         self.init(revision: revision, appliedIndex: index)
     }
-}
 
-extension DeferredSafetyBackup {
     /// The members in the order in which Raft would elect them (safety rule 3, newest survivor).
     /// Those without a readable WAL come last.
     package static func rank(_ members: [String], by ends: [String: WALEnd]) -> [String] {

@@ -45,7 +45,6 @@ package struct RestoreRecord: Hashable, Sendable, Codable {
 /// `restore/state.json`, which pins the request: `latest` keeps meaning the same backup (safety
 /// rule 2).
 package struct PreparedRestore: Hashable, Sendable, Codable {
-    /// The restore's ID.
     package var id: String
     /// The source that the spec requested at the time of the fetch. A corrected name is a new
     /// request.
@@ -189,8 +188,7 @@ extension Observation {
             let known = prepared?.answers(wanted) == true ? prepared : nil
             let failure = known?.failure ?? known.flatMap(seedBuildFailure(from:))
             let isFetched = known != nil && wanted.origin == .requested
-            let step =
-                isFetched ? ClusterView.seedProgress : wanted.origin.preparation
+            let step = isFetched ? ClusterView.seedProgress : wanted.origin.preparation
             return RestoreStatus(
                 id: wanted.id,
                 phase: failure == nil || fetching != nil ? .preparing : .failed,

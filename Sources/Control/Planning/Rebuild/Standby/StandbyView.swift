@@ -6,7 +6,6 @@ package final class StandbyView {
     static let interval = Duration.seconds(5)
     /// Beyond this lag, the standby is not ready.
     package static let maxLag = Duration.seconds(300)
-    /// How often the data is checked for damage.
     private static let checkInterval = Duration.seconds(3600)
     /// How long a promotion waits for a store that does not respond.
     private static let storeTimeout = Duration.seconds(30)

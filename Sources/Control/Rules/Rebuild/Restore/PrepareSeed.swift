@@ -26,8 +26,7 @@ extension ClusterView {
         let running = members.filter { $0.isRunning && $0.record.launch != nil }
         let model = running.first { $0.record.isVoter && $0.health == .healthy } ?? running.first
         // In the other cases no member serves clients, so preparing gains nothing.
-        guard prepared.origin == .requested, isMeantToRun, !hasLostQuorum
-        else { return nil }
+        guard prepared.origin == .requested, isMeantToRun, !hasLostQuorum else { return nil }
         // After a canceled attempt no member runs yet. Waiting for the seed lets them restart.
         if let reserved = record.activity.reservedSeed, let absence = seen.seedAbsence,
             model != nil || reserved.stoppedFor == prepared.id

@@ -89,7 +89,6 @@ extension ClusterView {
         }
     }
 
-    /// The fetch for a standby that is due beside these steps.
     func dueStandbyFetch(beside steps: [Step]) -> StandbyFetchRequest? {
         guard steps.isEmpty, seen.runningStep == nil, isMeantToRun, !spec.paused else { return nil }
         return StandbyView(seen)?.dueOrder
