@@ -40,14 +40,14 @@ let programs: [Target] = [
             "Adapters", "Agent", "AgentProtocol", "Backup", "BackupJobs", "BuildCommit",
             "ClusterAPI", "Controller", "DiskIO", "KubectlPlugin", "KubernetesAPI",
             "KubernetesRuntime", "Libc", "Machine", "MachineOperator", "MachinePorts",
-            "OperatorMetrics", "Planning", "Verbs", "YAML", logging, arguments,
+            "OperatorMetrics", "Planning", "Rules", "Verbs", "YAML", logging, arguments,
         ]
     ),
     .executableTarget(name: "kubectl-etcd_operator", dependencies: ["KubectlPlugin"]),
     .plugin(name: "RecordCommit", capability: .buildTool()),
     .executableTarget(
         name: "simulate",
-        dependencies: ["Simulator", "SeededRandom", "Raft", "SimulationKit", arguments]
+        dependencies: ["SeededRandom", "SimulationKit", "Simulator", arguments]
     ),
 ]
 
@@ -172,8 +172,8 @@ let local: [Target] = [
         name: "MachineOperator",
         dependencies: [
             "Adapters", "BackupJobs", "CLinux", "ClusterAPI", "Controller", "DiskIO", "Encoding",
-            "EtcdClient", "Libc", "Machine", "MachinePorts", "OperatorMetrics", "Planning",
-            "StatusPage", "YAML", nioCore, nioPosix, logging,
+            "Libc", "Machine", "MachinePorts", "OperatorMetrics", "Planning", "Rules", "StatusPage",
+            "YAML", nioCore, nioPosix, logging,
         ]
     )
 ]
@@ -198,7 +198,7 @@ let kubernetes: [Target] = [
         dependencies: [
             "Adapters", "AgentProtocol", "ClusterAPI", "Controller", "Cryptography", "Encoding",
             "EtcdClient", "HTTPClient", "KubernetesAPI", "KubernetesModel", "OperatorMetrics",
-            "PKI", "Planning", "StatusPage", "TLS", nioPosix, logging,
+            "PKI", "Planning", "Rules", "StatusPage", "TLS", nioPosix, logging,
         ]
     ),
     .target(
@@ -280,18 +280,19 @@ let simulation: [Target] = [
         dependencies: [
             "Adapters", "Agent", "AgentProtocol", "BackupJobs", "ClusterAPI", "Controller",
             "DiskIO", "KubernetesAPI", "KubernetesRuntime", "Machine", "OperatorSimulator",
-            "Planning", "SeededRandom", "SimulationKit", "Storage", "StorageDoubles", logging,
+            "Planning", "Rules", "SeededRandom", "SimulationKit", "Storage", "StorageDoubles",
+            logging,
         ]
     ),
     .target(
         name: "OperatorSimulator",
         dependencies: [
             "Adapters", "Backup", "BackupJobs", "ClusterAPI", "Controller", "Cryptography",
-            "DiskIO", "EtcdProto", "Machine", "MachineOperator", "Planning", "Raft", "SeededRandom",
-            "SimulationKit", "Storage", "StorageDoubles", protobuf, logging,
+            "DiskIO", "EtcdProto", "Machine", "MachineOperator", "Planning", "Raft", "Rules",
+            "SeededRandom", "SimulationKit", "Storage", "StorageDoubles", protobuf, logging,
         ]
     ),
-    .target(name: "SimulationKit", dependencies: ["SeededRandom", "Raft"]),
+    .target(name: "SimulationKit", dependencies: ["SeededRandom"]),
     .target(
         name: "Simulator",
         dependencies: [
@@ -347,7 +348,10 @@ let tests: [Target] = [
         ],
         exclude: ["Testdata"]
     ),
-    .testTarget(name: "PlanningTests", dependencies: ["Planning", "ClusterAPI", "TestKit"]),
+    .testTarget(
+        name: "PlanningTests",
+        dependencies: ["ClusterAPI", "Planning", "Rules", "TestKit"]
+    ),
     .testTarget(
         name: "BackupTests",
         dependencies: [
@@ -384,8 +388,8 @@ let tests: [Target] = [
         dependencies: [
             "Adapters", "Backup", "BackupJobs", "CLinux", "ClusterAPI", "Controller", "DiskIO",
             "Encoding", "EtcdClient", "EtcdProto", "GRPC", "Libc", "Machine", "MachineOperator",
-            "MachinePorts", "OperatorMetrics", "PKI", "Planning", "Raft", "StatusPage", "Storage",
-            "StorageDoubles", "TestKit", "YAML", nioCore, nioPosix, protobuf, logging,
+            "MachinePorts", "OperatorMetrics", "PKI", "Planning", "Raft", "Rules", "StatusPage",
+            "Storage", "StorageDoubles", "TestKit", "YAML", nioCore, nioPosix, protobuf, logging,
         ]
     ),
     .testTarget(
