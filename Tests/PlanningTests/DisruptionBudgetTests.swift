@@ -24,7 +24,7 @@ import Testing
         var kinds: Set<String> = []
         var generator = Seed(1).generator()
         for _ in 0..<20_000 {
-            let steps = Planning.plan(RandomObservation.make(&generator)).steps
+            let steps = Rules.plan(RandomObservation.make(&generator)).steps
             kinds.formUnion(steps.filter(\.isDisruptive).map(\.kind))
         }
         #expect(kinds.subtracting(Self.disruptions.map(\.kind)).isEmpty)

@@ -12,7 +12,7 @@ import Testing
             let seen = RandomObservation.make(&generator)
             let plan = plan(seen)
             check(plan, seen)
-            hold(plan == Planning.plan(seen))
+            hold(plan == Rules.plan(seen))
         }
     }
 

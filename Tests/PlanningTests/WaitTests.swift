@@ -79,6 +79,19 @@ extension Orders {
         #expect(watcher.stall(after: 1) == nil, "an edit gets its own time")
     }
 
+    @Test func `a replacement that waits for the hourly limit names the way past it`() {
+        let seen = Orders.healthy().lost(1).with { record in
+            record.allocateMember(in: Orders.slot(7, block: 3_986))
+            record.update("orders-3") { member in
+                member.isVoter = true
+                member.departure = MemberRemoval(.dataLost, "", at: Orders.now.wall)
+            }
+            record.forget("orders-3")
+        }
+        var watcher = Watcher(seen: seen)
+        #expect(watcher.stall(after: 0)?.message.contains("replace orders-1`") == true)
+    }
+
     @Test func `time in which the cluster was ready does not count`() {
         var watcher = Watcher(seen: Orders.healthy().verified)
         #expect(watcher.stall(after: 0) == nil && watcher.stall(after: 86_400) == nil)

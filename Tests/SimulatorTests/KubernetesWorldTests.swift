@@ -50,10 +50,19 @@ import Testing
             (7_000_212, "the removal of a sidecar during a probation"),
             (8_000_079, "a node pool that changes again before a Pod is scheduled"),
             (8_000_124, "a crash while a member without a node is dropped"),
+            (8_100_004, "a lost image on the last member that has data"),
+            (8_100_019, "a lost image while a restore is refused"),
+            (8_100_020, "a lost image during a recovery"),
+            (8_100_027, "a lost image while a restore holds up a move"),
         ]
     )
     func `a correction gets through`(seed: Int, of _: String) async throws {
         _ = try await expectNoViolation(["--first", "\(seed)", "--seeds", "1"])
+    }
+
+    @Test func `a corrected image reaches the seeds of a switch`() async throws {
+        let summary = try await expectNoViolation(["--first", "8200158", "--seeds", "1"])
+        #expect(summary.occasions["seedsCorrected"] ?? 0 > 0)
     }
 
     /// In this seed, a deleted user is declared again, and its Secret comes after the restore.

@@ -344,7 +344,7 @@ final class Supervisor: Sendable {
             backupWork: WorkPodBackups(runtime),
             users: UserPorts(requests: EtcdAuth(members), store: UserSecrets(runtime)),
             fleet: fleet,
-            planner: Planning.plan,
+            planner: Rules.plan,
             progress: progress,
             background: { body in _ = Task(executorPreference: thread) { await body() } }
         )

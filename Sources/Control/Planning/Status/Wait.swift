@@ -91,8 +91,15 @@ extension Plan {
         let others = notes.filter { !$0.isForUser }
         var all: [Wait] = notes.filter(\.isForUser).map(converted)
         if let blockedBy, blockedBy != .paused {
-            let remedy = notes.first { $0.message == reason }?.remedy ?? .asStated
-            all.append(wait(blockedBy, reason, limits.deadline(ofRefusal: blockedBy), remedy))
+            let remedy = notes.first { $0.message == reason }.flatMap(limits.remedy(forRefusal:))
+            all.append(
+                wait(blockedBy, reason, limits.deadline(ofRefusal: blockedBy), remedy ?? .asStated)
+            )
+        }
+        let remedy = seen.seedAbsence?.remedyForPod ?? .investigate
+        // The old members' problems explain why a recovery began, but not what holds it up.
+        if seen.isSwitching, let seed = seen.seedAbsence, !seed.isTransient {
+            all.append(wait(.noProgress, seed.message, limits.healing, remedy, isUnderway: true))
         }
         all += others.filter { $0.weight == .degraded }.map(converted)
         if let failure { all.append(wait(.stepFailed, failure, limits.healing, .investigate)) }
@@ -101,7 +108,6 @@ extension Plan {
         all += (underway.filter { $0.member != "" } + underway.filter { $0.member == "" })
             .map(converted)
         let what = waitingFor.map { "waiting for \($0): \(reason)" } ?? reason
-        let remedy = seen.seedAbsence?.remedyForPod ?? .investigate
         return all + [wait(.noProgress, what, limits.healing, remedy, isUnderway: true)]
     }
 }
@@ -155,6 +161,11 @@ private struct WaitLimits {
         }
     }
 
+    /// Nil unless more is known than the refusal's message says.
+    func remedy(forRefusal note: Note) -> Remedy? {
+        if case .replace = remedy(for: note) { remedy(for: note) } else { note.remedy }
+    }
+
     func remedy(for note: Note) -> Remedy {
         if note.isForUser, !note.mayPass { return .asStated }
         switch note.reason {
@@ -168,6 +179,10 @@ private struct WaitLimits {
 }
 
 extension Observation {
+    fileprivate var isSwitching: Bool {
+        if case .read(let record) = record { record.activity.recovery != nil } else { false }
+    }
+
     var isOnKubernetes: Bool {
         if case .read(let record) = record { record.isOnKubernetes } else { false }
     }

@@ -81,6 +81,8 @@ struct PodReader: VolumeReader, PodPort {
         if absence.isTransient || absence.cause == .noRoom && absence.awaits == .node {
             return absence
         }
+        // Another volume would not help to pull an image.
+        if known.evidence.pod?.container.waitingReason?.contains("Image") == true { return absence }
         let (claim, place) = (known.evidence.claim, runtime.volumes.memberData.location(of: seed))
         if claim?.isTrashed == true {
             absence.message +=
