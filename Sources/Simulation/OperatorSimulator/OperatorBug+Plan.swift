@@ -36,7 +36,7 @@ extension OperatorBug {
             case .retiring: break
             }
         case .restartsTwo:
-            let plan = Planning.plan(seen)
+            let plan = Rules.plan(seen)
             guard case .restart(let member)? = plan.steps.first,
                 let other = seen.members.first(where: { $0.name != member && $0.isRunning })
             else { return plan }
@@ -64,7 +64,7 @@ extension OperatorBug {
             seen.leftovers = []
             seen.rebuilt = nil
         case .neverPromotes:
-            let plan = Planning.plan(seen)
+            let plan = Rules.plan(seen)
             guard case .promote? = plan.steps.first else { return plan }
             return act([], again: .seconds(600))
         case .trustsOldHashes: seen.alarmedAt = .zero
@@ -79,7 +79,7 @@ extension OperatorBug {
             else { break }
             return act([.setDesiredState(.deleted)])
         case .ignoresFailures:
-            let plan = Planning.plan(seen)
+            let plan = Rules.plan(seen)
             guard case .rollBack(let member, _)? = plan.steps.first,
                 case .read(let record) = seen.record,
                 let other = record.members.first(where: {
@@ -88,7 +88,7 @@ extension OperatorBug {
             else { return plan }
             return act([.update(member: other.name)])
         case .relaunchesTwo:
-            let plan = Planning.plan(seen)
+            let plan = Rules.plan(seen)
             guard case .update(let member)? = plan.steps.first,
                 let other = seen.members.first(where: { $0.name != member && $0.isRunning })
             else { return plan }
@@ -102,7 +102,7 @@ extension OperatorBug {
                 record.rollout?.target = target
                 seen.record = .read(record)
             }
-            let plan = Planning.plan(seen)
+            let plan = Rules.plan(seen)
             guard case .beginRollout(var target)? = plan.steps.first else { return plan }
             let isStage = target.spec.settings != seen.spec.settings
             target.spec.settings = seen.spec.settings
@@ -140,7 +140,7 @@ extension OperatorBug {
             else { break }
             return act([.remove(id: stray.id)])
         }
-        return Planning.plan(seen)
+        return Rules.plan(seen)
     }
 
     private func act(_ steps: [Step], again: Duration = .seconds(1)) -> Plan {

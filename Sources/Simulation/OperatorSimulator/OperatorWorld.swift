@@ -246,7 +246,7 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
         if options.mistake == .clearsLeftovers, seen.record == .absent { clearLeftovers() }
         if options.mistake == .putsAwayEarly { trashEarly(seen) }
         let seen = isFull ? seen.withInventedBackup : seen
-        var plan = Planning.plan(seen)
+        var plan = Rules.plan(seen)
         if let mistake = options.mistake {
             let facts = plan.facts
             plan = mistake.plan(seen)

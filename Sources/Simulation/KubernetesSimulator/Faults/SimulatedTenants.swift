@@ -76,12 +76,13 @@ final class SimulatedTenants {
 
     private func providePassword(of name: String, _ generator: inout Generator) {
         passwords += 1
-        providedPasswords[name, default: []].append("secret-\(passwords)")
+        let password = "secret-\(passwords)"
         var secret = Object.named("\(name)-password", in: KubernetesWorld.cluster.namespace)
-        secret["data", "password"] = .string(Data("secret-\(passwords)".utf8).base64EncodedString())
+        secret["data", "password"] = .string(Data(password.utf8).base64EncodedString())
         world.store.remove(.secrets, secret.name)
         world.stage.plan(in: generator.pick([1, 5, 45]) * 1_000_000) { [unowned self, secret] in
             world.note(.fault, "Secret \(secret.name) arrives")
+            providedPasswords[name, default: []].append(password)
             world.store.put(.secrets, secret)
         }
     }

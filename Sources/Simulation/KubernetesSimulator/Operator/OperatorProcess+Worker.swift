@@ -102,7 +102,7 @@ extension OperatorProcess {
             seen.members[index].receivesClients = true
             seen.members[index].withoutClientsAt = nil
         }
-        var plan = Planning.plan(seen.expiredTrash.isEmpty ? seen : seen.withInventedBackup)
+        var plan = Rules.plan(seen.expiredTrash.isEmpty ? seen : seen.withInventedBackup)
         plan.jobs.removeAll { $0.kind != .fetching }
         if !isDead { world.checker.operatorPlanned(plan) }
         if !isDead, !isDeposed { world.checker.access.operatorPlanned(plan, seen) }

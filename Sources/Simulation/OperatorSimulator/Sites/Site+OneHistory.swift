@@ -1,4 +1,5 @@
 import Backup
+import Planning
 
 /// No two clusters save data under one timeline ID, and a delta log never joins two branches.
 extension Site {
@@ -15,7 +16,7 @@ extension Site {
         }
         checkAuthor(String(timeline.clusterID, radix: 16), of: segment.timelineName, in: store)
         // Once a restore has ended the timeline, two stores exchange what each has of it.
-        if spec.stores.count > 1, timeline.timelineName != timelines.last?.timelineName { return }
+        if spec.stores.count > 1, segment.timelineName != machine.record?.timelineName { return }
         guard let revert = timeline.revert, segment.last > revert.revision,
             world.abandonedObjects.contains(where: { name in
                 guard store.objects[name] != nil, let old = DeltaObject(name: name, size: 0),

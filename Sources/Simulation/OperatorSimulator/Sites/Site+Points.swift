@@ -85,6 +85,7 @@ extension Site {
 
     private func checkFutureRestore(_ wait: Wait) {
         guard spec.isContinuous, !stage.isViolated else { return }
+        let before = spec.text
         var plain = spec
         plain.restore = nil
         let time = machine.clocks.wallNow().advanced(by: .seconds(30))
@@ -93,6 +94,8 @@ extension Site {
         wait(30) { false }
         machine.operatorDies("by SIGKILL")
         wait(60) { false }
+        // The user has followed some advice meanwhile, which replaced the request.
+        guard spec.text == before else { return }
         let message = machine.status?.restore?.message ?? ""
         let isRefused = message.contains("was in the future")
         expect(

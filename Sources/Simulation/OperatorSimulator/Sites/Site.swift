@@ -168,6 +168,10 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
             userVersions[user, default: [(nil, Self.never)]].append((spec.users[user], stage.now))
             // A standby has applied nothing, so it withdraws only its own declaration.
             if text == nil, source != nil, timeline == nil { userVersions[user] = nil }
+            // The operator may never have read this declaration, and then keeps the inherited user.
+            if text == nil, inheritedUsers.contains(user), !readyUsers.contains(user) {
+                userVersions[user] = nil
+            }
             if old?.users[user] == nil { declaredAt[user] = stage.now }
             if brokenUsers.remove(user) != nil { mendedAt = stage.now }
             machine.declare(user: user, text)
