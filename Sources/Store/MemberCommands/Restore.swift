@@ -75,6 +75,14 @@ struct Restore {
                 remedy: "add --bump-revision 1000000000 --mark-compacted"
             )
         }
+        rewriting.extendsLeases = flags.isOn("extend-leases")
+        guard !rewriting.extendsLeases || !rewriting.revokesLeases else {
+            throw Fatal(
+                .configuration,
+                "--extend-leases keeps the leases that --revoke-leases deletes",
+                remedy: "set only one of them"
+            )
+        }
         rewriting.clearsAuth = flags.isOn("clear-auth")
         rewriting.deletedUsers = flags.value("delete-users").split(separator: ",").map(String.init)
         if rewriting.deletedUsers.contains(AuthStore.root) {

@@ -95,6 +95,12 @@ enum SnapshotCommands {
             "Delete all leases and their keys. Requires --bump-revision."
         ),
         Flag(
+            "extend-leases",
+            .boolean,
+            "false",
+            "Give every lease the longest TTL, so that its keys stay while you inspect the data."
+        ),
+        Flag(
             "disable-auth",
             .boolean,
             "false",

@@ -34,7 +34,7 @@ package struct Lease: Sendable {
     }
 
     /// Nil if the row is not a valid lease.
-    init?(row: [UInt8]) {
+    package init?(row: [UInt8]) {
         guard let message = try? LeasepbLease(serializedBytes: row), message.id != 0 else {
             return nil
         }

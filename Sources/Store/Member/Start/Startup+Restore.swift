@@ -19,6 +19,8 @@ extension Startup {
         package var raisesIndex = false
         /// Deletes all leases and their keys. Requires a `bumpRevision` of at least 2.
         package var revokesLeases = false
+        /// Gives every lease the longest TTL.
+        package var extendsLeases = false
         /// Disables authentication, but keeps users and roles.
         package var disablesAuth = false
         /// Deletes all users and roles, and disables authentication.
@@ -79,6 +81,10 @@ extension Startup {
                 let mark = RecordKey(Revision(main: raised.revision.main)).bytes
                 batch.write(.meta, MetaKey.scheduledCompaction, mark)
             }
+        }
+        for row in rewriting.extendsLeases ? try rows(of: .lease, in: backend) : [] {
+            guard let id = Lease(row: row.value)?.id else { continue }
+            batch.write(.lease, row.key, Lease(id: id, grantedTTL: LeaseSettings.maximumTTL).row)
         }
         for bucket in [Bucket.members, .membersRemoved, .cluster, .alarm] {
             for row in try rows(of: bucket, in: backend) { batch.write(bucket, row.key, nil) }
