@@ -115,6 +115,9 @@ import Testing
 
             (text, calls) = try await run("backup cat db latest -n shop -- -key", 0)
             #expect(calls.hasSuffix("backup cat db --namespace=shop -- latest -key\n"))
+
+            (text, calls) = try await run("backup log db --prefix --since 1h -n shop -- -key", 0)
+            #expect(calls.hasSuffix("--prefix --since=1h --namespace=shop -- -key\n"))
         }
     }
 

@@ -65,7 +65,7 @@ final class World {
         } else if let names = try? disk.list(cluster.path + "/members") {
             seen.leftovers = names.filter { !$0.hasPrefix(".") }
         }
-        let plan = Planning.plan(seen)
+        let plan = Rules.plan(seen)
         lastPlan = plan.reason
         isSettled = plan.steps.isEmpty
         for step in plan.steps {

@@ -42,14 +42,14 @@ package struct PrefixRestore {
     ///
     /// - Parameters:
     ///   - spans: Sorted, not overlapping, and at least one.
-    ///   - scope: Describes them after "no key", such as `had prefix /a/`. Nil allows a restore
-    ///     that only deletes.
+    ///   - guarded: Parts of them that the restore must not empty, each described after "no key",
+    ///     such as `had prefix /a/`.
     ///   - folder: A directory for temporary files; it may be removed once this returns.
     package init(
         of cluster: ClusterDirectory,
         to past: PastSnapshot,
         spans: [KeySpan],
-        scope: String?,
+        guarded: [(scope: String, spans: [KeySpan])],
         in folder: String,
         tell: (String) -> Void
     ) async throws(OperatorError) {
@@ -68,9 +68,10 @@ package struct PrefixRestore {
             prefix: Self.prefix(of: spans),
             asJSON: true
         )
-        if let scope, let removed = try countOfRemovals() {
+        for (scope, spans) in guarded {
+            guard let removed = try countOfRemovals(in: spans) else { continue }
             let revision = try await reader.facts(of: now).hashRevision
-            try await refuseToEmpty(scope, removed, at: revision)
+            try await refuseToEmpty(spans, scope, removed, at: revision)
         }
     }
 
@@ -91,9 +92,9 @@ package struct PrefixRestore {
 
     /// The number of keys that did not exist at the target time; nil if none would be deleted, or
     /// if any change restores a value.
-    private func countOfRemovals() throws(OperatorError) -> Int64? {
+    private func countOfRemovals(in spans: [KeySpan]) throws(OperatorError) -> Int64? {
         var (count, removesAny) = (Int64(0), false)
-        var reader = reader()
+        var reader = ChangeReader(changes, spans)
         while let change = try reader.next() {
             guard change.after == nil else { return nil }
             count += 1
@@ -104,6 +105,7 @@ package struct PrefixRestore {
 
     /// Refuses a restore of ranges that were empty: the time or the prefix is probably wrong.
     private func refuseToEmpty(
+        _ spans: [KeySpan],
         _ scope: String,
         _ removed: Int64,
         at revision: Int64

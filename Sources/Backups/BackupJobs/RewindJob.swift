@@ -127,12 +127,12 @@ package struct RewindJob {
         }
         // If this fails, the next rewind removes the directory.
         defer { try? disk.removeAll(folder) }
-        let scope = order.isUndo == true ? nil : "of user \(order.user) existed"
+        let scope = "of user \(order.user) existed"
         return try await PrefixRestore(
             of: cluster,
             to: past,
             spans: order.spans,
-            scope: scope,
+            guarded: order.isUndo == true ? [] : [(scope, order.spans)],
             in: folder
         ) { _ in }
     }

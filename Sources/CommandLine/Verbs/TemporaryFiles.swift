@@ -5,6 +5,11 @@ package import Synchronization
 /// The message to print if the program is interrupted; nil for none.
 package let lastWord = Mutex<String?>(nil)
 
+let interruptionCode = Atomic(CommandFailure.Code.failed.rawValue)
+
+/// Two removals of one directory would make each other fail halfway.
+private let cleanUp = Mutex(())
+
 /// Deletes these files if a signal ends the program: they hold secrets, or are incomplete.
 ///
 /// - Parameter first: Runs before they are deleted.
@@ -14,9 +19,11 @@ package func removeWhenInterrupted(_ paths: [String], first: @escaping @Sendable
         await interruption.first()
         first()
         if let word = lastWord.withLock({ $0 }) { Terminal.standardError.write(word + "\n") }
-        for path in paths { try? FileManager.default.removeItem(atPath: path) }
-        // Skip the exit handlers, because other threads are still running.
-        _exit(CommandFailure.Code.failed.rawValue)
+        cleanUp.withLock { _ in
+            for path in paths { try? FileManager.default.removeItem(atPath: path) }
+            // Skip the exit handlers, because other threads are still running.
+            _exit(interruptionCode.load(ordering: .relaxed))
+        }
     }
 }
 
@@ -35,6 +42,6 @@ package func withTemporaryDirectory<Result>(
         attributes: [.posixPermissions: 0o700]
     )
     removeWhenInterrupted([folder], first: whenInterrupted)
-    defer { try? FileManager.default.removeItem(atPath: folder) }
+    defer { cleanUp.withLock { _ in try? FileManager.default.removeItem(atPath: folder) } }
     return try await body(folder)
 }

@@ -296,12 +296,12 @@ extension LoadedCluster {
     fileprivate func falsify(_ member: String) async throws {
         let store = StoreFile(self, member)
         let value = "what everybody holds"
-        try await put("shared", value)
+        try await putEventually("shared", value)
         try await eventually("it is in the store") { try store.holds(value) }
         // The commit that has written it is over when the next has begun: one that is cut off is
         // applied again, with the right value.
         let next = "what comes after that"
-        try await put("next", next)
+        try await putEventually("next", next)
         try await eventually("that is in the store too") { try store.holds(next) }
         try await behindTheOperatorsBack {
             try await end([member])
@@ -309,7 +309,7 @@ extension LoadedCluster {
         }
     }
 
-    fileprivate func put(_ key: String, _ value: String) async throws {
+    fileprivate func putEventually(_ key: String, _ value: String) async throws {
         let client = try client()
         let request = PutRequest.with {
             $0.key = Data(key.utf8)

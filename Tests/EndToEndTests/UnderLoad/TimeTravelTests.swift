@@ -84,6 +84,17 @@ extension EndToEndTests {
                 #expect((revisions[2]..<revisions[3]).contains(reached))
                 #expect((status["message"] as? String)?.contains("(observed at ") == true)
                 loaded.ledger.forget(reached + 1..<2 * Self.life)
+
+                // A key's log continues through the restores.
+                let latest = try await loaded.put("answer", "last")
+                try await eventually("it is saved", within: .seconds(60)) {
+                    try loaded.savedRevision() >= latest
+                }
+                let log = try await loaded.look("log", "answer", "-o", "json").split(
+                    separator: "\n"
+                )
+                #expect(log.first?.contains(#""revision":\#(first),"#) == true, "\(log)")
+                #expect(log.last?.contains(#""revision":\#(latest),"#) == true, "\(log)")
             }
         }
 
@@ -315,7 +326,7 @@ extension LoadedCluster {
     }
 
     /// Returns the revision of the write.
-    fileprivate func put(_ key: String, _ value: String) async throws -> Int64 {
+    func put(_ key: String, _ value: String) async throws -> Int64 {
         let answer = try await cluster.etcdctl("put", key, value, "-w", "json")
         let object = try JSONSerialization.jsonObject(with: Data(answer.utf8)) as? [String: Any]
         let header = object?["header"] as? [String: Any]

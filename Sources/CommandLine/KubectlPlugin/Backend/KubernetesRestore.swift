@@ -54,7 +54,7 @@ private struct RestoreRun {
         }
         let shell = WorkPodShell(cluster: served)
         if source == nil, options.fromUrl == nil, !options.undo { try served.checkHasStore() }
-        if options.onlyPrefix != nil {
+        if !options.prefixes.isEmpty {
             return try shell.run(["restore"], options.forwarded, showsProgress: true)
         }
         if source == nil, !options.undo, !options.plan, options.goal.distance == nil {
@@ -198,7 +198,8 @@ extension RestoreOptions {
         if let revision = goal.wanted.revision { words.append("--revision=\(revision)") }
         if fromFile != nil { words.append("--from-file=-") }
         if let fromUrl { words.append("--from-url=\(fromUrl)") }
-        if let onlyPrefix { words.append("--only-prefix=\(onlyPrefix)") }
+        words += prefixes.prefix(1).map { "--only-prefix=\($0)" }
+        words += prefixes.dropFirst().map { "--also-prefix=\($0)" }
         if let id { words.append("--id=\(id)") }
         if revokeLeases { words.append("--revoke-leases") }
         if undo { words.append("--undo") }

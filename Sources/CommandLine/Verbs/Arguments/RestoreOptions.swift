@@ -42,14 +42,20 @@ package struct RestoreOptions: ParsableArguments {
     @Option(
         help: """
             Restore only the keys with this prefix, without downtime and after a backup. Requires \
-            --time, --revision, or --to with an earlier point than latest.
+            --time, --revision, or --to with an earlier point than latest. Can be repeated.
             """
     )
-    package var onlyPrefix: String?
+    var onlyPrefix: [String] = []
+
+    /// The plugin's further prefixes. A work Pod of an earlier release rejects this option, but
+    /// would take only the last --only-prefix.
+    @Option(help: .private) var alsoPrefix: [String] = []
+
+    package var prefixes: [String] { onlyPrefix + alsoPrefix }
 
     @Flag(
         help: """
-            With --only-prefix, then revoke the leases whose keys all have the prefix. That \
+            With --only-prefix, then revoke the leases whose keys all have a prefix. That \
             deletes those keys, and their holders lose their locks.
             """
     )
@@ -100,8 +106,8 @@ package struct RestoreOptions: ParsableArguments {
                 )
             }
         }
-        if let onlyPrefix { try validate(onlyPrefix) }
-        if revokeLeases, onlyPrefix == nil {
+        try prefixes.forEach(validate)
+        if revokeLeases, prefixes.isEmpty {
             throw ValidationError(
                 "--revoke-leases requires --only-prefix; other restores follow spec.healing.leases"
             )
@@ -149,7 +155,7 @@ package struct RestoreOptions: ParsableArguments {
     /// Throws if an option that concerns the spec edit is combined with --only-prefix, which does
     /// not edit the spec.
     package func checkEditsSpec(if isGiven: Bool, _ option: String) throws {
-        guard isGiven, onlyPrefix != nil else { return }
+        guard isGiven, !prefixes.isEmpty else { return }
         throw ValidationError(
             "--only-prefix cannot be used with \(option); use --plan to preview it"
         )

@@ -15,6 +15,13 @@ package protocol BackupSource: Backend {
     func delete(_ backup: String, undo: Bool) throws
     func show(_ key: String, at moment: String) async throws
     func compare(_ from: String, _ to: String, prefix: String, asJSON: Bool) async throws
+    func log(_ query: KeyLogQuery) throws
+
+    /// Serves the data until the program is interrupted.
+    ///
+    /// - Parameter isAttached: Prints a `ServedSnapshot` as JSON, and ends with standard input.
+    func serve(_ moment: String, isAttached: Bool) async throws
+
     func exportToStandardOutput(_ moment: String) async throws
 
     /// The temporary file or directory of an export to `path`.
@@ -61,7 +68,7 @@ package struct BackupCommand<Source: BackupSource>: ParsableCommand {
                 BackupCreate<Source.Creator>.self, BackupList<Source>.self,
                 BackupDescribe<Source>.self, BackupVerify<Source.Verifier>.self,
                 BackupExport<Source>.self, BackupCat<Source>.self, BackupDiff<Source>.self,
-                BackupDelete<Source>.self,
+                BackupLog<Source>.self, BackupServe<Source>.self, BackupDelete<Source>.self,
             ] + Source.jobs
         )
     }

@@ -33,7 +33,7 @@ package struct RestoreCommand<Target: RestoreTarget>: AsyncParsableCommand {
             Embedded members get data that has authentication enabled only if spec.auth says what \
             to do with it.
 
-            With --only-prefix, this command instead restores the keys under one prefix as \
+            With --only-prefix, this command instead restores the keys under each prefix as \
             ordinary writes to the running cluster, and deletes those that did not exist at that \
             point in time. Keys that have a lease or are written during the restore are skipped. \
             The spec is not edited, and --undo cannot revert it.

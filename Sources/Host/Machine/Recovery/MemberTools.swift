@@ -172,6 +172,7 @@ package struct MemberTools: RecoveryTools {
             arguments += ["--bump-revision", "\(member.salvaged.bump)", "--mark-compacted"]
         }
         if member.salvaged.revokesLeases == true { arguments.append("--revoke-leases") }
+        if member.extendsLeases { arguments.append("--extend-leases") }
         if member.disablesAuth { arguments.append("--disable-auth") }
         if let file = member.rootUsersFile { arguments += ["--set-root-users", file] }
         if let file = member.usersFile { arguments += ["--set-users", file] }

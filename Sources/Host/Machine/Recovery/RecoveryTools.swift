@@ -67,6 +67,7 @@ package struct SeedParameters: Hashable, Sendable {
     package var isEtcd: Bool
     /// Turns authentication off, even if the snapshot has it enabled.
     package var disablesAuth = false
+    package var extendsLeases = false
     /// A file of `name:password` lines. Each becomes a root user, and authentication is enabled.
     package var rootUsersFile: String?
     /// A file of `SeedUsers`.

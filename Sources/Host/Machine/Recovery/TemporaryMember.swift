@@ -18,7 +18,7 @@ package struct TemporaryMember: Sendable {
     package let clientURL: String
     package let peerURL: String
     /// Nil for a member without TLS.
-    private let files: ClientFiles?
+    package let files: ClientFiles?
 
     /// - Parameter directory: Where its certificate is written; nil for a binary without TLS.
     package init(

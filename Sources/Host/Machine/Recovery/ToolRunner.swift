@@ -208,7 +208,7 @@ package final class ToolProcess: Sendable {
     /// status only once, so later calls return `unseen`.
     func takeStatus() -> ExitStatus? { hasEnded ? ExitStatus(reaping: descriptor) : nil }
 
-    func waitForEnd() async {
+    package func waitForEnd() async {
         await ended.wait()
     }
 

@@ -31,7 +31,7 @@ package struct LocalWorker: Sendable {
         userRequests: (any UserRequests)? = nil,
         certificates: (any Certificates)? = nil,
         fleet: Fleet = Fleet(),
-        planner: @escaping @Sendable (Observation) -> Plan = Planning.plan,
+        planner: @escaping @Sendable (Observation) -> Plan = Rules.plan,
         clocks: Clocks = .machine,
         newUID: @escaping @Sendable () -> String = randomUID,
         background: @escaping ClusterWorker.Background = { body in

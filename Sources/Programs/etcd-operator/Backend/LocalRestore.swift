@@ -39,7 +39,7 @@ private struct RestoreRun {
         let state = try file.state.open()
         _ = try state.resource(name)
         let directory = state.cluster(name)
-        if let prefix = options.onlyPrefix { return try await restoreKeys(prefix, in: directory) }
+        if !options.prefixes.isEmpty { return try await restoreKeys(in: directory) }
         if let obstacle = try directory.record()?.obstacleToRestore {
             throw CommandFailure(.unsafe, "cannot restore: \(obstacle)")
         }
@@ -322,16 +322,17 @@ private struct RestoreRun {
     }
 
     /// Restores the keys under `prefix` by writing them to the running cluster.
-    private func restoreKeys(_ prefix: String, in cluster: ClusterDirectory) async throws {
+    private func restoreKeys(in cluster: ClusterDirectory) async throws {
         let past = try self.past(at: options.goal, in: cluster)
         let line = StatusLine()
         defer { line.end() }
+        let each = options.prefixes.map { ("had prefix \($0)", [KeySpan(prefix: Array($0.utf8))]) }
         let keys = try await withTemporaryDirectory { folder in
             try await PrefixRestore(
                 of: cluster,
                 to: past,
-                spans: [KeySpan(prefix: Array(prefix.utf8))],
-                scope: "had prefix \(prefix)",
+                spans: KeySpan.merging(each.flatMap(\.1)),
+                guarded: each,
                 in: folder
             ) { line.show($0) }
         }
