@@ -111,7 +111,7 @@ extension KubernetesWorld {
         }
         if candidates.isEmpty || isActive(.lateNode) {
             var message = candidates.isEmpty ? "no node is available" : Self.noRoom
-            if pool != nil, candidates.isEmpty, !selected.isEmpty {
+            if pool != nil || reachable.isEmpty, candidates.isEmpty, !selected.isEmpty {
                 let rule = reachable.isEmpty ? "PersistentVolume's node affinity" : "anti-affinity"
                 message = "some nodes didn't match \(rule)"
             }
