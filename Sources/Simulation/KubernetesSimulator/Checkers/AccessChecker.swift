@@ -88,6 +88,7 @@ final class AccessChecker {
         guard let password = state.password(of: name) else {
             // A user that has never been created has no login to lose.
             if allowed.contains(where: { $0 == nil }) || passwords[name] == nil { return }
+            if storedPassword(of: name) == nil { return }
             if world.isActive(.credentialsOutage) { return world.stage.count(.userLockedOut) }
             return report("a rebuilt cluster lacks the account of \(name)")
         }
@@ -115,6 +116,8 @@ final class AccessChecker {
     }
 
     func operatorChanged(_ name: String, by change: UserChange, to state: AuthState) {
+        // A deposed operator's last request may have left a prefix, which is yet to be revoked.
+        let before = history.last?.prefixes(of: name) ?? []
         usersChanged(to: state)
         passwords[name] = state.password(of: name)
         guard let all = versions[name] else { return }
@@ -122,7 +125,7 @@ final class AccessChecker {
         let declared: [Set<String>] = all.map { $0.user?.prefixes(of: name) ?? [] }
         if guarded.contains(name) {
             world.stage.count(.accessCheckedAfterSwitch)
-            let isWithin = held.allSatisfy { prefix in declared.contains { $0.contains(prefix) } }
+            let isWithin = held.isSubset(of: declared.reduce(before) { $0.union($1) })
             let least = declared.reduce(declared[0]) { $0.intersection($1) }
             if !isWithin || !held.isSuperset(of: least) {
                 report("after a switch, \(change) leaves \(name) with \(held.sorted())")
