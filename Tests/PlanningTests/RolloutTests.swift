@@ -307,7 +307,7 @@ import Testing
     }
 
     @Test(arguments: [Activity.bootstrapping, .serving])
-    func `nobody joins with what a cluster never came up with`(phase: Activity) {
+    func `no member joins with settings that have never worked`(phase: Activity) {
         var record = Orders.record(phase)
         record.members[0].launch = MemberLaunchConfig(
             program: "/bin/old",

@@ -78,11 +78,11 @@ extension EndToEndTests {
             )
             let life = try await etcdctl("lease timetolive \(lease) --keys").output
             #expect(life.contains("TTL(9000000000s)") && life.contains("[lock]"), "\(life)")
-            let stranger = try await etcdctl(
+            let anonymous = try await etcdctl(
                 "get shop/b/1 --command-timeout=1s",
                 unsetting: "ETCDCTL_CERT ETCDCTL_KEY"
             )
-            #expect(stranger.status != 0 && stranger.output == "")
+            #expect(anonymous.status != 0 && anonymous.output == "")
 
             let key = try #require(server.output.split(separator: "'").dropLast().last)
             #expect(FileManager.default.fileExists(atPath: String(key)))
