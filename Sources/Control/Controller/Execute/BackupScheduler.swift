@@ -23,6 +23,8 @@ final class BackupScheduler {
     private var running: Set<BackgroundJob.Kind> = []
     /// A job records its own failures, but one that is killed cannot, so it needs a backoff here.
     private var notBefore: [BackgroundJob.Kind: Duration] = [:]
+    /// The running jobs that began before the backoffs were last reset.
+    private var outdated: Set<BackgroundJob.Kind> = []
     /// The generation of the spec at the last reconcile.
     private var generation: Int64?
     private var incarnation: Int?
@@ -51,10 +53,15 @@ final class BackupScheduler {
     func stageAge(of planned: PlannedStop?, at now: Duration) -> Duration {
         if planned != stop.value {
             stop = (planned, now)
-            notBefore = [:]
+            resetBackoffs()
             announcementBackoff = .seconds(1)
         }
         return now - stop.since
+    }
+
+    /// Also covers the jobs that are still running: one may fail later, for the old reason.
+    private func resetBackoffs() {
+        (notBefore, outdated) = ([:], running)
     }
 
     /// Returns the jobs that may start now. Each blocks its kind until `complete` is called.
@@ -62,13 +69,15 @@ final class BackupScheduler {
         if generation != seen.generation {
             // The edit may have corrected the cause of a failure, so no backoff outlasts it.
             generation = seen.generation
-            (notBefore, lastCheck) = ([:], nil)
+            resetBackoffs()
+            lastCheck = nil
             fetchesWithoutResult = 0
         }
         if case .read(let record) = seen.record, incarnation != record.incarnation {
             // The jobs that a rebuild has interrupted must not delay those of the new timeline.
             incarnation = record.incarnation
-            (notBefore, lastCheck) = ([:], nil)
+            resetBackoffs()
+            lastCheck = nil
         }
         var admitted: [BackgroundJob] = []
         for job in jobs where !running.contains(job.kind) {
@@ -111,7 +120,7 @@ final class BackupScheduler {
         fleet.end(job.kind, of: cluster)
         let completion = await evaluate(job, error, at: now)
         running.remove(job.kind)
-        notBefore[job.kind] = now + completion.backoff
+        if outdated.remove(job.kind) == nil { notBefore[job.kind] = now + completion.backoff }
         return completion
     }
 
