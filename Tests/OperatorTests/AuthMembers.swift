@@ -101,6 +101,8 @@ final class AuthMembers: Members, AuthRequests, PasswordStore {
     func defragment(_ url: String) async throws(MemberError) { throw Self.unused }
     func disarm(_ alarm: Alarm, through url: String) async throws(MemberError) { throw Self.unused }
     func settle(through url: String) async throws(MemberError) { throw Self.unused }
+    func restrictToReads() {}
+
     func close() async {}
 }
 

@@ -140,5 +140,7 @@ final class ScriptedMembers: Members {
         try perform("settle", url)
     }
 
+    func restrictToReads() {}
+
     func close() async {}
 }

@@ -62,6 +62,8 @@ struct SilentMembers: Members {
 
     func settle(through url: String) async throws(MemberError) { throw Self.silence }
 
+    func restrictToReads() {}
+
     func close() async {}
 }
 

@@ -299,6 +299,7 @@ extension ClusterDirectory {
         let log = LogDirectory(of: backups)
         seen.answered = memory.answered
         (seen.log, seen.isFollowed) = (log.observation(), log.place.underWay() != nil)
+        seen.divergence = log.divergence
         seen.logLoss = memory.loss
         seen.closedGap = memory.closedGap
         // The log starts at the oldest backup that retention has kept. Backups from before a loss

@@ -71,7 +71,7 @@ extension BackupJob {
         if memory.fence?.timelineName == record.timelineName {
             return try announce(record, series, contents, in: &targets, &memory)
         }
-        guard let origin = record.origin, origin.cause != .empty,
+        guard let origin = record.origin, origin.isRebuild,
             !memory.hasBackedUp(record.timelineName)
         else {
             memory.succession = try succession(of: record, series, contents, memory).seen

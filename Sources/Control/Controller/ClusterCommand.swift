@@ -58,7 +58,14 @@ extension ClusterRecord {
                 remedy: "set spec.paused to false first"
             )
         }
-        if !permits(.shutdown), command != .up {
+        if isExternal, command != .delete {
+            throw OperatorError(
+                .refused,
+                "\(cluster) is an external etcd, which the operator neither stops nor starts",
+                remedy: "to stop its backups, set spec.paused to true"
+            )
+        }
+        if !permits(.shutdown), !isExternal, command != .up {
             throw OperatorError(
                 .refused,
                 "\(cluster) is being adopted, and its unmanaged members would lose quorum",

@@ -93,7 +93,9 @@ extension ClusterWorker {
         _ known: ClusterRecord
     ) async throws(SpecProblem) -> EtcdCluster {
         var wanted = try spec.resolve(known)
-        guard wanted.spec != known.accepted.spec, known.activity.hasStarted else { return wanted }
+        guard wanted.spec != known.accepted.spec,
+            known.activity.hasStarted || wanted.spec.isExternal
+        else { return wanted }
         // Without a status, only the checks that need one are skipped.
         let status = try? await records.status()
         wanted = wanted.takingVersion(of: known, status)

@@ -257,7 +257,7 @@ package actor ClusterWorker {
         failure: String?
     ) async {
         // Show the steps' changes at once, unless the record's members are not the observed ones.
-        if case .read(let known) = record,
+        if case .read(let known) = record, seen.endpoints.isEmpty,
             known.members.count == seen.members.count || seen.members.isEmpty
         {
             seen.record = record

@@ -58,6 +58,11 @@ package struct Planner {
         { $0.maintain(&$1) },
     ]
 
+    private static let externalLadder: [Rule] = [
+        { $0.reportSupersession(&$1) },
+        { $0.protect(&$1) },
+    ]
+
     private let rules: [Rule]
 
     /// - Parameter rules: Nil for the operator's own.
@@ -93,7 +98,7 @@ package struct Planner {
 
     private func choose(_ cluster: ClusterView, _ findings: inout Findings) -> Plan {
         findings.noteUnappliedSpec(cluster.seen)
-        for rule in rules {
+        for rule in cluster.record.isExternal ? Planner.externalLadder : rules {
             for proposal in rule(cluster, &findings) {
                 switch DisruptionBudget(cluster, findings).verdict(on: proposal) {
                 case .allowed:

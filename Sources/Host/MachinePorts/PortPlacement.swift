@@ -54,5 +54,7 @@ package struct PortPlacement: Placement {
 
     package func adoptionBlocker(at clientURL: String) async -> String? { blocker(clientURL) }
 
+    package var runtimeKind: RuntimeKind { .machine }
+
     package var adoptionSource: (any AdoptionSource)? { nil }
 }

@@ -202,6 +202,8 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
         }
     }
 
+    func restrictToReads() {}
+
     func close() async {}
 
     // MARK: -

@@ -91,6 +91,20 @@ package struct DeltaBuilder: Sendable {
 
     package mutating func add(_ term: LeaseTerm) { terms[term.id] = term.ttl }
 
+    /// Lets `cut` return every complete revision, although no further read or TTL will come.
+    ///
+    /// - Parameter time: In milliseconds; all events had arrived by then.
+    package mutating func finish(at time: Int64, leaseTTL: Int64) {
+        for lease in unknownLeases { terms[lease] = leaseTTL }
+        // The cluster had at most `last` when that read began, and at least `last` at `time`.
+        guard let index = moments.lastIndex(where: { $0.revision <= last }),
+            moments[index].revision < last
+        else { return }
+        var end = moments[index]
+        (end.revision, end.ended) = (last, time)
+        moments = moments[...index] + [end]
+    }
+
     /// Bytes of keys and values in one delta, unless a single revision has more.
     private static let maxBytes = 32 << 20
     private static let maxRevisionBytes = 128 << 20

@@ -22,6 +22,7 @@ actor DeltaCollector {
 
     func add(_ moment: Moment) { builder.add(moment) }
     func add(_ term: LeaseTerm) { builder.add(term) }
+    func finish(at time: Int64, leaseTTL: Int64) { builder.finish(at: time, leaseTTL: leaseTTL) }
     func cut() -> Delta? { builder.cut() }
 
     var unknownLeases: [Int64] { builder.unknownLeases }

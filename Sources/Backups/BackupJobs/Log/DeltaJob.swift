@@ -1,4 +1,5 @@
 import Backup
+import ClusterAPI
 package import Controller
 import DiskIO
 import EtcdProto
@@ -42,8 +43,15 @@ package struct DeltaJob: Sendable {
             "another process is already writing the delta log of \(cluster.name)"
         )
         defer { lock.release() }
+        var interrupted: InterruptedSession?
         do throws(OperatorError) {
-            try await follow(record)
+            do throws(OperatorError) {
+                try await follow(record, &interrupted)
+            } catch {
+                try await interrupted?.saveRest()
+                throw error
+            }
+            try await interrupted?.saveRest()
         } catch {
             // A restore, a recovery or a planned stop terminates the members, which ends the log.
             if let now = try? cluster.record(),
@@ -60,7 +68,19 @@ package struct DeltaJob: Sendable {
         }
     }
 
-    private func follow(_ record: ClusterRecord) async throws(OperatorError) {
+    /// The last watch on an external etcd, which nobody stops for a last flush. If no other watch
+    /// follows, this one may have the only copy of the last changes.
+    private struct InterruptedSession {
+        let session: DeltaSession
+        let ended: Timestamp
+
+        func saveRest() async throws(OperatorError) { try await session.saveRest(ended: ended) }
+    }
+
+    private func follow(
+        _ record: ClusterRecord,
+        _ interrupted: inout InterruptedSession?
+    ) async throws(OperatorError) {
         let writer = try DeltaWriter(record, cluster, directory)
         // The queued segments are the only copy, and there is no space for more.
         if writer.isQueueFull, case .waits = writer.makeRoom() { throw DeltaJob.queueFull }
@@ -99,12 +119,16 @@ package struct DeltaJob: Sendable {
                 },
                 isSuperseded: isSuperseded
             )
+            interrupted = nil
             let end = await session.run()
             var present: Int64?
             if case .flaw(.compacted) = end { present = try? await client.readHeader().revision }
             await client.close()
             switch end {
             case .lost(let next, let why):
+                if record.isExternal {
+                    interrupted = .init(session: session, ended: host.clocks.wallNow())
+                }
                 // Count attempts without progress: a member that refuses once will refuse again.
                 losses = next > starts[0] ? 0 : losses + 1
                 if losses == 10 { throw OperatorError(.member, "cannot watch any member: \(why)") }

@@ -69,6 +69,20 @@ struct DeltaSession: Sendable {
         }
     }
 
+    /// Saves what was received since the last flush, once no member can send it again.
+    ///
+    /// - Parameter ended: When the session ended.
+    func saveRest(ended: Timestamp) async throws(OperatorError) {
+        await collector.finish(at: ended.milliseconds, leaseTTL: Self.endedLeaseTTL)
+        while var delta = await collector.cut() {
+            delta.authRevision = writer.lastAuthRevision
+            try writer.add(delta)
+        }
+        _ = writer.send()
+        await waitForUploads()
+        try writer.tell()
+    }
+
     /// The limit on bytes received but not yet persisted; further changes wait in the member.
     private static let maxBufferedBytes: Int64 = 128 << 20
     /// Waking up for every change costs more than handling it, so changes gather for this long.
@@ -120,7 +134,7 @@ struct DeltaSession: Sendable {
                 if let read {
                     if let evidence = revert(at: read.moment.revision) {
                         try writer.recordDivergence()
-                        return .failed(OperatorError(reverted: cluster.name, evidence))
+                        return .failed(OperatorError(reverted: record, evidence))
                     }
                     await collector.add(read.moment)
                     writer.remember(read.moment)

@@ -376,6 +376,8 @@ final class DeltaWriter: Sendable {
         state.withLock { $0.seen.authRevision == nil ? 0 : .max }
     }
 
+    var lastAuthRevision: UInt64 { state.withLock { $0.seen.authRevision ?? 0 } }
+
     /// Records the auth revision, which was requested after this read.
     func note(authRevision: UInt64, after read: Moment?) {
         state.withLock { $0.seen.authRevision = max($0.seen.authRevision ?? 0, authRevision) }

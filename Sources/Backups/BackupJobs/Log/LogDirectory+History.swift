@@ -2,12 +2,14 @@ import Adapters
 import Backup
 import DiskIO
 import EtcdProto
+import Planning
 
-/// Files that detect a reverted cluster while its store is unreachable. Both may be lost without
+/// Files that detect a reverted cluster while its store is unreachable. All may be lost without
 /// harm:
 ///
 ///     <timeline>.tail        LogTail
 ///     <timeline>.reverted    why queued segments were dropped
+///     divergence.json        why an external etcd needs a new timeline
 extension LogDirectory {
     /// The saved tail; empty if it cannot be read.
     func tail(of timelineName: String) -> LogTail {
@@ -30,6 +32,17 @@ extension LogDirectory {
         let bytes = try? disk.read("\(path)/\(timelineName).reverted", maxSize: 1 << 16)
         return bytes.map { String(decoding: $0, as: UTF8.self) }
     }
+
+    var divergence: BackupObservation.Divergence? {
+        try? StateFile.load(BackupObservation.Divergence.self, at: divergencePath, on: disk)
+    }
+
+    func note(_ divergence: BackupObservation.Divergence) throws(DiskError) {
+        try disk.createDirectory(path)
+        try disk.replace(divergencePath, with: StateFile.encode(divergence))
+    }
+
+    private var divergencePath: String { path + "/divergence.json" }
 
     func noteRevert(of timelineName: String, _ evidence: String) throws(DiskError) {
         try disk.replace("\(path)/\(timelineName).reverted", with: Array(evidence.utf8))

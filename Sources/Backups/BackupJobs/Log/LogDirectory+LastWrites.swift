@@ -35,7 +35,7 @@ extension LogDirectory {
         let writer = try DeltaWriter(record, cluster, self)
         if let evidence = try writer.history.revert(shownBy: tail, of: record) {
             try writer.recordDivergence()
-            throw OperatorError(reverted: record.cluster, evidence)
+            throw OperatorError(reverted: record, evidence)
         }
         let compacted = DeltaBuilder.Discontinuity.compacted(writer.starts[0])
         guard let start = writer.starts.first(where: { $0 >= tail.first }) else {

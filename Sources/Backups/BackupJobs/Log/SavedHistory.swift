@@ -1,6 +1,8 @@
+import Adapters
 import Backup
 import ClusterAPI
 import Controller
+import DiskIO
 import EtcdProto
 import Planning
 
@@ -79,6 +81,29 @@ struct SavedHistory: Sendable {
         on source: BackupSource,
         _ members: any JobMembers
     ) async throws(OperatorError) -> HistoryVerdict {
+        guard record.isExternal else { return try await compare(record, on: source, members) }
+        let probes = await members.lookPatiently(at: record.voters.map(\.clientURL)).map(\.probe)
+        guard probes.contains(where: { $0.isServing && $0.clusterID == record.clusterID }) else {
+            throw OperatorError(.member, "no member of \(record.cluster) is healthy")
+        }
+        // A restore that raises the revision also compacts all that could be compared.
+        let verdict: HistoryVerdict =
+            if let evidence = record.divergence(shownBy: probes) { .reverted(evidence) } else {
+                try await compare(record, on: source, members)
+            }
+        if case .reverted(let evidence) = verdict {
+            try onDisk { () throws(DiskError) in
+                try directory.note(.init(from: record.timeline, evidence: evidence))
+            }
+        }
+        return verdict
+    }
+
+    private func compare(
+        _ record: ClusterRecord,
+        on source: BackupSource,
+        _ members: any JobMembers
+    ) async throws(OperatorError) -> HistoryVerdict {
         if let evidence = knownRevert(of: record) { return .reverted(evidence) }
         guard let (tail, end) = try newestChanges(of: record) else { return .same }
         let others = record.voters.map(\.clientURL).filter { $0 != source.url }
@@ -98,10 +123,14 @@ struct SavedHistory: Sendable {
         from source: BackupSource,
         _ members: any JobMembers
     ) async throws(OperatorError) -> Bool {
-        if directory.observation(of: record).isAstray == true { return true }
-        guard record.accepted.spec.backup.continuous.isEnabled || revision < logEnd else {
-            return false
+        // Such a snapshot belongs to the next timeline, which the operator begins by itself.
+        if record.isExternal, case .reverted(let why) = try await check(record, on: source, members)
+        {
+            throw OperatorError(reverted: record, why)
         }
+        if directory.observation(of: record).isAstray == true { return true }
+        let isContinuous = record.accepted.spec.backup.continuous.isEnabled
+        guard isContinuous && !record.isExternal || revision < logEnd else { return false }
         do throws(OperatorError) {
             if case .reverted = try await check(record, on: source, members) { return true }
         } catch {
@@ -136,13 +165,19 @@ extension DeltaWriter {
             try ask(forFull: "the last saved change can no longer be compared with the cluster")
         case .reverted(let evidence):
             try recordDivergence()
-            throw OperatorError(reverted: record.cluster, evidence)
+            throw OperatorError(reverted: record, evidence)
         }
     }
 }
 
 extension OperatorError {
-    init(reverted cluster: ClusterName, _ evidence: String) {
+    init(reverted record: ClusterRecord, _ evidence: String) {
+        let cluster = record.cluster
+        if record.isExternal {
+            let what = "\(cluster) was restored or recreated: \(evidence)"
+            self.init(.refused, what, remedy: "wait for the operator to begin a new timeline")
+            return
+        }
         self.init(
             .refused,
             "the disks of \(cluster) were reverted to an earlier state: \(evidence)",

@@ -58,7 +58,17 @@ package struct StandbySyncPlan: Hashable, Sendable {
                 warning = "the store lacks the standby's timeline \(point.timeline); \(advice)"
                 return
             }
-            if waits, timeline.backups.isEmpty {
+            // Only a person knows whether an external etcd was restored, or emptied by accident.
+            let isChosen = named.flatMap { TimelineID($0) }.map { $0 > point.timeline } ?? false
+            if timeline.origin?.cause == .external, timeline.id.uid == point.uid,
+                timeline.id > point.timeline, !isChosen
+            {
+                warning =
+                    "the source was restored or recreated, and now writes timeline \(timeline); "
+                    + "to give up the standby's data for it, name it in spec.standby.timeline"
+                guard let own else { return }
+                (timeline, isPartial) = (own, true)
+            } else if waits, timeline.backups.isEmpty {
                 add(notice: "timeline \(timeline.id) has just begun, and will be followed shortly")
                 isPartial = true
                 guard let own else { return }

@@ -16,6 +16,7 @@ package final class EtcdMembers: Members {
     private let ports: PortChecks
     private let retriesNextLook: Atomic<Bool>
     private let checksWrites: Bool
+    private let onlyReads = Atomic(false)
     /// When a write through each member last committed, by URL.
     private let lastWrites = Mutex<[String: NIODeadline]>([:])
     /// Defragmentation and compaction take time proportional to the database size.
@@ -39,6 +40,10 @@ package final class EtcdMembers: Members {
 
     package var auth: any AuthRequests { EtcdAuth(self) }
 
+    package func restrictToReads() { onlyReads.store(true, ordering: .relaxed) }
+
+    private var isReadOnly: Bool { onlyReads.load(ordering: .relaxed) }
+
     /// The URLs that have a cached client.
     package var held: [String] { clients.withLock { $0.keys.sorted() } }
 
@@ -51,7 +56,9 @@ package final class EtcdMembers: Members {
     private func lookOnce(at urls: [String]) async -> [MemberProbeResult] {
         await close { !urls.contains($0) }
         let probes = urls.map { url in
-            MemberProbe(client: client(url), checksWrites: isWriteDue(url)) { [ports] in
+            MemberProbe(client: client(url), checksWrites: isWriteDue(url), isReadOnly: isReadOnly)
+            {
+                [ports] in
                 await ports.isWithinReach(url)
             }
         }
@@ -71,7 +78,8 @@ package final class EtcdMembers: Members {
     }
 
     private func isWriteDue(_ url: String) -> Bool {
-        checksWrites && lastWrites.withLock { $0[url].map { $0 + .seconds(4) < .now() } ?? true }
+        checksWrites && !isReadOnly
+            && lastWrites.withLock { $0[url].map { $0 + .seconds(4) < .now() } ?? true }
     }
 
     /// Retries probes that time out. The first probes also connect and log in, which can exceed
@@ -175,7 +183,11 @@ package final class EtcdMembers: Members {
 
     package func currentRevision(of url: String) async throws(MemberError) -> Int64 {
         // A linearizable read would also work, but the CORRUPT alarm rejects it.
-        try await settle(through: url)
+        if isReadOnly {
+            try await sending { try await client(url).health() }
+        } else {
+            try await settle(through: url)
+        }
         return try await sending { try await client(url).status().header.revision }
     }
 

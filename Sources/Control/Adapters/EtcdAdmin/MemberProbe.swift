@@ -11,6 +11,8 @@ struct MemberProbe {
     var timeout = TimeAmount.seconds(2)
     /// Also requires that a write commits. Reads succeed even if no disk works.
     var checksWrites = false
+    /// See `Members.restrictToReads`.
+    var isReadOnly = false
     /// Checks whether the member's port is reachable. Called when the member does not respond.
     let isWithinReach: @Sendable () async -> Bool
 
@@ -25,7 +27,9 @@ struct MemberProbe {
         guard probe.isServing, !probe.isLearner else { return MemberProbeResult(probe: probe) }
         var alarms: [Alarm] = []
         do throws(EtcdClientError) {
-            if checksWrites || probe.verdict == .servingWithAlarm {
+            if isReadOnly {
+                alarms = Alarm.all(inStatus: probe.message)
+            } else if checksWrites || probe.verdict == .servingWithAlarm {
                 alarms = try await self.alarms()
             }
         } catch {
@@ -148,11 +152,12 @@ struct MemberProbe {
         } catch {
             // The CORRUPT alarm rejects a read only after a quorum has confirmed it.
             if probe.verdict == .servingWithAlarm, "\(error.status)".contains("corrupt") {
-                return probe
+                return isReadOnly ? await status() : probe
             }
             probe.verdict = MemberProbe.verdict(error, answered: true)
             probe.message = "\(error.status)"
         }
+        if isReadOnly, probe.isServing { probe = await status() }
         probe.hasUsers = await client.hasAuthToken
         return probe
     }
@@ -196,6 +201,19 @@ struct MemberProbe {
         let leaderless = ["no leader", "leader changed", "request timed out"]
         if answered || leaderless.contains(where: text.contains) { return .noLeader }
         return .unreachable
+    }
+}
+
+extension Alarm {
+    /// Parses the errors of a Status response, such as `memberID:7 alarm:NOSPACE`.
+    fileprivate static func all(inStatus errors: String) -> [Alarm] {
+        errors.split(separator: ";").compactMap { error in
+            let words = error.split { $0 == " " || $0 == ":" }
+            guard let kind = words.last.flatMap({ Kind(rawValue: String($0)) }) else { return nil }
+            // The ID is omitted if it is 0.
+            let id = words.lazy.compactMap { UInt64($0) }.first ?? 0
+            return Alarm(kind, memberID: EtcdMemberID(id))
+        }
     }
 }
 

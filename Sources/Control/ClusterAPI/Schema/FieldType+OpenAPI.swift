@@ -32,6 +32,7 @@ extension FieldType {
             .map(["type": "string", "pattern": .text(Schedule.pattern), "maxLength": 256])
         case .paths(let count): FieldType.set(of: .path, atMost: count)
         case .hosts(let count): FieldType.set(of: .address, atMost: count)
+        case .endpoints(let count): FieldType.set(of: .endpoint, atMost: count)
         case .networks(let count), .prefixes(let count): FieldType.set(of: .any, atMost: count)
         case .texts(_, let values):
             .map([
@@ -52,8 +53,7 @@ extension FieldType {
     func celRules(at place: FieldPath) -> [CELRule] {
         switch self {
         case .boolean, .integer, .number, .text, .choice, .schedule, .paths, .hosts, .networks,
-            .prefixes,
-            .object, .objects, .permissions:
+            .endpoints, .prefixes, .object, .objects, .permissions:
             return []
         case .quantity(let range):
             // The OpenAPI schema already bounds plain integers.

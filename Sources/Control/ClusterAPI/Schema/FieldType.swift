@@ -13,6 +13,8 @@ package enum FieldType: Hashable, Sendable {
     case paths(atMost: Int)
     /// Unique host names and IP addresses.
     case hosts(atMost: Int)
+    /// Unique client URLs.
+    case endpoints(atMost: Int)
     /// Address ranges in CIDR notation.
     case networks(atMost: Int)
     /// Prefixes of etcd keys.
@@ -50,6 +52,7 @@ package enum FieldType: Hashable, Sendable {
         case .schedule: Schedule.expectation
         case .paths(let count): "a list of at most \(count) unique paths"
         case .hosts(let count): "a list of at most \(count) unique host names and IP addresses"
+        case .endpoints(let count): "a list of at most \(count) unique client URLs"
         case .networks(let count): "a list of at most \(count) unique ranges, such as 10.0.0.0/8"
         case .prefixes(let count): "a list of at most \(count) unique key prefixes"
         case .texts: "a map of strings to strings"
@@ -78,7 +81,7 @@ package enum FieldType: Hashable, Sendable {
         case .quantity: "quantity"
         case .duration: "duration"
         case .schedule: "schedule"
-        case .paths, .hosts, .networks, .prefixes: "[]string"
+        case .paths, .hosts, .endpoints, .networks, .prefixes: "[]string"
         case .texts: "map[string]string"
         case .object: "object"
         case .objects, .permissions: "[]object"

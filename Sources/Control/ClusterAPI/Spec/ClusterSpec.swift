@@ -31,6 +31,7 @@ package struct ClusterSpec: Hashable, Sendable {
     /// A one-time restore request.
     @Shared package var restore: Restore?
     @Shared package var standby: Standby?
+    @Shared package var external: External?
     /// If true, the operator observes and reports but changes nothing.
     package var paused = false
     /// The client URL of a member of the running cluster to adopt.

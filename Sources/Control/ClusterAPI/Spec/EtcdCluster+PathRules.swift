@@ -19,6 +19,9 @@ extension ClusterSpec {
         }
         add("spec.standby.encryption.keyFile", standby?.keyFile)
         add("spec.backup.encryption.keyFile", backup.keyFile)
+        add("spec.external.tls.caFile", external?.caFile)
+        add("spec.external.tls.certFile", external?.certFile)
+        add("spec.external.tls.keyFile", external?.keyFile)
         add("spec.restore.from.file", restore?.file)
         return paths
     }

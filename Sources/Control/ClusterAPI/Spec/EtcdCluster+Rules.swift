@@ -1,7 +1,7 @@
 extension EtcdCluster {
     static let rules: [SpecRule<EtcdCluster>] = [
         engineRules, securityRules, timingRules, backupRules, restoreRules, targetRules, advice,
-        pathRules, ignoredFieldRules, objectRules, serviceRules, adoptionRules,
+        pathRules, ignoredFieldRules, objectRules, serviceRules, adoptionRules, externalRules,
     ].flatMap(\.self)
 
     private static let engineRules: [SpecRule<EtcdCluster>] = [

@@ -11,7 +11,10 @@ extension EtcdCluster {
     ///
     /// - Parameter source: The tree that the cluster was decoded from, for line numbers.
     package func problems(on runtime: RuntimeKind, source: FieldTree? = nil) -> [SpecProblem] {
-        let refusals = runtime == .machine ? machineRefusals : kubernetesRefusals
+        var refusals = externalRefusals(on: runtime)
+        if refusals.isEmpty {
+            refusals = runtime == .machine ? machineRefusals : kubernetesRefusals
+        }
         return refusals.map { refusal in
             var node = source
             for name in refusal.path.names { node = node?[name] ?? node }

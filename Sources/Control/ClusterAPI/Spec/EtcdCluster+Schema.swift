@@ -13,7 +13,7 @@ extension EtcdCluster {
 
     private static let allGroups: [FieldGroup] = [
         groups, securityGroups, serviceGroups, backupGroups, StoreSchema(slot: .primary).groups,
-        storeObjectGroups, secondStoreGroups, standbyGroups,
+        storeObjectGroups, secondStoreGroups, standbyGroups, externalGroups,
     ].flatMap(\.self)
 
     static let allFields: [SchemaField<EtcdCluster>] = [
@@ -23,7 +23,7 @@ extension EtcdCluster {
         ),
         specFields, adoptionFields, volumeFields, securityFields, objectFields, podFields,
         workPodFields, serviceFields, backupFields, continuousFields, storeObjectFields,
-        secondStoreFields, restoreFields, standbyFields,
+        secondStoreFields, restoreFields, standbyFields, externalFields,
     ].flatMap(\.self)
 
     private static let groups = [

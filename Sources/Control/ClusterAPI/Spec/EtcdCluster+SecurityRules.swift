@@ -105,7 +105,9 @@ extension EtcdCluster {
 
     /// The warning for members that listen beyond loopback; nil if all clients need TLS or a login.
     func plaintextWarning(reaching place: String) -> String? {
-        guard spec.tls.servesPlaintext, spec.auth.enabled != true else { return nil }
+        guard spec.tls.servesPlaintext, spec.auth.enabled != true, !spec.isExternal else {
+            return nil
+        }
         return "\(Self.openAccessWarning) \(place) can read and modify all data; \(plaintextRemedy)"
     }
 

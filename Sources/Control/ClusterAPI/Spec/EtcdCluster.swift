@@ -21,6 +21,7 @@ package struct EtcdCluster: Resource {
         spec.auth.credentialsFile = spec.auth.credentialsFile.map(change)
         spec.auth.rootPassword.file = spec.auth.rootPassword.file.map(change)
         spec.tls.provided.changePaths(change)
+        spec.external?.changePaths(change)
         spec.changeBackupPaths(change)
         if let file = spec.restore?.file { spec.restore?.file = change(file) }
         guard case .etcd(let version, let binary, nil) = spec.engine else { return }

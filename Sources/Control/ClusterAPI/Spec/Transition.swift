@@ -149,6 +149,7 @@ extension EtcdCluster {
             }
             return "cannot be changed; create another cluster, and restore a backup into it"
         },
+        externalTransition,
     ]
 }
 

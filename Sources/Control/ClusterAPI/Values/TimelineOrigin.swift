@@ -66,6 +66,8 @@ package struct TimelineOrigin: Hashable, Sendable, Codable {
         case promotion = "Promotion"
         /// From the backups of a cluster with another name.
         case clone = "Clone"
+        /// The data of an external etcd, as it was first seen or after it was replaced.
+        case external = "External"
     }
 
     /// A revision of another timeline.
@@ -121,14 +123,16 @@ package struct TimelineOrigin: Hashable, Sendable, Codable {
 
     /// Whether the initial data can be fetched again, so that the timeline is restorable without a
     /// backup of its own.
-    package var isRepeatable: Bool { cause != .empty && cause != .recovery }
+    package var isRepeatable: Bool { isRebuild && cause != .recovery }
 
-    /// Whether the timeline began with data, so that its delta log starts before its first backup.
-    package var isRebuild: Bool { cause != .empty }
+    /// Whether the operator gave the timeline its data, so that its delta log starts before its
+    /// first backup.
+    package var isRebuild: Bool { cause != .empty && cause != .external }
 
     /// Such as `restore undo-1 from revision 12 of 1f2e-1`.
     package var summary: String {
         if cause == .empty { return "started empty" }
+        if cause == .external { return "external etcd from revision \(firstRevision)" }
         let name = cause.rawValue.lowercased() + (restore.map { " \($0)" } ?? "")
         guard let parent else { return "\(name) from a snapshot" }
         return "\(name) from revision \(parent.revision) of \(parent.timeline)"

@@ -66,6 +66,17 @@ extension Executor {
         await placement.reserve(record)
         return record
     }
+
+    func create(external cluster: EtcdCluster, source: String) async throws(OperatorError)
+        -> ClusterRecord
+    {
+        let runtime = placement.runtimeKind
+        var record = ClusterRecord(external: cluster, uid: newUID(), source: source, on: runtime)
+        record.predecessors = try await storage.predecessors(of: cluster)
+        try await storage.initialize(uid: record.uid)
+        try await records.commit(record)
+        return record
+    }
 }
 
 extension StepRun {

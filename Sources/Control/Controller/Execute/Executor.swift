@@ -102,6 +102,10 @@ package struct Executor: Sendable {
             guard record == nil || record?.activity.hasStarted == false else { return .unchanged }
             record = try await adopt(from: endpoint, cluster, source: source, replacing: record)
             return .done
+        case .external(.create):
+            guard record == nil else { return .unchanged }
+            record = try await create(external: cluster, source: source)
+            return .done
         case .rebuildRecord(var rebuilt):
             guard record == nil else { return .unchanged }
             rebuilt.pinDefaults()

@@ -55,7 +55,9 @@ package struct AuthObserver: Sendable {
     ) async -> AuthObservation? {
         let isTakeover = wasReady && !hasObserved
         hasObserved = true
-        guard case .read(let record) = seen.record, record.activity.hasBootstrapped else {
+        guard case .read(let record) = seen.record, record.activity.hasBootstrapped,
+            !record.isExternal
+        else {
             return nil
         }
         if last?.inputs.clusterID != record.clusterID { last = nil }

@@ -20,7 +20,7 @@ package struct ClusterHistory {
     private var wasUp = true
     /// No step has changed the cluster since the last probe.
     private var areProbesValid = false
-    private var memberList: MemberList?
+    private(set) var memberList: MemberList?
     private var leaderlessList: MemberList?
     private var unmanagedProbes: [EtcdMemberID: Probe] = [:]
     private var alarms: [Alarm] = []

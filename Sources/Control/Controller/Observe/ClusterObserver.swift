@@ -103,7 +103,9 @@ final class ClusterObserver {
         if reuses {
             reuseProbes(&seen)
         } else {
-            if isStoppingLastMember(seen, record) {
+            if record.isExternal {
+                await members.probeExternal(&seen, record, last: history.memberList)
+            } else if isStoppingLastMember(seen, record) {
                 assumeLostQuorum(&seen)
             } else {
                 await members.probeCluster(&seen, record)

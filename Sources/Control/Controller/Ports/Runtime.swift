@@ -35,6 +35,8 @@ package protocol Placement: Sendable {
 
     /// Nil if the runtime has no StatefulSets.
     var adoptionSource: (any AdoptionSource)? { get }
+
+    var runtimeKind: RuntimeKind { get }
 }
 
 /// Runs the members of one cluster.

@@ -30,6 +30,16 @@ package struct BackupObservation: Hashable, Sendable, Codable {
         }
     }
 
+    /// A job's evidence that an external etcd no longer has the data of a timeline.
+    package struct Divergence: Hashable, Sendable, Codable {
+        package let timeline: TimelineID
+        package let evidence: String
+
+        package init(from timeline: TimelineID, evidence: String) {
+            (self.timeline, self.evidence) = (timeline, evidence)
+        }
+    }
+
     /// The store's location, for display.
     package var store: String
     /// With a secondary store, both stores, the primary first. The other fields describe what can
@@ -85,6 +95,7 @@ package struct BackupObservation: Hashable, Sendable, Codable {
     package var closedGap: String?
     /// The `LogObservation.need` that the last full backup satisfied.
     package var answered: UInt32?
+    package var divergence: Divergence?
     /// A job is writing the delta log.
     package var isFollowed = false
     /// The last attempt to tell the stores of a stop or a start.

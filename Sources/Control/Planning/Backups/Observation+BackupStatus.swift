@@ -70,7 +70,7 @@ extension Observation {
     }
 
     /// The BackupHealthy condition: whether a recent enough backup exists, and if not, why.
-    func backupHealth(_ backups: BackupObservation) -> ConditionValue {
+    package func backupHealth(_ backups: BackupObservation) -> ConditionValue {
         if let absence = backupsAbsence, !absence.isTransient || backups.last == nil {
             return (absence.isTransient ? .unknown : .false, .backupUnavailable, absence.message)
         }
@@ -141,7 +141,7 @@ extension Observation {
     }
 
     /// Without a delta log, only the revision shows that the latest backup is of another history.
-    private func revert(since last: BackupObservation.Summary, _ backups: BackupObservation)
+    package func revert(since last: BackupObservation.Summary, _ backups: BackupObservation)
         -> String?
     {
         // A backup that has just been taken may be newer than the members' probes.

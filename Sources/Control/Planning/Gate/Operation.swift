@@ -30,6 +30,7 @@ extension Activity {
             // A StatefulSet's adoption can be canceled, and must then leave etcd's users unchanged.
             case .adopting: [.backups, .reconfiguration]
             case .rebuilding: [.shutdown]
+            case .external: [.backups]
             }
         return permitted.contains(operation)
     }
@@ -37,6 +38,7 @@ extension Activity {
     fileprivate var obstacle: Obstacle {
         switch self {
         case .adopting: (.adopting, "the cluster's adoption is not complete")
+        case .external: (.external, "the etcd is external, and the operator only reads from it")
         case .rebuilding(.standby), .rebuilding(.promoting):
             (.notServing, "the cluster is a standby")
         case .rebuilding: (.notServing, "the cluster is being restored or recovered")

@@ -98,6 +98,8 @@ package struct Observation: Hashable, Sendable {
     package var upkeepNotes: [Note] = []
     /// Why the API server would refuse the Pod that the rollout gives a member next.
     package var successorRefusal: UnavailableReason?
+    /// Empty unless the etcd is external. The declared endpoints come first.
+    package var endpoints: [Endpoint] = []
     /// Nil unless a StatefulSet is being adopted.
     package var adoption: AdoptionObservation?
     /// The step that is running in the background, across reconciles.

@@ -37,6 +37,13 @@ extension ClusterRecord {
         add(origin)
     }
 
+    mutating func beginExternalTimeline(startingAt revision: Int64, at now: Timestamp) {
+        var origin = newOrigin(.external, at: now)
+        (origin.dataRevision, origin.firstRevision) = (revision, revision)
+        origin.replaces += predecessorTimelines
+        add(origin)
+    }
+
     /// Begins the timeline of a restored or recovered cluster, in its new record.
     ///
     /// - Parameter revision: The revision at which the seed starts.
@@ -100,7 +107,7 @@ extension ClusterRecord {
 
     private func newOrigin(_ cause: TimelineOrigin.Cause, at now: Timestamp) -> TimelineOrigin {
         var origin = TimelineOrigin(timeline, cause, began: now)
-        if cause != .empty, revokesLeases { origin.revokesLeases = true }
+        if origin.isRebuild, revokesLeases { origin.revokesLeases = true }
         origin.ancestors = origins?.last?.ancestors ?? []
         origin.replaces = origins?.last?.replaces ?? []
         origin.replacedAt = origins?.last?.replacedAt

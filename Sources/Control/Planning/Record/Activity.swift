@@ -9,6 +9,8 @@ package enum Activity: Hashable, Sendable {
     /// Some members still run outside the operator.
     case adopting(isStatefulSet: Bool)
     indirect case rebuilding(Rebuild)
+    /// Something else runs the members, and the operator only backs them up.
+    case external
 
     /// Members may have run, so data may exist (safety rule 11, bootstrap once).
     package var hasStarted: Bool { self != .planned && !isStandby }
@@ -16,7 +18,7 @@ package enum Activity: Hashable, Sendable {
     /// The cluster has served, and every first member has a WAL.
     package var hasBootstrapped: Bool {
         switch self {
-        case .serving, .adopting, .rebuilding(.preparing), .rebuilding(.switching): true
+        case .serving, .adopting, .external, .rebuilding(.preparing), .rebuilding(.switching): true
         case .planned, .bootstrapping, .rebuilding: false
         }
     }
@@ -53,6 +55,7 @@ package enum Activity: Hashable, Sendable {
         case .bootstrapping: "bootstrapping"
         case .serving: "serving"
         case .adopting: "adopting"
+        case .external: "external"
         case .rebuilding(.standby): "standby"
         case .rebuilding(.promoting): "promoting"
         case .rebuilding(.cloning): "cloning"

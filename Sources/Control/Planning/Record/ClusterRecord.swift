@@ -43,6 +43,8 @@ package struct ClusterRecord: Hashable, Sendable {
     package var unmanagedVoters: [UnmanagedVoter]?
     /// The declared users, by name; nil if there are none.
     package var users: [String: UserRecord]?
+    /// Nil unless the etcd is external, and has responded.
+    package internal(set) var raftPosition: RaftPosition?
     /// Nil unless the cluster came from a StatefulSet.
     @Shared package var adoption: Adoption?
 
@@ -123,10 +125,12 @@ package struct ClusterRecord: Hashable, Sendable {
         members = []
         pinDefaults()
         place(in: slots)
-        if isOnKubernetes {
-            objectDefaults = 2
-            scheduleOffset = ScheduleSpread.offset(forUID: uid)
-        }
+        if isOnKubernetes { takeKubernetesDefaults() }
+    }
+
+    mutating func takeKubernetesDefaults() {
+        objectDefaults = 2
+        scheduleOffset = ScheduleSpread.offset(forUID: uid)
     }
 
     /// Sets the desired state. A deletion can be cancelled until all files have been moved.
@@ -177,9 +181,13 @@ extension ClusterRecord {
         members.first { $0.name == name }
     }
 
-    package var slots: [Slot] { members.map(\.slot) }
+    package var slots: [Slot] { isExternal ? [] : members.map(\.slot) }
 
-    package var isOnKubernetes: Bool { members.contains { $0.slot.domain != nil } }
+    package var isExternal: Bool { activity == .external }
+
+    package var isOnKubernetes: Bool {
+        isExternal ? objectDefaults != nil : members.contains { $0.slot.domain != nil }
+    }
 
     /// The port block to use if the spec leaves the choice to the operator. During a move between
     /// blocks, this is the old one.
@@ -286,7 +294,7 @@ extension ClusterRecord {
     /// Why this record must not be saved; nil if it may be.
     package var brokenInvariant: String? {
         if let why = illegalChange ?? flaw { return why }
-        if activity.isAdopting != hasAdoptedMembers {
+        if isExternal ? !managedMembers.isEmpty : activity.isAdopting != hasAdoptedMembers {
             return "its adopted members do not fit its state (\(activity.name))"
         }
         let ids = members.compactMap(\.id)
@@ -295,10 +303,11 @@ extension ClusterRecord {
 
     /// Why the record is invalid; nil if it is valid.
     package var flaw: String? {
-        if members.isEmpty { return "it lists no members" }
         if Set(members.map(\.name)).count != members.count {
             return "two members have the same name"
         }
+        if isExternal { return nil }
+        if members.isEmpty { return "it lists no members" }
         let isPair = { (slot: Slot) in
             (0..<Slot.count).contains(slot.number) && (0..<Slot.count).contains(slot.clientNumber)
                 && (1...65_500).contains(slot.block)
@@ -324,6 +333,8 @@ package func hostPort(_ address: String, _ port: Int) -> String {
 extension ClusterRecord: Codable {
     private enum Phase: String, Codable {
         case planned, started, bootstrapped
+        /// Releases that would try to manage the members cannot decode this.
+        case external
     }
 
     private enum Key: String, CodingKey {
@@ -334,7 +345,7 @@ extension ClusterRecord: Codable {
         case formerRestarts, unusedSeeds, vacatedPorts, defaultLeases, refusedRestores
         case rollout, defaults, objectDefaults, scheduleOffset, accepted, applied, retiringTLS
         case source, sourceFolder, origins, inheritance, ownUsers, ledger, ledgerVersion
-        case movesVolumes
+        case movesVolumes, raftPosition
         case unmanagedVoters = "strangers"
         case plannedStop
     }
@@ -381,6 +392,7 @@ extension ClusterRecord: Codable {
         ledger = try fields.optional(.ledger)
         ledgerVersion = try fields.optional(.ledgerVersion)
         movesVolumes = try fields.optional(.movesVolumes)
+        raftPosition = try fields.optional(.raftPosition)
         activity = try decodeActivity(from: fields)
     }
 
@@ -394,6 +406,7 @@ extension ClusterRecord: Codable {
         case (.planned, true, nil, _), (.started, true, nil, _):
             return .rebuilding(hasRestored(Self.promotionID) ? .promoting(seed) : .standby(seed))
         case (.planned, false, nil, nil): return .planned
+        case (.external, false, nil, nil): return .external
         case (.started, false, nil, nil): return .bootstrapping
         case (.started, false, let recovery?, _): return .rebuilding(.cloning(recovery, seed))
         // A record that was rebuilt from such a copy kept the flag after its promotion.
@@ -414,7 +427,7 @@ extension ClusterRecord: Codable {
         var fields = encoder.container(keyedBy: Key.self)
         let phase: Phase =
             activity.hasBootstrapped ? .bootstrapped : activity.hasStarted ? .started : .planned
-        try fields.encode(phase, forKey: .phase)
+        try fields.encode(isExternal ? .external : phase, forKey: .phase)
         if activity.isStandby { try fields.encode(true, forKey: .isStandby) }
         try fields.encodeIfPresent(activity.recovery, forKey: .recovery)
         try fields.encodeIfPresent(activity.reservedSeed, forKey: .reservedSeed)
@@ -446,6 +459,7 @@ extension ClusterRecord: Codable {
         try fields.encodeIfPresent(ledger, forKey: .ledger)
         try fields.encodeIfPresent(ledgerVersion, forKey: .ledgerVersion)
         try fields.encodeIfPresent(movesVolumes, forKey: .movesVolumes)
+        try fields.encodeIfPresent(raftPosition, forKey: .raftPosition)
         try fields.encodeIfPresent(rollout, forKey: .rollout)
         try fields.encodeIfPresent(plannedStop, forKey: .plannedStop)
         try fields.encodeIfPresent(defaults, forKey: .defaults)

@@ -3,6 +3,7 @@ package enum Transition: Sendable {
     case serve
     case adopt(isStatefulSet: Bool)
     case finishAdoption
+    case protect
     case standBy(ReservedSeed?)
     case beginPromotion
     case finishPromotion
@@ -26,6 +27,7 @@ extension Activity {
         case (.planned, .adopt(let isStatefulSet)), (.serving, .adopt(let isStatefulSet)),
             (.adopting, .adopt(let isStatefulSet)):
             .adopting(isStatefulSet: isStatefulSet)
+        case (.planned, .protect): .external
         case (.planned, .standBy(let seeds)): .rebuilding(.standby(seeds))
         case (.rebuilding(.standby(let seeds)), .beginPromotion),
             (.rebuilding(.promoting(let seeds)), .beginPromotion):

@@ -27,15 +27,22 @@ extension ClusterStatus {
         _ waited: [Wait.Cause: Duration]
     ) {
         let now = seen.now.wall
-        let voters = seen.memberList?.voters ?? seen.recordedVoters
+        let isExternal = seen.spec.isExternal
+        let voters = isExternal ? members.count : seen.memberList?.voters ?? seen.recordedVoters
         let managed = members.count { $0.health == .healthy && $0.role != .learner }
         let healthy = managed + seen.servingUnmanagedIDs.count
-        let hasQuorum = voters > 0 && VoterSet.isMajority(healthy, of: voters)
+        let hasQuorum =
+            isExternal ? healthy > 0 : voters > 0 && VoterSet.isMajority(healthy, of: voters)
         // A member that rejects the operator's credentials may be serving clients.
         let denied = seen.members.count { $0.isRunning && $0.probe.verdict == .denied }
-        let mayServe = !hasQuorum && denied > 0 && VoterSet.isMajority(healthy + denied, of: voters)
+        let mayServe =
+            !hasQuorum && denied > 0
+            && (isExternal || VoterSet.isMajority(healthy + denied, of: voters))
         var health = "\(healthy) of \(voters) members are healthy"
-        if mayServe {
+        if isExternal {
+            let others = (seen.confirmedList?.voters ?? 0) - voters
+            if others > 0 { health += "; the operator has no working URL for \(others) more" }
+        } else if mayServe {
             health += "; the operator only restarts exited members, because \(seen.refusal ?? "")"
         }
         let isStopped = [.stopped, .hibernated, .deleting].contains(plan.phase)
@@ -95,7 +102,8 @@ extension ClusterStatus {
             ?? plan.notes.first { $0.weight == .underway }
         if let blocker {
             set(.ready, (.false, blocker.reason, blocker.message), at: now)
-        } else if isAvailable, healthy == voters, failure == nil, !seen.isBeingRebuilt {
+        } else if isAvailable, healthy == voters || isExternal, failure == nil, !seen.isBeingRebuilt
+        {
             set(.ready, (.true, .asSpecified, health), at: now)
         } else if isStandby, standby?.synced != nil, failure == nil, seen.promotionAsked == nil {
             set(.ready, .true, reason: phase, message: "ready to be promoted", at: now)
@@ -200,9 +208,10 @@ extension Observation {
     /// Set while the NOSPACE alarm makes the cluster reject puts.
     package var quotaAlarm: Note? {
         guard alarms.contains(where: { $0.kind == .noSpace }) else { return nil }
+        let quota = spec.isExternal ? "--quota-backend-bytes" : "spec.storage.quota"
         let message =
             "the database reached its quota (NOSPACE), and puts are rejected until space is freed; "
-            + "if this recurs, raise spec.storage.quota or delete keys"
+            + "if this recurs, raise \(quota) or delete keys"
         return Note(.degraded, .noSpace, message)
     }
 

@@ -155,6 +155,7 @@ private struct WaitLimits {
     func deadline(of note: Note) -> Duration {
         if note.isForUser { return note.mayPass ? healing : deadline(ofRefusal: note.reason) }
         return switch note.reason {
+        case .externalUnreachable: .seconds(180)
         case .quorumLost: healing + seen.spec.healing.quorumLoss.after
         case .everythingLost: healing + seen.spec.healing.dataLoss.after
         default: healing

@@ -24,6 +24,8 @@ package enum Fact: Hashable, Sendable {
     indirect case inheritance(InheritedMetadata)
     /// The backup store has these timeline numbers, so the next rebuild must not use them.
     case forgottenIncarnations([Int])
+    /// An external etcd has come this far, so an earlier position means that it was restored.
+    case raftPosition(RaftPosition)
     /// The member's data is corrupt. This is kept on its volume, not in the record.
     case damaged(member: String, reason: String)
 
@@ -31,7 +33,7 @@ package enum Fact: Hashable, Sendable {
     package var changesMembership: Bool {
         switch self {
         case .unlisted, .unmanagedVoters, .rejoined: true
-        case .forgottenIncarnations, .ledger: false
+        case .forgottenIncarnations, .ledger, .raftPosition: false
         case .hasLog, .restoreServed, .restoreRefused, .damaged, .user, .inheritance: false
         }
     }
@@ -54,6 +56,9 @@ package enum Fact: Hashable, Sendable {
         guard record.activity.hasStarted else { return facts }
         let forgotten = record.forgottenIncarnations(seen)
         if !forgotten.isEmpty { facts.append(.forgottenIncarnations(forgotten)) }
+        if record.isExternal {
+            return facts + [seen.raftPositionToSave(in: record)].compactMap { $0.map(raftPosition) }
+        }
         for member in record.members {
             guard let observed = seen.member(member.name) else { continue }
             if observed.directory == .intact, !member.hasLog {
@@ -97,6 +102,7 @@ extension ClusterRecord {
             case .ledger(let found): setLedger(found)
             case .forgottenIncarnations(let found):
                 skippedIncarnations = Set((skippedIncarnations ?? []) + found).sorted()
+            case .raftPosition(let position): raftPosition = position
             case .inheritance(let found): inheritance = found
             case .rejoined(let member): readmit(member)
             case .restoreServed(let time):

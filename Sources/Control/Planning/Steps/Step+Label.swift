@@ -108,6 +108,7 @@ extension Step: CustomStringConvertible {
                 "disarm " + alarms.map(\.label).joined(separator: ", ")
             )
         case .rebuild(let step): step.label
+        case .external(let step): step.label
         }
     }
 

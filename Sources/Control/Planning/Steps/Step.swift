@@ -97,6 +97,7 @@ package enum Step: Hashable, Sendable {
 
     /// A step of a restore, a recovery or a standby.
     indirect case rebuild(RebuildStep)
+    indirect case external(ExternalStep)
 
     /// It is complete only when a process has exited.
     package var endsProcess: Bool {
@@ -145,7 +146,7 @@ package enum Step: Hashable, Sendable {
             .compareHashes, .compact, .disarm, .beginRollout, .reconfigure, .markUpdated,
             .haltRollout, .finishRollout, .enableAuthentication, .updateRootUsers,
             .disableAuthentication, .enableDowngrade, .cancelDowngrade, .setAdoptionStage, .rebuild,
-            .setPlannedStop, .readLastWrites, .moveByReplacement:
+            .setPlannedStop, .readLastWrites, .moveByReplacement, .external:
             false
         }
     }

@@ -1,3 +1,5 @@
+import ClusterAPI
+
 /// The voters as a quorum has confirmed them, and which of them are healthy.
 ///
 /// All majority arithmetic is here. Without a confirmed member list the set is empty, so it has no
@@ -5,11 +7,14 @@
 package struct VoterSet: Hashable, Sendable {
     package let ids: Set<EtcdMemberID>
     package let healthy: Set<EtcdMemberID>
+    /// The operator may reach only one member of an external etcd, whose reads prove the quorum.
+    private let isExternal: Bool
 
     package init(_ list: MemberList?, _ seen: Observation) {
         ids = Set(list?.entries.filter { !$0.isLearner }.map(\.id) ?? [])
         let managed = seen.serving.compactMap(\.probe.memberID)
         healthy = seen.servingUnmanagedIDs.union(managed).intersection(ids)
+        isExternal = seen.spec.isExternal
     }
 
     package init(_ seen: Observation) {
@@ -27,7 +32,9 @@ package struct VoterSet: Hashable, Sendable {
 
     package var count: Int { ids.count }
 
-    package var hasQuorum: Bool { Self.isMajority(healthy.count, of: count) }
+    package var hasQuorum: Bool {
+        isExternal ? !healthy.isEmpty : Self.isMajority(healthy.count, of: count)
+    }
 
     package var isFullyHealthy: Bool { !ids.isEmpty && healthy == ids }
 

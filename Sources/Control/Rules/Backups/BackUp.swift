@@ -6,7 +6,9 @@ extension ClusterView {
     func backupJobs(beside steps: [Step]) -> [BackgroundJob] {
         let endsService = steps.contains { step in
             switch step {
-            case .rebuild(.beginRestore), .rebuild(.beginRecovery), .setDesiredState, .discard: true
+            case .rebuild(.beginRestore), .rebuild(.beginRecovery), .setDesiredState, .discard,
+                .external(.beginTimeline):
+                true
             default: false
             }
         }
@@ -21,9 +23,11 @@ extension ClusterView {
             isDeltaLogDue ? .writeDeltaLog : nil,
             restoreToFetch.map(BackgroundJob.fetch),
             isDrillDue ? .drill : nil,
-            permits(.backups) && voters.hasQuorum ? seen.dueRewind.map(BackgroundJob.rewind) : nil,
+            mayRewind ? seen.dueRewind.map(BackgroundJob.rewind) : nil,
         ].compactMap(\.self)
     }
+
+    private var mayRewind: Bool { permits(.backups) && voters.hasQuorum && !record.isExternal }
 
     package var dueBackup: BackupJobRequest? {
         guard let backups = seen.backups, backups.underWay == nil, permits(.backups),
@@ -55,6 +59,10 @@ extension ClusterView {
             return isRebuilt || takesBackups(backups) ? BackupJobRequest(why) : nil
         }
         guard takesBackups(backups) else { return nil }
+        // The job finds out whether the etcd was restored.
+        if record.isExternal, seen.revert(since: last, backups) != nil {
+            return BackupJobRequest("the etcd is behind its latest backup")
+        }
         if backups.missingKey != nil {
             return BackupJobRequest("the latest backup's key was removed")
         }
@@ -103,7 +111,7 @@ extension ClusterView {
         let age = seen.now.wall.since(last)
         if mayHaveSuccessor(backups, age: age) { return true }
         // The check tells the stores that a new timeline has replaced the data that they have.
-        if let origin = record.origin, origin.cause != .empty,
+        if let origin = record.origin, origin.isRebuild,
             backups.claimed != record.timelineName,
             backups.last?.incarnation != record.incarnation
         {

@@ -53,6 +53,7 @@ extension ClusterView {
         beside plan: Plan,
         _ findings: Findings
     ) -> String? {
+        if record.isExternal { return seen.obstacle(to: .reconfiguration)?.message }
         guard let member else { return "the cluster has no such member" }
         if let departure = member.departure {
             return departure.isFinal ? nil : "it is already being removed: \(departure.why)"

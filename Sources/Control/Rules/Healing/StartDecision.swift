@@ -69,7 +69,7 @@ enum StartDecision: Hashable {
                 "it was started before but has no WAL; bootstrapping it again could lose "
                     + "acknowledged writes. \(advice)"
             )
-        case .serving, .adopting, .rebuilding(.preparing), .rebuilding(.switching):
+        case .serving, .adopting, .external, .rebuilding(.preparing), .rebuilding(.switching):
             if member.id == nil { return .notYet }
             if !member.record.isVoter, !member.record.launched { return .start(.existing) }
             if !member.record.isVoter, member.failedFirstStart { return .withdraw }

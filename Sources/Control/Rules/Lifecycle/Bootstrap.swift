@@ -22,6 +22,9 @@ func create(_ seen: Observation, _ findings: inout Findings) -> Plan {
         let why = "no spec file declares the cluster, and it was never created"
         return Proposal.refuse(.notDeclared, because: why, .pending).plan
     }
+    if seen.spec.isExternal {
+        return Proposal.act(.external(.create), because: "spec.external is set", .pending).plan
+    }
     guard seen.spec.replicas > 0 else {
         let why = "spec.replicas is 0 and the cluster was never created"
         return Plan(reason: why, phase: .hibernated, recheckAfter: .seconds(10))
@@ -58,7 +61,7 @@ extension ClusterView {
         switch record.activity {
         case .planned, .rebuilding(.standby), .rebuilding(.promoting): startFirstMembers(&findings)
         case .bootstrapping, .rebuilding(.cloning): completeBootstrap(&findings)
-        case .serving, .adopting, .rebuilding(.preparing), .rebuilding(.switching): []
+        case .serving, .adopting, .external, .rebuilding(.preparing), .rebuilding(.switching): []
         }
     }
 

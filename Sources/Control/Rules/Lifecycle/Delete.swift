@@ -29,7 +29,7 @@ extension ClusterView {
             return .act(.setDesiredState(record.desiredBefore ?? .up), because: why)
         }
         let why = "the cluster is being deleted"
-        if let stop = saveAndStopAll(because: why, .deleting) { return stop }
+        if !record.isExternal, let stop = saveAndStopAll(because: why, .deleting) { return stop }
         // A rebuild's steps write to the cluster's directory, and would create it again.
         if let step = seen.runningStep, case .rebuild = step {
             return .wait(for: step.end, because: why, .deleting)

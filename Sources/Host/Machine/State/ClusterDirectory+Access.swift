@@ -3,7 +3,7 @@ import ClusterAPI
 package import Controller
 import DiskIO
 import EtcdClient
-import TLS
+package import TLS
 
 /// The paths of the files with which a client connects over TLS.
 package struct ClientFiles: Hashable, Sendable {
@@ -23,7 +23,27 @@ package struct ClientFiles: Hashable, Sendable {
 extension ClusterDirectory {
     /// The operator's identity toward this cluster's members.
     package var access: ClusterAccess {
-        ClusterAccess(user: { try user() }, tls: { try operatorFiles().settings })
+        ClusterAccess(user: { try user() }, tls: { try externalTLS() ?? operatorFiles().settings })
+    }
+
+    /// How to reach an external etcd; nil for any other. Its files belong to whatever runs it, so
+    /// their permissions are not checked.
+    package func externalTLS() throws(OperatorError) -> TLSSettings? {
+        guard var files = try resourceWithoutStatus()?.spec.external else { return nil }
+        if files.secretName != nil {
+            // The agent has written what the Secret holds.
+            func ifPresent(_ path: String) throws(OperatorError) -> String? {
+                try onDisk { () throws(DiskError) in try disk.status(path) }.map { _ in path }
+            }
+            files.caFile = try ifPresent(certificates.operatorAuthorities)
+            files.certFile = try ifPresent(certificates.operatorIdentity)
+            files.keyFile = files.certFile
+        }
+        var settings = TLSSettings()
+        settings.trustedCAs = files.caFile.map(PEMSource.file)
+        settings.certificate = files.certFile.map(PEMSource.file)
+        settings.key = files.keyFile.map(PEMSource.file)
+        return settings
     }
 
     /// The operator's certificate. A cluster that is being adopted has no `pki/` yet, and is

@@ -5,6 +5,7 @@ import DiskIO
 package import EtcdClient
 package import NIOCore
 import NIOPosix
+import Planning
 
 extension ClusterDirectory {
     /// The user that the operator logs in as: the one in `spec.auth.credentialsFile`, or else its
@@ -55,5 +56,7 @@ extension EtcdMembers {
     /// Connects to a cluster's members with the credentials and TLS settings that its spec selects.
     package convenience init(of cluster: ClusterDirectory, group: any EventLoopGroup) {
         self.init(group: group, access: cluster.access)
+        // The caller has read the record already, and reports one that is unreadable.
+        if (try? cluster.record())?.isExternal == true { restrictToReads() }
     }
 }

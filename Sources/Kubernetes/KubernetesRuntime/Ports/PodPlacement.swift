@@ -44,6 +44,8 @@ struct PodPlacement: Placement, PodPort {
 
     func release(uid: String) async {}
 
+    var runtimeKind: RuntimeKind { .kubernetes }
+
     var adoptionSource: (any AdoptionSource)? { StatefulSetSource(runtime: runtime) }
 
     /// `StatefulSetSource` has done the checks.

@@ -109,6 +109,8 @@ struct MembersPort: Members {
         throw MemberError(.refused, "alarms are not simulated")
     }
 
+    func restrictToReads() {}
+
     func close() async {}
 
     // MARK: - Connections

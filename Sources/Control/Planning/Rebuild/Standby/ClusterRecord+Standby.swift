@@ -51,6 +51,10 @@ extension ClusterRecord {
 
     /// Why a standby cannot be restored, and what to do instead; nil for any other cluster.
     package var obstacleToRestore: String? {
+        if isExternal {
+            return "\(cluster) is an external etcd; restore some keys with --only-prefix, or all "
+                + "of them with `backup export` and etcdutl"
+        }
         guard activity.isStandby else { return nil }
         return "\(cluster) is a standby; restore its source, or promote it first"
     }
