@@ -12,11 +12,21 @@
 #   backup: {schedule: "@hourly"}
 #   backupVolume: {enabled: true}
 #
+# To back up an etcd that something else runs, set `external` and a backup store, and no field that
+# is about members:
+#
+#   external:
+#     endpoints: [https://etcd.example.com:2379]
+#     tls: {secretName: etcd-client}
+#   backup: {schedule: "@hourly", continuous: {enabled: true}}
+#   backupVolume: {enabled: true}
+#
 # A parent chart gets the names that clients need from these templates. Pass them this chart's
 # context, by its name or alias: {{ include "etcd-cluster.endpoint" .Subcharts.etcd }}
 #
 #   etcd-cluster.name          NAME, of the EtcdCluster and its client Service
-#   etcd-cluster.endpoint      http://NAME.NAMESPACE.svc:2379, or https with TLS
+#   etcd-cluster.endpoint      http://NAME.NAMESPACE.svc:2379, or https with TLS; with
+#                              `external`, its first endpoint
 #   etcd-cluster.clientSecret  NAME-client, with ca.crt and, in tls.mode Auto, tls.crt and tls.key;
 #                              empty without TLS
 #   etcd-cluster.rootSecret    NAME-root, with the key password; empty unless auth.enabled is true
@@ -50,13 +60,15 @@ monitoring:
   podMonitor:
     # Scrape this cluster's members. If the operator's chart has monitoring.podMonitors enabled, set
     # its `members` to false. With networkPolicy.enabled, add Prometheus to networkPolicy.from.
+    # Not with `external`.
     enabled: false
     # With TLS, the Secret with Prometheus's tls.crt and tls.key. In tls.mode Auto, it defaults to
     # NAME-client. Unless auth.enabled is true, that certificate can also read and write keys.
     clientSecret: ""
   rules:
     # The operator's alerts, for this cluster only. Most need the operator's metrics too. Leave this
-    # off if the operator's chart has monitoring.rules enabled, which covers every cluster.
+    # off if the operator's chart has monitoring.rules enabled, which covers every cluster. With
+    # `external`, the alerts that need the members' own metrics are left out.
     enabled: false
     # Where you publish the manual's Troubleshooting.md. Alerts link to its sections.
     runbookURL: Troubleshooting.md

@@ -142,6 +142,7 @@ extension FieldSamples {
     private static let clusterValues: [String: [Object]] = [
         "engine.etcd.version": ["3.6.0"],
         "adopt.endpoint": ["http://etcd:2379"],
+        "external.endpoints": ["https://etcd:2379"],
         "healing.nodeTimeout": ["5m"],
         "tls.rotateBefore": ["30d"],
         "tls.caGracePeriod": ["1h"],

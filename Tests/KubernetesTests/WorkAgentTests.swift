@@ -10,6 +10,7 @@ import Machine
 import Planning
 import StorageDoubles
 import Synchronization
+import TLS
 import Testing
 
 /// Jobs that fail once `mayEnd` is open.
@@ -105,6 +106,26 @@ private final class HeldWork: BackupWork {
         try observe(record())
         #expect(try directory.user()?.password == "two")
         #expect(try disk.target(of: directory.passwords.path)?.hasPrefix("/dev/shm/") == true)
+    }
+
+    @Test func `jobs stop using a certificate that an external etcd's Secret has lost`() throws {
+        var cluster = EtcdCluster(metadata: Metadata(name: "orders"))
+        cluster.spec.external = ClusterSpec.External()
+        cluster.spec.external?.endpoints = ["https://etcd:2379"]
+        cluster.spec.external?.secretName = "client"
+        let external = ClusterRecord(external: cluster, uid: "aa", source: "", on: .kubernetes)
+        var request = AgentRequest.ObserveWork(to: recipient, record: external, epoch: 2)
+        let directory = root.cluster(ClusterName(name: "orders"))
+        for (authorities, identity) in [("CA", "key"), ("", "key"), ("CA", "")] {
+            var credentials = JobCredentials()
+            credentials.authorities = authorities
+            credentials.identity = SecretText(identity)
+            request.credentials = credentials
+            _ = try agent.observe(request)
+            let settings = try #require(try directory.externalTLS())
+            #expect((settings.trustedCAs == nil) == authorities.isEmpty)
+            #expect((settings.key == nil) == identity.isEmpty)
+        }
     }
 
     @Test func `a claim becomes a directory below its mount`() {

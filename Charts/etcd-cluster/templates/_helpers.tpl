@@ -24,8 +24,12 @@
 {{- end }}
 
 {{- define "etcd-cluster.endpoint" -}}
+{{- if (.Values.external).endpoints -}}
+{{ first .Values.external.endpoints }}
+{{- else -}}
 {{- $scheme := empty (include "etcd-cluster.clientSecret" .) | ternary "http" "https" -}}
 {{ $scheme }}://{{ include "etcd-cluster.name" . }}.{{ .Release.Namespace }}.svc:{{ (.Values.service).port | default 2379 }}
+{{- end }}
 {{- end }}
 
 {{/*

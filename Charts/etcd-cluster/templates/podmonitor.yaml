@@ -1,4 +1,7 @@
 {{- if .Values.monitoring.podMonitor.enabled }}
+{{- if .Values.external }}
+{{- fail "an external etcd has no member Pods to scrape: set monitoring.podMonitor.enabled to false" }}
+{{- end }}
 {{- $name := include "etcd-cluster.name" . }}
 {{- $caSecret := include "etcd-cluster.clientSecret" . }}
 {{- $certificate := .Values.monitoring.podMonitor.clientSecret }}

@@ -21,7 +21,8 @@
         {{- $_ := set . "expr" (regexReplaceAll `\b(up|etcd_\w+)\b` $expr $selector | replace "}{" ", " | replace "(site" (print "(" $site)) }}
         {{- $_ := set .annotations "runbook_url" (replace "Troubleshooting.md" $runbook .annotations.runbook_url) }}
         {{- $known = append $known .alert }}
-        {{- if not (has .alert $disabled) }}{{ $kept = append $kept . }}{{ end }}
+        {{- $needsScrape := or (eq .alert "EtcdMemberNotScraped") (not (contains "etcd_operator_" $expr)) }}
+        {{- if not (or (has .alert $disabled) (and $.Values.external $needsScrape)) }}{{ $kept = append $kept . }}{{ end }}
       {{- end }}
     {{- end }}
   {{- end }}

@@ -34,13 +34,21 @@ struct MemoryFiles: Sendable {
         try? disk.removeAll(WorkMounts.copiesPath + "/root-users")
     }
 
-    /// - Parameter path: The file's usual path in a state directory.
+    /// - Parameters:
+    ///   - text: Empty to remove the file.
+    ///   - path: The file's usual path in a state directory.
     private func store(
         _ text: String,
         as name: String,
         linkedFrom path: String
     ) throws(OperatorError) {
         let target = "\(WorkMounts.copiesPath)/\(name)"
+        if text.isEmpty {
+            return try onDisk { () throws(DiskError) in
+                try disk.removeAll(path)
+                try disk.removeAll(target)
+            }
+        }
         try disk.update(target, to: Array(text.utf8))
         try onDisk { () throws(DiskError) in
             if try disk.target(of: path) == target { return }

@@ -10,7 +10,8 @@ package struct SecretText: Hashable, Sendable, Codable, Redacted {
 }
 
 /// The credentials with which the work Pod's jobs connect to members. A nil field keeps the agent's
-/// value, so that jobs keep working while the operator cannot read a Secret.
+/// value, so that jobs keep working while the operator cannot read a Secret. An empty
+/// `authorities` or `identity` removes it.
 package struct JobCredentials: Hashable, Sendable, Codable {
     /// The CAs by which clients verify members, as PEM.
     package var authorities: String?

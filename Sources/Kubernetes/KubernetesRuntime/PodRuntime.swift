@@ -84,6 +84,7 @@ package final class PodRuntime: Runtime {
         await routes.ensure(record)
         await shared.ensure(record, budget: evictions.budgetToEnsure(record))
         await maintainPasswords(record)
+        await maintainExternalCertificates(record)
         if record.accepted.spec.paused {
             noteUnapplied([])
             return records.publisher.setPendingActions([])
@@ -122,9 +123,11 @@ package final class PodRuntime: Runtime {
 
     /// A name conflict needs a user's action and is reported at once; any other error after 30 s.
     package var upkeepNotes: [Note] {
-        guard let (errors, since) = unapplied.withLock({ $0 }) else { return growth.notes }
+        let isExternal = record.withLock { $0?.isExternal == true }
+        let notes = (isExternal ? identity.withLock { $0.externalNotes } : []) + growth.notes
+        guard let (errors, since) = unapplied.withLock({ $0 }) else { return notes }
         let hasLasted = context.clocks.monotonicNow() - since >= .seconds(30)
-        return growth.notes
+        return notes
             + errors.filter { hasLasted || $0.code == .foreign }.map {
                 Note($0.code == .foreign ? .unmet : .degraded, .objectNotApplied, $0.description)
             }

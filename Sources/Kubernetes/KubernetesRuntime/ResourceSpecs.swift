@@ -78,7 +78,9 @@ package struct ResourceSpecs: SpecProvider {
             if record.ignoresSecurityContext(of: next.spec) { next.spec.pod.securityContext = nil }
             return next
         }
-        records.publisher.setServiceURL(cluster.spec.serviceURL(of: cluster.name))
+        if !cluster.spec.isExternal {
+            records.publisher.setServiceURL(cluster.spec.serviceURL(of: cluster.name))
+        }
         // A new work PVC may not know of a request that was fulfilled, and would repeat it.
         spec.backupRequests = backupRequests().filter { $0.status?.phase != .taken }
         spec.users = users()

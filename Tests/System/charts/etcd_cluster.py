@@ -17,6 +17,7 @@ metadata: {name: client}
 {{- end }}
 """
 VOLUME = {"enabled": True}
+EXTERNAL = {"endpoints": ["https://a:2379", "https://b:2379"], "tls": {"secretName": "own"}}
 MONITOR = {"podMonitor": {"enabled": True}}
 
 
@@ -123,6 +124,17 @@ class ClusterChart(unittest.TestCase):
             self.assertNotRegex(rest, r"[{:]|etcd_|\bup\b", name)
             self.assertRegex(alert["annotations"]["runbook_url"], "^https://docs#")
 
+    def test_an_external_etcd_gets_no_field_or_alert_that_needs_members(self) -> None:
+        store = {"pvc": {"claimName": "app-etcd-cluster-backups"}}
+        expected = {"external": EXTERNAL, "backup": {"store": store}}
+        self.assertEqual(spec(external=EXTERNAL, backupVolume=VOLUME), expected)
+        self.assertEqual(client(external=EXTERNAL), ["app-etcd", "https://a:2379", "", ""])
+        monitoring = {"rules": {"enabled": True}}
+        rule = one("PrometheusRule", CLUSTER, external=EXTERNAL, monitoring=monitoring)
+        found = set(alerts(rule["spec"]["groups"]))
+        self.assertLessEqual({"EtcdNoQuorum", "EtcdBackupStale"}, found)
+        self.assertFalse({"EtcdMemberNotScraped", "EtcdSlowDisk"} & found)
+
     def test_misspelled_or_contradictory_values_are_refused(self) -> None:
         s3 = {"store": {"s3": {"bucket": "b", "region": "r"}}}
         claim = {"store": {"pvc": {"claimName": "own"}}}
@@ -136,6 +148,7 @@ class ClusterChart(unittest.TestCase):
             ("both name a backup store", {"backupVolume": VOLUME, "backup": claim}),
             ("needs a client certificate", {"tls": {"mode": "Provided"}, "monitoring": MONITOR}),
             ("has no TLS", {"monitoring": certificate}),
+            ("no member Pods", {"external": EXTERNAL, "monitoring": MONITOR}),
             ("unknown alert X", {"monitoring": {"rules": {"enabled": True, "disabled": ["X"]}}}),
             ("at most 52", {"fullnameOverride": "a" * 53}),
             ("starting with a letter", {"fullnameOverride": "1st"}),

@@ -21,6 +21,7 @@ extension PodRuntime {
         let job = BackgroundJob.announce(StopJobRequest(.deleted, began: nil, writes))
         let failure = "cannot tell the backup store that the cluster was deleted"
         await context.logger.warnOnFailure(failure) { try await work.send(.startJob(job: job)) }
-        return known.deletionWarning
+        // An external etcd keeps running, with all its writes.
+        return known.isExternal ? nil : known.deletionWarning
     }
 }

@@ -66,7 +66,7 @@ final class EvictionHold: Sendable {
 
     /// The PDB as it should be now; nil to leave it alone.
     func budgetToEnsure(_ record: ClusterRecord) async -> Object? {
-        guard record.accepted.spec.hasDisruptionBudget else { return nil }
+        guard record.accepted.spec.hasDisruptionBudget, !record.isExternal else { return nil }
         await resumeHold(record)
         let now = context.clocks.monotonicNow()
         if let until = state.withLock({ $0.until }), now < until { return raisedBudget(record) }

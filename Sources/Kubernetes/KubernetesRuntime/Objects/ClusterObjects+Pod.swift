@@ -164,7 +164,10 @@ extension ClusterObjects {
             [pod?.securityContext, pod?.containerSecurityContext].map { $0.map { Object($0) } }
         }
         // No record says which settings the previous work Pod had.
-        if name == record.workPodName { return contexts(record.applied.spec.pod) != [nil, nil] }
+        if name == record.workPodName {
+            let specs = [record.applied] + (record.isExternal ? [record.accepted] : [])
+            return specs.contains { contexts($0.spec.pod) != [nil, nil] }
+        }
         let member = record.member(name)
         let launches = [member?.launch, member?.next, member?.lastGood].compactMap(\.self)
         let specs: [EtcdCluster] = [record.applied, record.rollout?.target].compactMap { $0 }

@@ -31,6 +31,13 @@ package struct PodTemplate: Hashable, Sendable {
         }
     }
 
+    /// For the work Pod of an external etcd, which has no member to take after.
+    init(_ spec: ClusterSpec, image: String) {
+        images = MemberImages(agent: image, engine: spec.engine)
+        settings = spec.pod
+        incarnation = 1
+    }
+
     package var image: String { images.agent }
 
     /// Covers the inputs rather than the rendered Pod, so an operator upgrade recreates no Pod.

@@ -52,7 +52,8 @@ final class SharedObjects: Sendable {
     func ensure(_ record: ClusterRecord, budget: Object?) async {
         let objects = ClusterObjects(record, owner: context.owner)
         var wanted: [(APIResource, Object)] = [(.secrets, objects.secret(data: [:]))]
-        if !record.accepted.spec.paused {
+        // The operator dials the work Pod by its address, so that Pod needs no Service.
+        if !record.accepted.spec.paused, !record.isExternal {
             wanted.append((.services, objects.peerService))
             // Until an adoption is complete, the Service's name may be the original release's, and
             // the policy would block the original members.

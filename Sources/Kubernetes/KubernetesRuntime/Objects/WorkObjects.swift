@@ -37,11 +37,15 @@ struct WorkObjects: Sendable {
         // Use the members' etcd, so that a wrong image in the spec does not stop backups.
         current.applied.spec.engine = record.applied.spec.engine
         // Use the members' `spec.pod` too, once they have shown that it can be scheduled.
-        if record.activity.hasBootstrapped, !hasLatestSettings {
+        if record.activity.hasBootstrapped, !record.isExternal, !hasLatestSettings {
             current.applied.spec.pod = record.applied.spec.pod
         }
         current.applied.spec.image = nil
         current.applied.spec.pod = Self.settings(of: record, members: current.applied.spec.pod)
+        if record.isExternal {
+            template = PodTemplate(current.applied.spec, image: defaults.memberImage)
+            return
+        }
         var unlaunched = record.members[0]
         unlaunched.launch = nil
         unlaunched.next = nil

@@ -13,6 +13,10 @@ struct OperatorIdentity: Sendable {
     var certificates: ClientCertificates?
     /// From `spec.tls.provided`, for an adoption that has no `certificates` yet.
     var provided: CertificateBundle?
+    /// Nil unless the etcd is external.
+    var external: ExternalCertificates?
+    /// Why the Secret for `external` cannot be used.
+    var externalProblem: OperatorError?
     var managed: RootUsers?
     /// From `spec.auth.credentialsSecretRef`, or root until an adopted cluster has `managed`.
     var named: EtcdUser?
@@ -31,11 +35,23 @@ struct OperatorIdentity: Sendable {
         var credentials = JobCredentials()
         credentials.authorities = certificates?.authorities
         credentials.identity = certificates.map { SecretText($0.operator.combined) }
+        if let external {
+            credentials.authorities = external.authorities ?? ""
+            credentials.identity = external.identity ?? SecretText("")
+        }
         credentials.rootUsers = rootUsers
         if let named {
             credentials.user = SecretText(named.untrimmedLine ?? "\(named.name):\(named.password)")
         }
         return credentials
+    }
+
+    /// For an external etcd, whose certificates and users no rule checks.
+    var externalNotes: [Note] {
+        [
+            externalProblem.map { Note(.unmet, .certificatesInvalid, $0.description) },
+            problem.map { Note(.unmet, .passwordUnusable, $0.description) },
+        ].compactMap(\.self)
     }
 }
 
@@ -67,6 +83,8 @@ extension PodRuntime {
 
     private func currentTLS() throws(OperatorError) -> TLSSettings {
         let known = identity.withLock { $0 }
+        if let external = known.external { return external.settings }
+        if let problem = known.externalProblem { throw problem }
         let issued = known.certificates.map { clients in
             CertificateBundle(
                 certificate: clients.operator.certificate,
@@ -114,7 +132,8 @@ extension PodRuntime {
         let store = PasswordSecrets(runtime: self)
         var failure: OperatorError?
         // Authentication stays on if `enabled` is removed from the spec.
-        if record.usesSecurityFeatures || identity.withLock({ $0.wasAskedToLogIn }) {
+        let hasUsers = record.usesSecurityFeatures || identity.withLock { $0.wasAskedToLogIn }
+        if hasUsers, !record.isExternal {
             do throws(OperatorError) {
                 if let users = try await store.rootUsers(), auth.enabled == true {
                     try await store.publishRoot(of: users, in: record)

@@ -36,19 +36,27 @@ final class SecretCache: Sendable {
         in name: String,
         field: String
     ) async throws(OperatorError) -> [String] {
-        func defect(_ what: String) -> OperatorError {
-            let remedy = "create it in namespace \(context.name.namespace), or correct \(field)"
-            return OperatorError(.notFound, "Secret \(name) \(what)", remedy: remedy)
-        }
-        guard let object = try await read(name, retryAfter: Self.retryInterval) else {
-            throw defect("does not exist")
-        }
+        let object = try await required(name, field: field)
         var texts: [String] = []
         for key in keys {
-            guard let text = object.secretText(key) else { throw defect("has no key \(key)") }
+            guard let text = object.secretText(key) else {
+                throw defect("\(name) has no key \(key)", field: field)
+            }
             texts.append(text)
         }
         return texts
+    }
+
+    func required(_ name: String, field: String) async throws(OperatorError) -> Object {
+        guard let object = try await read(name, retryAfter: Self.retryInterval) else {
+            throw defect("\(name) does not exist", field: field)
+        }
+        return object
+    }
+
+    private func defect(_ what: String, field: String) -> OperatorError {
+        let remedy = "create it in namespace \(context.name.namespace), or correct \(field)"
+        return OperatorError(.notFound, "Secret \(what)", remedy: remedy)
     }
 
     func text(
