@@ -502,3 +502,39 @@ tests:
           - {labels: '{alertname="EtcdOperatorAbsent",site="b",job="etcd-operator"}', value: 1}
           - {labels: '{alertname="EtcdOperatorAbsent",site="c"}', value: 1}
           - {labels: '{alertname="EtcdOperatorNoLeader",site="d",job="etcd-operator"}', value: 1}
+
+  - name: an external etcd needs no scrapes, and reports failing backups
+    interval: 1m
+    input_series:
+      - *operator
+      - &external {series: 'etcd_operator_external{namespace="n",cluster="c"}', values: 1x90}
+      - {series: 'etcd_operator_has_quorum{namespace="n",cluster="c"}', values: 1x90}
+      - series: 'etcd_operator_member_healthy{namespace="n",cluster="c",member="node-a"}'
+        values: 1x90
+      - series: 'etcd_operator_condition{namespace="n",cluster="c",type="BackupHealthy",status="False"}'
+        values: _x60 1x30
+    promql_expr_test:
+      - {expr: *firing, eval_time: 59m}
+      - expr: *firing
+        eval_time: 80m
+        exp_samples:
+          - {labels: '{alertname="EtcdBackupFailing",namespace="n",cluster="c"}', value: 1}
+
+  - name: an external etcd is unreachable, then rejects the operator's login
+    interval: 1m
+    input_series:
+      - *operator
+      - *external
+      - {series: 'etcd_operator_has_quorum{namespace="n",cluster="c"}', values: 0x20 1x5}
+      - series: 'etcd_operator_condition{namespace="n",cluster="c",type="QuorumHealthy",status="False"}'
+        values: 1x9 stale
+      - series: 'etcd_operator_condition{namespace="n",cluster="c",type="QuorumHealthy",status="Unknown"}'
+        values: _x10 1x10 stale
+    promql_expr_test:
+      - {expr: *firing, eval_time: 2m}
+      - expr: *firing
+        eval_time: 3m
+        exp_samples: &unreachable
+          - {labels: '{alertname="EtcdExternalUnreachable",namespace="n",cluster="c"}', value: 1}
+      - {expr: *firing, eval_time: 20m, exp_samples: *unreachable}
+      - {expr: *firing, eval_time: 21m}

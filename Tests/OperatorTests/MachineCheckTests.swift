@@ -36,6 +36,16 @@ import Testing
         #expect(warnings.first?.description.contains(says) == true, "\(warnings)")
     }
 
+    @Test(arguments: [("/etc/passwd", 0), ("/etc", 1), ("/nonexistent/a.key", 1)])
+    func `the key of an external etcd must be a file, with any mode`(key: String, count: Int) throws
+    {
+        let spec =
+            "backup: {store: {file: {path: /var/new-store}}}, external: {endpoints: "
+            + "[\"https://a:2379\"], tls: {certFile: /etc/passwd, keyFile: \(key)}}"
+        let warnings = try #require(file(spec).declarations.first).machineWarnings()
+        #expect(warnings.map(\.path) == Array(repeating: "spec.external.tls.keyFile", count: count))
+    }
+
     @Test func `a spec that fits this machine has no warnings`() throws {
         let fitting = file(
             "engine: {type: etcd, etcd: {binary: sh}}, network: {address: localhost}, "

@@ -39,6 +39,15 @@ import Testing
         return cluster
     }
 
+    @Test func `an external etcd has no desired members and no restart counts`() {
+        var cluster = Self.cluster()
+        cluster.spec.external = ClusterSpec.External()
+        let text = ClusterMetrics.text(of: [cluster], at: Timestamp(seconds: 100), isManaged: true)
+        #expect(text.contains("etcd_operator_external{namespace=\"shop\",cluster=\"orders\"} 1"))
+        #expect(!text.contains("etcd_operator_desired_members{"))
+        #expect(!text.contains("etcd_operator_member_restarts_total{"))
+    }
+
     @Test func `each fact is a line with its cluster, and each family has its head once`() {
         let text = ClusterMetrics.text(
             of: [Self.cluster()],

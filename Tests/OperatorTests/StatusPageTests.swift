@@ -55,6 +55,18 @@ import Testing
         text.ranges(of: part).count
     }
 
+    @Test func `an unreachable external etcd shows no defaults, and no claim about clients`() {
+        var external = cluster { status in
+            status.replicas = 1
+            status.set(.quorumHealthy, .false, reason: "NoQuorum", message: "silent", at: now)
+            status.set(.available, .false, reason: "NotServing", message: "down", at: now)
+        }
+        external.spec.external = ClusterSpec.External()
+        let page = html(history(of: [external]))
+        #expect(page.contains("The operator cannot read the etcd") && page.contains("0 of 1"))
+        #expect(!page.contains("Clients cannot write") && !page.contains(" quota<"))
+    }
+
     @Test func `the most urgent cluster is shown unless the URL names another`() {
         let broken = cluster("zebra") { status in
             status.set(.available, .false, reason: "NoQuorum", message: "1 of 3", at: now)

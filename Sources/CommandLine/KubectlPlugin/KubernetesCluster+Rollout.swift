@@ -2,9 +2,17 @@ import Adapters
 import ClusterAPI
 import KubernetesAPI
 import Planning
+import Verbs
 
 extension KubernetesCluster {
     func restart(dryRun: Bool, shownAs label: String? = nil) throws {
+        if isExternal {
+            throw CommandFailure(
+                cannot: "restart",
+                external: name,
+                remedy: "use the tool that runs it"
+            )
+        }
         let now = Timestamp(seconds: wallNow().seconds)
         let spec: Object = ["restartedAt": .string(now.description)]
         try patch(spec: spec, dryRun: dryRun, outcome: "set to restart its members", shownAs: label)

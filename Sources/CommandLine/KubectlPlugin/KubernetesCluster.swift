@@ -45,6 +45,8 @@ struct KubernetesCluster: ClusterHandle {
 
     var hasStore: Bool { !object["spec", "backup", "store"].fields.isEmpty }
 
+    var isExternal: Bool { !object["spec", "external"].isNull }
+
     func checkHasStore() throws {
         if hasStore { return }
         throw CommandFailure(

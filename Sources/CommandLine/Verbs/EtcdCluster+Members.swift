@@ -32,6 +32,7 @@ extension EtcdCluster {
     /// The client URLs. Throws if there are none yet.
     package func publishedEndpoints() throws -> [String] {
         if let endpoints = status?.endpoints, !endpoints.isEmpty { return endpoints }
+        if let external = spec.external { return external.endpoints }
         throw CommandFailure(
             .failed,
             "\(name.argument) has no endpoints yet: its phase is \(status?.phase ?? "Pending")",

@@ -22,6 +22,8 @@ package enum ClusterMetrics {
         let cluster: EtcdCluster
         let status: ClusterStatus
         let now: Timestamp
+
+        var isExternal: Bool { cluster.spec.isExternal }
     }
 
     private struct Sample {
@@ -77,7 +79,10 @@ package enum ClusterMetrics {
 
     private static let overview = [
         Metric("desired_members", "Number of voting members requested by the spec.") {
-            one(Int64($0.cluster.spec.replicas))
+            $0.isExternal ? [] : one(Int64($0.cluster.spec.replicas))
+        },
+        Metric("external", "Present for an etcd that the operator only backs up; always 1.") {
+            $0.isExternal ? one(1) : []
         },
         Metric("members", "Number of members in the cluster record.") {
             one(Int64($0.status.replicas))
@@ -110,7 +115,7 @@ package enum ClusterMetrics {
             }
         },
         Metric("member_restarts_total", "Number of times the member was restarted.") {
-            $0.status.members.map {
+            ($0.isExternal ? [] : $0.status.members).map {
                 Sample(labels: [("member", visible($0.name))], value: Int64($0.restarts))
             }
         },

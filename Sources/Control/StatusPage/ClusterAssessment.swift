@@ -52,7 +52,11 @@ struct ClusterAssessment {
             if found.contains(where: { $0.condition.message == condition.message }) { return }
             found.append(Problem(severity: severity, title: title, condition: condition))
         }
-        if !isStopped, !isStarting, status.phase != "Standby" {
+        if cluster.isExternal, !isStopped, status.condition(.quorumHealthy)?.status != .true {
+            // Its own clients may still reach it.
+            check(.quorumHealthy, .false, .critical, "The operator cannot read the etcd")
+            check(.quorumHealthy, .unknown, .critical, "The operator cannot read the etcd")
+        } else if !isStopped, !isStarting, status.phase != "Standby" {
             check(.available, .false, .critical, "Clients cannot write")
             check(.available, .unknown, .critical, "Availability is unknown")
         }

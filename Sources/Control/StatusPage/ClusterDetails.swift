@@ -44,6 +44,7 @@ struct ClusterDetails {
             Format.row("Healthy voters", "\(status.readyReplicas) of \(desired)"),
             Format.row("Leader", "\(leader)"),
         ]
+        if assessment.cluster.isExternal { rows.append(Format.row("External", "only backed up")) }
         if let version = status.version { rows.append(Format.row("Version", "\(version)")) }
         if let expiry = status.tls?.expiresAt {
             rows.append(Format.row("Certificate expiry", Format.relative(expiry, to: now)))
@@ -108,6 +109,7 @@ struct ClusterDetails {
             case .unhealthy: .critical
             case .stopped: assessment.severity == .stopped ? .stopped : .critical
             }
+        let restarts: String = assessment.cluster.isExternal ? "unknown" : "\(member.restarts)"
         var role: HTML = "\(member.role.rawValue)"
         if member.role == .leader { role = "<span class=\"badge changing\">\(role)</span>" }
         return """
@@ -116,7 +118,7 @@ struct ClusterDetails {
             <td>\(Format.relative(member.since, to: now))</td><td>\(role)</td>\
             <td class="number">\(Format.number(member.revision))</td>\
             <td class="number">\(Format.size(member.dbSize))</td>\
-            <td class="number">\(member.restarts)</td>\
+            <td class="number">\(restarts)</td>\
             <td class="quiet">\(member.clientURL)</td></tr>
             """
     }
@@ -132,11 +134,11 @@ struct ClusterDetails {
     private var size: HTML {
         var plot = Plot(samples: samples, value: { $0.size }, label: { Format.size($0) })
         plot.startsAtZero = true
-        let quota = assessment.cluster.quota
+        let quota: String = assessment.cluster.quota.map { "of \($0.rounded) quota" } ?? ""
         return """
             <section id="size"><h2>Database size</h2>\
             <p class="figure">\(Format.size(status.dbSize)) \
-            <small>of \(quota.rounded) quota</small></p>\(plot.html)</section>
+            <small>\(quota)</small></p>\(plot.html)</section>
             """
     }
 

@@ -5,7 +5,9 @@ package struct Overview: Sendable {
     struct Cluster: Sendable {
         let name: ClusterName
         let desiredMembers: Int
-        let quota: Quantity
+        let isExternal: Bool
+        /// Nil if it is unknown.
+        let quota: Quantity?
         let status: ClusterStatus
     }
 
@@ -21,8 +23,9 @@ package struct Overview: Sendable {
         self.clusters = clusters.map { cluster in
             Cluster(
                 name: cluster.name,
-                desiredMembers: cluster.spec.replicas,
-                quota: cluster.spec.storage.quota,
+                desiredMembers: cluster.expectedMembers,
+                isExternal: cluster.spec.isExternal,
+                quota: cluster.spec.isExternal ? nil : cluster.spec.storage.quota,
                 status: cluster.status ?? ClusterStatus()
             )
         }

@@ -2,6 +2,7 @@ import ArgumentParser
 import ClusterAPI
 import Controller
 import Machine
+import Planning
 import Verbs
 
 /// One cluster by name, those that match a label selector, or all of them.
@@ -36,14 +37,20 @@ struct ClusterSelection: ParsableArguments {
     }
 
     /// Runs `body` for each selected cluster. With several clusters, a failure is reported and the
-    /// rest continue; the command then exits with the worst code.
+    /// rest continue; the command then exits with the worst code. An external etcd is skipped, or
+    /// refused if it is named.
     func forEach(
         in directory: StateDirectory,
         _ body: (ClusterName) async throws -> Void
     ) async throws {
         guard words.isEmpty else {
             let name = try namespace.name(in: words)
-            return try await body(try directory.resource(name).name)
+            let cluster = try directory.resource(name)
+            try cluster.checkManaged(
+                to: "stop or start",
+                remedy: "spec.paused stops and resumes its backups"
+            )
+            return try await body(cluster.name)
         }
         var failures = ObjectFailures()
         let filter = try ResourceFilter(namespace, allNamespaces: allNamespaces, labels)
@@ -54,7 +61,13 @@ struct ClusterSelection: ParsableArguments {
         if names.isEmpty { filter.reportNone("clusters", in: directory) }
         for name in names {
             do {
-                if try filter.includes(name, in: directory) { try await body(name) }
+                guard try filter.includes(name, in: directory) else { continue }
+                if try directory.cluster(name).record()?.isExternal == true {
+                    let note = "note: skipping \(name.argument): it is an external etcd\n"
+                    Terminal.standardError.write(note)
+                    continue
+                }
+                try await body(name)
             } catch {
                 failures.add(error, about: name)
             }

@@ -45,6 +45,9 @@ struct LogSelection {
                 if names.isEmpty { throw LogSelection.noLogs(cluster, directory) }
                 return
             }
+            if let known = try directory.cluster(cluster).resourceWithoutStatus() {
+                try LogSelection.checkManaged(known)
+            }
             let near = Suggestion.hint(for: member, among: names)
             throw CommandFailure(.notFound, "\(cluster.name) has no member \(member)\(near)")
         }
@@ -89,12 +92,19 @@ struct LogSelection {
         }
     }
 
+    private static func checkManaged(_ cluster: EtcdCluster) throws {
+        try cluster.checkManaged(
+            to: "show member logs of",
+            remedy: "for its backups, see `etcd-operator events \(cluster.name.argument)`"
+        )
+    }
+
     private static func noLogs(
         _ cluster: ClusterName,
         _ directory: StateDirectory
     ) -> any Error {
         do {
-            _ = try directory.resource(cluster)
+            try checkManaged(directory.resource(cluster))
         } catch {
             return error
         }

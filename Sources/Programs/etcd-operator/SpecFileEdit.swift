@@ -37,7 +37,13 @@ struct SpecFileEdit: ParsableArguments {
     ) throws {
         let directory = try state.open()
         let name = try namespace.name(in: words)
-        _ = try directory.resource(name)
+        let action =
+            switch change {
+            case .replicas: "scale"
+            case .restartedAt: "restart"
+            case .restore: "restore all of"
+            }
+        try directory.resource(name).checkManaged(to: action)
         let file = try filename ?? source(of: name, in: directory)
         let replacement = try SpecReplacement(of: file)
         let edit = try SpecEdit(

@@ -6,47 +6,57 @@ import Verbs
 extension KubernetesBackups {
     func workPath(of path: String) -> String { path + ".part" }
 
-    func exportToStandardOutput(_ moment: String) throws {
-        try download(moment, from: try shell()) { bytes, _ in
+    func exportToStandardOutput(_ moment: String, withBump: Bool) throws {
+        try download(moment, from: try shell(), withBump: withBump) { bytes, _ in
             guard Terminal.standardOutput.write(bytes: bytes) else {
                 throw CommandFailure(.failed, "cannot write to standard output")
             }
         }
     }
 
-    func export(_ moment: String, to path: String) throws -> String {
+    func export(_ moment: String, to path: String) throws -> (name: String, bump: RevisionBump?) {
         let (disk, partial) = (FileDisk(), workPath(of: path))
         let shell = try shell()
         let file = try disk.open(partial, .create)
         defer { file.close() }
         removeWhenInterrupted([partial])
         do {
-            try download(moment, from: shell) { try file.write($0, at: $1) }
+            let bump = try download(moment, from: shell, withBump: true) {
+                try file.write($0, at: $1)
+            }
             try file.sync()
             try disk.rename(partial, to: path)
+            return (moment, bump)
         } catch {
             try disk.remove(partial)
             throw error
         }
-        return moment
     }
 
     /// `kubectl exec` can drop the end of a stream and still succeed, so this checks the SHA-256
     /// that ends every snapshot.
+    @discardableResult
     private func download(
         _ moment: String,
         from shell: WorkPodShell,
+        withBump: Bool,
         to sink: (_ bytes: [UInt8], _ offset: Int64) throws -> Void
-    ) throws {
+    ) throws -> RevisionBump? {
         let verb = ["backup", "export"]
-        let child = try shell.start(verb, [moment, "-"], showsProgress: true)
+        let arguments = [moment, "-"] + (withBump ? [RevisionBump.flag] : [])
+        let child = try shell.start(verb, arguments, showsProgress: true)
+        let headerSize = withBump ? RevisionBump.headerSize : 0
+        var header: [UInt8] = []
         let line = StatusLine()
         defer { line.end() }
         var hasher = SHA256()
         var tail: [UInt8] = []
         var size: Int64 = 0
         do {
-            while let part = try child.read() {
+            while let received = try child.read() {
+                let part = Array(received.dropFirst(headerSize - header.count))
+                header += received.prefix(headerSize - header.count)
+                if part.isEmpty { continue }
                 try sink(part, size)
                 size += Int64(part.count)
                 tail += part
@@ -59,7 +69,13 @@ extension KubernetesBackups {
             throw error
         }
         line.end()
-        try shell.check(try child.finish().code, of: verb)
+        let code = try child.finish().code
+        // A work Pod of an earlier release rejects the flag.
+        if withBump, header.isEmpty, code == CommandFailure.Code.usage.rawValue {
+            Terminal.standardError.write("note: trying again without \(RevisionBump.flag)\n")
+            return try download(moment, from: shell, withBump: false, to: sink)
+        }
+        try shell.check(code, of: verb)
         guard Array(hasher.finalize()) == tail else {
             throw CommandFailure(
                 .failed,
@@ -67,5 +83,6 @@ extension KubernetesBackups {
                 remedy: "try again"
             )
         }
+        return withBump ? RevisionBump(header: header) : nil
     }
 }

@@ -7,6 +7,10 @@ import Verbs
 /// Runs a program against ports that are forwarded to the members.
 extension KubernetesCluster {
     func execute(_ call: ExecInvocation, at urls: [String], of cluster: EtcdCluster) async throws {
+        try cluster.checkManaged(
+            to: "forward ports to",
+            remedy: "run the command on a host that reaches \(urls.joined(separator: ","))"
+        )
         let chosen = (cluster.status?.members ?? []).filter { urls.contains($0.clientURL) }
         // etcdctl logs in through any one endpoint, so a dead one fails a share of all commands.
         let healthy = chosen.filter { $0.health == .healthy }

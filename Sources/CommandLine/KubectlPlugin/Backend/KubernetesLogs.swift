@@ -13,7 +13,12 @@ struct KubernetesLogs: KubectlBackend, LogSource {
         let (served, member) = try kubectl.clusterOrMember([name])
         var words = ["logs", "--container=member", "--tail=\(shown.tail ?? -1)"]
         if let member {
-            words.append("pod/\(try served.resource().member(named: member).name)")
+            let cluster = try served.resource()
+            try cluster.checkManaged(
+                to: "show member logs of",
+                remedy: "omit the member to see the log of the work Pod"
+            )
+            words.append("pod/\(try cluster.member(named: member).name)")
         } else {
             words += [
                 "--selector=\(served.selector)", "--prefix", "--ignore-errors",

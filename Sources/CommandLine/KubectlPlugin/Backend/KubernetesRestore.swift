@@ -49,7 +49,15 @@ private struct RestoreRun {
     func run() async throws {
         let source = try options.fromFile.map(Self.open)
         let served = try KubernetesCluster(words, kubectl)
-        if let obstacle = try served.record()?.obstacleToRestore {
+        if served.isExternal {
+            if options.prefixes.isEmpty {
+                throw CommandFailure(
+                    cannot: "restore all of",
+                    external: served.name,
+                    remedy: "use --only-prefix, or `backup export` and etcdutl"
+                )
+            }
+        } else if let obstacle = try served.record()?.obstacleToRestore {
             throw CommandFailure(.unsafe, "cannot restore: \(obstacle)")
         }
         let shell = WorkPodShell(cluster: served)

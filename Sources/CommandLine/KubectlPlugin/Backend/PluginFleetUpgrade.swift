@@ -168,6 +168,7 @@ final class PluginFleetUpgrade {
 
     private func state(of served: KubernetesCluster) throws -> UpgradeState {
         if served.object.isTerminating { return .excluded("it is being deleted") }
+        if served.isExternal { return .excluded("it is an external etcd") }
         guard let record = try served.record() else { return .notReady("it is not created yet") }
         return UpgradeState(
             record,

@@ -21,7 +21,7 @@ package let logSourceHelp = ArgumentHelp(
 let momentHelp = ArgumentHelp(
     """
     A backup, a timeline, or latest. With spec.backup.continuous, also a revision, an RFC 3339 \
-    time, or NAME+N (N revisions after backup NAME).
+    time, either of them after TIMELINE@, or NAME+N (N revisions after backup NAME).
     """,
     valueName: "point-in-time"
 )

@@ -5,9 +5,14 @@ package struct MemberName: Sendable {
     package let cluster: String
     package let member: String
 
-    /// Nil unless the member's name has the form `CLUSTER-N`.
+    /// Nil unless the member's name follows its cluster's, or has the form `CLUSTER-N`.
     package init?(_ word: String) {
         let parts = word.split(separator: "/", omittingEmptySubsequences: false).map(String.init)
+        // The members of an external etcd may have any name.
+        if parts.count == 2, !parts.contains(""), ListedKind(parts[0]) == nil {
+            (cluster, member) = (parts[0], parts[1])
+            return
+        }
         guard parts.count <= 2, let name = parts.last, let dash = name.lastIndex(of: "-"),
             dash != name.startIndex, UInt(name[dash...].dropFirst()) != nil
         else { return nil }

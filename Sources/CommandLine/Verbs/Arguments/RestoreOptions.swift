@@ -9,8 +9,8 @@ package struct RestoreOptions: ParsableArguments {
     @Option(
         help: """
             A backup or timeline from `backup list`, or latest for the newest saved state. With \
-            spec.backup.continuous, also a revision, an RFC 3339 time, or NAME+N (N revisions \
-            after backup NAME).
+            spec.backup.continuous, also a revision, an RFC 3339 time, either of them after \
+            TIMELINE@, or NAME+N (N revisions after backup NAME).
             """
     )
     package var to = "latest"
@@ -137,15 +137,15 @@ package struct RestoreOptions: ParsableArguments {
         }
     }
 
-    /// --to, or latest if that is a time or a revision.
+    /// --to without its time or revision; latest if nothing else remains.
     package var toName: String {
-        let named = PointInTime(to).wanted
-        return named.time == nil && named.revision == nil ? to : "latest"
+        let named = PointInTime(argument: to).wanted
+        return named.time == nil && named.revision == nil ? to : named.timeline ?? "latest"
     }
 
     /// The restore point selected by --to, --time and --revision.
     package var goal: PointInTime {
-        var goal = PointInTime(to)
+        var goal = PointInTime(argument: to)
         if let time { goal.wanted.time = time }
         if let revision { goal.wanted.revision = revision }
         if allowOldUsers { goal.wanted.allowsOldUsers = true }

@@ -10,13 +10,19 @@ struct BackupExport<Source: BackupSource>: AsyncParsableCommand {
             """
             The file has the format that `etcdctl snapshot save` writes, and is not encrypted.
 
+            After writing a file, prints to standard error the etcdutl command that restores it \
+            with a revision above any that clients have seen. For a cluster, add each member's \
+            --name and --initial-* flags, and use the same --bump-revision on all of them.
+
             EXAMPLES
-              # Export the latest backup and restore it with etcd's own tools
+              # Export the latest backup, for a restore with etcd's own tools
               etcd-operator backup export quickstart latest quickstart.db
-              etcdutl snapshot restore quickstart.db --data-dir restored
 
               # Export a point in time
               etcd-operator backup export quickstart 2026-11-22T10:15:00Z before.db
+
+              # Export a revision of an earlier timeline from `backup list`
+              etcd-operator backup export quickstart 1f2e3d4c5b6a7988-1@1200 before.db
 
               # Take a snapshot of the running cluster
               etcd-operator backup export quickstart now now.db
@@ -36,6 +42,14 @@ struct BackupExport<Source: BackupSource>: AsyncParsableCommand {
     )
     var file: String
 
+    /// For the kubectl plugin, which prints the etcdutl command itself.
+    @Flag(help: .private) var withBump = false
+
+    func validate() throws {
+        guard withBump, Source.kind != .local || file != "-" else { return }
+        throw ValidationError("\(RevisionBump.flag) is only for the kubectl plugin's own use")
+    }
+
     func run() async throws {
         if file == "-" || file == "/dev/stdout" {
             guard isatty(1) == 0 else {
@@ -45,14 +59,15 @@ struct BackupExport<Source: BackupSource>: AsyncParsableCommand {
                     remedy: "redirect standard output, or specify a file"
                 )
             }
-            return try await source.exportToStandardOutput(moment)
+            return try await source.exportToStandardOutput(moment, withBump: withBump)
         }
         let path = absolutePath(file)
         for taken in [path, source.workPath(of: path)] where try FileDisk().status(taken) != nil {
             throw CommandFailure(.failed, "\(taken) already exists", remedy: "choose another file")
         }
-        let name = try await source.export(moment, to: path)
+        let (name, bump) = try await source.export(moment, to: path)
         Terminal.standardOutput.write("exported \(name) to \(file)\n")
+        if let bump { Terminal.standardError.write(bump.advice(for: file)) }
     }
 }
 

@@ -22,13 +22,16 @@ package protocol BackupSource: Backend {
     /// - Parameter isAttached: Prints a `ServedSnapshot` as JSON, and ends with standard input.
     func serve(_ moment: String, isAttached: Bool) async throws
 
-    func exportToStandardOutput(_ moment: String) async throws
+    /// - Parameter withBump: Writes `RevisionBump.header` first.
+    func exportToStandardOutput(_ moment: String, withBump: Bool) async throws
 
     /// The temporary file or directory of an export to `path`.
     func workPath(of path: String) -> String
 
-    /// Prints nothing, and returns the name of the exported backup or point in time.
-    func export(_ moment: String, to path: String) async throws -> String
+    /// Prints nothing, and returns the name of the exported backup or point in time. The bump is
+    /// nil from a work Pod of an earlier release.
+    func export(_ moment: String, to path: String) async throws
+        -> (name: String, bump: RevisionBump?)
 }
 
 package protocol BackupCreator: Backend {

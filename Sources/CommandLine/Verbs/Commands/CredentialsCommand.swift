@@ -57,8 +57,10 @@ package struct CredentialsCommand<Source: ClusterSource>: AsyncParsableCommand {
 
     package func run() async throws {
         let cluster = try source.cluster(words)
+        let resource = try cluster.resource()
+        try resource.checkManaged(to: "write credentials for")
         if let user { return try writeCredentials(of: user, in: cluster) }
-        let spec = try cluster.resource().spec
+        let spec = resource.spec
         guard try cluster.usesTLS(spec) else {
             throw CommandFailure(
                 .unsafe,

@@ -21,7 +21,8 @@ package struct ExecCommand<Source: ClusterSource>: AsyncParsableCommand {
             [kubectl]
             Requires permission to create pods/portforward, and to read the cluster's Secrets if \
             it uses TLS or authentication. etcdctl's --cluster does not work, because it dials the \
-            members' own names. Provided certificates are not verified for the same reason.
+            members' own names. Provided certificates are not verified for the same reason. An \
+            external etcd is refused, because it has no member Pods to forward ports to.
 
             EXAMPLES
               # Write a key

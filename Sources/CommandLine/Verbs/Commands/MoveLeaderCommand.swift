@@ -33,6 +33,7 @@ package struct MoveLeaderCommand<Source: ClusterSource>: AsyncParsableCommand {
         let name = try MemberName(checking: member)
         let found = try source.cluster([name.cluster])
         let cluster = try found.resource()
+        try cluster.checkManaged(to: "move the leader of", remedy: "use `etcdctl move-leader`")
         let target = try cluster.member(named: name.member)
         _ = try cluster.publishedEndpoints()
         try await found.connect(to: cluster.status?.members ?? [], of: cluster) { urls, access in

@@ -34,7 +34,9 @@ package struct ReplaceCommand<Source: ClusterSource>: AsyncParsableCommand {
     package func run() async throws {
         let name = try MemberName(checking: member)
         let found = try source.cluster([name.cluster])
-        guard let id = try found.resource().member(named: name.member).id else {
+        let cluster = try found.resource()
+        try cluster.checkManaged(to: "replace a member of")
+        guard let id = try cluster.member(named: name.member).id else {
             throw CommandFailure(.unsafe, "\(name.member) has not joined the cluster yet")
         }
         try await found.replace(name.member, id: EtcdMemberID(stringLiteral: id))

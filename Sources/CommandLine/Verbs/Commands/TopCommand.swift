@@ -54,6 +54,10 @@ package struct TopCommand<Source: ClusterSource>: AsyncParsableCommand {
 
     /// The members that may have clients.
     private static func members(of cluster: EtcdCluster) throws -> [MemberStatus] {
+        try cluster.checkManaged(
+            to: "list the clients of",
+            remedy: "`usage` shows which prefixes are written most"
+        )
         if case .etcd = cluster.spec.engine {
             throw CommandFailure(
                 .unsafe,

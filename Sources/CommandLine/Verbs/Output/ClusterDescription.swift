@@ -25,9 +25,13 @@ package struct ClusterDescription {
         .filter { !$0.isEmpty }.joined(separator: "\n")
     }
 
+    private var isExternal: Bool { cluster.spec.isExternal }
+
     private var heading: String {
         let status = cluster.status
         let presence: String = operatorState.map { layout.pair("Operator", $0) } ?? ""
+        let external: String =
+            isExternal ? layout.pair("External", "yes; the operator only backs it up") : ""
         return [
             layout.pair("Name", cluster.metadata.name),
             layout.pair("Namespace", cluster.metadata.namespace),
@@ -35,6 +39,7 @@ package struct ClusterDescription {
             layout.pair("Labels", list(cluster.metadata.labels)),
             layout.pair("Annotations", list(cluster.metadata.annotations)),
             layout.pair("Status", status?.phase ?? "Pending"),
+            external,
             layout.pair("Ready", "\(cluster.readiness) members"),
             layout.pair("Cluster ID", status?.clusterID ?? ""),
             layout.pair("Incarnation", status.map { "\($0.incarnation)" } ?? ""),
@@ -88,7 +93,7 @@ package struct ClusterDescription {
         let process = member.processID.map { "process \($0)" } ?? "no process"
         let restarts = counted(member.restarts, "restart")
         let activity: String = operatorState == nil ? restarts : "\(process), \(restarts)"
-        let slot: String = operatorState == nil ? "" : ", port slot \(member.slot)"
+        let slot: String = operatorState == nil || isExternal ? "" : ", port slot \(member.slot)"
         var facts = ["revision \(member.revision.map { "\($0)" } ?? "unknown")"]
         if let size = member.dbSize { facts.append(Quantity(bytes: size).rounded) }
         if let version = member.version { facts.append("version \(version)") }
@@ -97,7 +102,7 @@ package struct ClusterDescription {
                 "State",
                 "\(member.role.rawValue), \(member.health.rawValue) since \(since)"
             ),
-            inner.pair("Process", activity),
+            isExternal ? "" : inner.pair("Process", activity),
             inner.pair("Data", facts.joined(separator: ", ")),
             inner.pair("ID", "\(member.id ?? "unknown")\(slot)"),
             inner.pair("Client URL", member.clientURL),
@@ -183,7 +188,21 @@ package struct ClusterDescription {
         let fields = shown.tree["spec"]?.fields.filter {
             $0.key != "network" || operatorState != nil
         }
-        return layout.section("Spec", FieldTree(.map(fields ?? [])).yaml)
+        let all = fields ?? []
+        let kept = isExternal ? Self.applyingToExternal(all, below: ["spec"]) : all
+        return layout.section("Spec", FieldTree(.map(kept)).yaml)
+    }
+
+    private static func applyingToExternal(
+        _ fields: [FieldTree.Field],
+        below parent: [String]
+    ) -> [FieldTree.Field] {
+        fields.compactMap { field in
+            let names = parent + [field.key]
+            if EtcdCluster.appliesToExternal(FieldPath(names)) { return field }
+            let kept = applyingToExternal(field.value.fields, below: names)
+            return kept.isEmpty ? nil : FieldTree.Field(field.key, FieldTree(.map(kept)))
+        }
     }
 
     private var recentEvents: String {

@@ -23,7 +23,7 @@ extension EtcdCluster: Printable {
             case .etcd(_, let binary, let image): image ?? binary
             }
         let endpoints = status?.endpoints.joined(separator: ",") ?? ""
-        return basic + [engine, status?.clusterID ?? "", endpoints]
+        return basic + [spec.isExternal ? "external" : engine, status?.clusterID ?? "", endpoints]
     }
 
     package var namespace: String { metadata.namespace }
@@ -31,7 +31,9 @@ extension EtcdCluster: Printable {
     package var reference: String { "etcdcluster/\(metadata.name)" }
 
     /// The phase, with the reason for any problem: `Running,SpecRejected`, `Recovering,NoQuorum`.
+    /// For an external etcd, `External` takes the place of `Running`.
     var standing: String {
+        if spec.isExternal { return externalStanding }
         guard let status else { return "Pending" }
         let phase = Planning.Plan.Phase(rawValue: status.phase)
         guard [.running, .recovering, .scaling, .rollingOut].contains(phase) else {
@@ -45,6 +47,15 @@ extension EtcdCluster: Printable {
         return "\(status.phase),\(ready.reason)"
     }
 
+    private var externalStanding: String {
+        let phase = status?.phase ?? "Pending"
+        guard phase == Planning.Plan.Phase.running.rawValue else { return "External,\(phase)" }
+        guard let ready = status?.condition(.ready), ready.status == .false else {
+            return "External"
+        }
+        return "External,\(ready.reason)"
+    }
+
     /// Ready and desired members, such as `2/3`.
-    var readiness: String { "\(status?.readyReplicas ?? 0)/\(spec.replicas)" }
+    var readiness: String { "\(status?.readyReplicas ?? 0)/\(expectedMembers)" }
 }

@@ -111,6 +111,7 @@ extension EtcdCluster {
         "spec.paused": .live,
         "spec.backup": .live,
         "spec.standby": .live,
+        "spec.external": .live,
         "spec.restore": .restore,
         "spec.restartedAt": .rolling,
         "spec.deletionPolicy": .live,

@@ -1,4 +1,7 @@
 extension EtcdCluster {
+    /// How many members should be healthy. For an external etcd, those that the operator has found.
+    package var expectedMembers: Int { spec.isExternal ? status?.replicas ?? 0 : spec.replicas }
+
     /// The fields of `ClusterStatus`.
     static let statusFields = StatusField.status(
         clusterStatus,
@@ -102,7 +105,8 @@ extension EtcdCluster {
         .text(
             "name",
             isRequired: true,
-            "Name of the member, <cluster>-<number>. Numbers are never reused."
+            "Name of the member, <cluster>-<number>. Numbers are never reused. A member of an "
+                + "external etcd keeps its own name."
         ),
         .text("id", "etcd member ID, in hexadecimal."),
         .text("role", words("Raft role of the member", MemberStatus.Role.allCases.map(\.rawValue))),

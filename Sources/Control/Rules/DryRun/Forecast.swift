@@ -37,6 +37,11 @@ package struct Forecast: Hashable, Sendable {
             (acts, reservation) = ([], why)
             return
         }
+        // No edit reaches the members of an external etcd.
+        if record.isExternal {
+            (acts, reservation) = ([], nil)
+            return
+        }
         var awake = record
         awake.want(.up)
         var dryRun = DryRun(of: awake, ledBy: status?.leader, at: now)

@@ -1,5 +1,5 @@
 package import Adapters
-import ClusterAPI
+package import ClusterAPI
 package import Controller
 import DiskIO
 import EtcdClient
@@ -29,6 +29,16 @@ extension ClusterDirectory {
     /// How to reach an external etcd; nil for any other. Its files belong to whatever runs it, so
     /// their permissions are not checked.
     package func externalTLS() throws(OperatorError) -> TLSSettings? {
+        guard let files = try externalFiles() else { return nil }
+        var settings = TLSSettings()
+        settings.trustedCAs = files.caFile.map(PEMSource.file)
+        settings.certificate = files.certFile.map(PEMSource.file)
+        settings.key = files.keyFile.map(PEMSource.file)
+        return settings
+    }
+
+    /// `spec.external`, with the paths of a Secret's files filled in.
+    package func externalFiles() throws(OperatorError) -> ClusterSpec.External? {
         guard var files = try resourceWithoutStatus()?.spec.external else { return nil }
         if files.secretName != nil {
             // The agent has written what the Secret holds.
@@ -39,11 +49,7 @@ extension ClusterDirectory {
             files.certFile = try ifPresent(certificates.operatorIdentity)
             files.keyFile = files.certFile
         }
-        var settings = TLSSettings()
-        settings.trustedCAs = files.caFile.map(PEMSource.file)
-        settings.certificate = files.certFile.map(PEMSource.file)
-        settings.key = files.keyFile.map(PEMSource.file)
-        return settings
+        return files
     }
 
     /// The operator's certificate. A cluster that is being adopted has no `pki/` yet, and is

@@ -97,6 +97,7 @@ package struct ClusterDirectory: Sendable {
     /// Updates the members' existing copies of the record. Errors are returned, not thrown: they
     /// matter only if the record itself is lost before the member's next start.
     package func renewCopies(_ record: ClusterRecord) -> [OperatorError] {
+        if record.isExternal { return [] }
         let copy = RecordCopy(of: record, encoder)
         return record.members.compactMap { known in
             do throws(OperatorError) {

@@ -37,6 +37,9 @@ package enum ChaosScenario: String, CaseIterable, Sendable, Codable {
         _ status: ClusterStatus?,
         at now: Timestamp
     ) -> String? {
+        if record.isExternal {
+            return "it is an external etcd, which the operator only backs up; try a clone of it"
+        }
         let (name, value) = ChaosScenario.consent
         guard record.accepted.metadata.annotations[name] == value else {
             return

@@ -7,6 +7,7 @@ import DiskIO
 import FoundationEssentials
 import Libc
 import Machine
+import Planning
 import Synchronization
 import Verbs
 
@@ -28,8 +29,8 @@ extension BackupScope {
     /// The cluster's data at a past point in time, or its current data for `now`.
     func snapshot(_ moment: String) throws -> ClusterSnapshot {
         switch ClusterSnapshot.Moment(moment) {
-        case .past(let moment):
-            let found = try past(moment)
+        case .past:
+            let found = try past(PointInTime(argument: moment))
             if let gap = found.target?.gap { warn(of: gap) }
             return .past(found)
         case .now:
@@ -84,22 +85,52 @@ private func printFile(_ output: any DiskFile, escaping: Bool = false) throws {
 extension BackupScope {
     func workPath(of path: String) -> String { PastSnapshot.workPath(of: path) }
 
-    func export(_ moment: String, to path: String) async throws -> String {
+    func export(_ moment: String, to path: String) async throws
+        -> (name: String, bump: RevisionBump?)
+    {
         let snapshot = try snapshot(moment)
+        let bump = try bump(for: snapshot)
         let line = StatusLine()
         defer { line.end() }
         removeWhenInterrupted([path, workPath(of: path)])
         try await snapshot.write(to: path) { line.show($0) }
-        return snapshot.name
+        return (snapshot.name, bump)
+    }
+
+    private func bump(for snapshot: ClusterSnapshot) throws -> RevisionBump {
+        let cluster = try directory()
+        let record = try cluster?.record()
+        var known: [Int64?] = (record?.origins ?? []).map { $0.firstRevision }
+        known += [record?.raftPosition?.revision, record?.inheritance?.revision]
+        do throws(OperatorError) {
+            if let status = try cluster?.status() {
+                known += status.members.map { $0.revision }
+                known += [status.backup?.revision, status.backup?.log?.revision]
+            }
+        } catch {
+            Terminal.standardError.write("warning: cannot read the current revision: \(error)\n")
+        }
+        // The revision of the current data is not known yet, and its export needs no store.
+        guard case .past(let past) = snapshot else {
+            return RevisionBump(of: 0, beyond: known.compactMap(\.self))
+        }
+        known += past.contents.timelines.map { $0.revision }
+        known += (past.contents.backups + past.contents.damaged).map { $0.revision }
+        let revision = past.legs.last?.revision ?? past.target?.revision ?? past.backup.revision
+        return RevisionBump(of: revision, beyond: known.compactMap(\.self))
     }
 
     /// Goes through a temporary file, so that nothing is written before it has been verified.
-    func exportToStandardOutput(_ moment: String) async throws {
+    func exportToStandardOutput(_ moment: String, withBump: Bool) async throws {
         let snapshot = try snapshot(moment)
+        let header = withBump ? try bump(for: snapshot).header : []
         let content = try await produce { folder, line in
             let path = folder + "/export.db"
             try await snapshot.write(to: path) { line.show($0) }
             return try FileDisk().open(path, .read)
+        }
+        guard header.isEmpty || Terminal.standardOutput.write(bytes: header) else {
+            throw CommandFailure(.failed, "cannot write to standard output")
         }
         try printFile(content)
     }

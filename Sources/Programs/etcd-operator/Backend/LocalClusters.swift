@@ -85,7 +85,9 @@ struct LocalCluster: ClusterHandle {
         async throws
     {
         call.setEndpoints(endpoints)
-        if endpoints[0].hasPrefix("https://") {
+        if let tls = try files.externalFiles() {
+            call.setDefaults(["cacert": tls.caFile, "cert": tls.certFile, "key": tls.keyFile])
+        } else if endpoints[0].hasPrefix("https://") {
             let identity = try files.operatorFiles()
             call.setDefaults([
                 "cacert": identity.authorities, "cert": identity.certificate, "key": identity.key,

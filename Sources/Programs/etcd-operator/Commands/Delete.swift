@@ -3,6 +3,7 @@ import BackupJobs
 import ClusterAPI
 import Machine
 import MachineOperator
+import Planning
 import Verbs
 
 struct Delete: AsyncParsableCommand {
@@ -10,7 +11,8 @@ struct Delete: AsyncParsableCommand {
         abstract: "Delete a cluster and move its data to the trash.",
         discussion: """
             Stops the members and moves the cluster's files to trash/ in the state directory, \
-            where they stay until you remove them. The last writes are backed up as for `down`.
+            where they stay until you remove them. The last writes are backed up as for `down`. An \
+            external etcd is left alone: only its backups stop.
 
             Remove the cluster from its spec file first. A cluster that is still declared is not \
             deleted, because the operator would recreate it empty. Only a running operator can \
@@ -49,6 +51,9 @@ struct Delete: AsyncParsableCommand {
 
     @OptionGroup var state: StateOptions
 
+    private static let externalOutcome =
+        "the external etcd is left alone, and its backups stay in their store"
+
     func validate() throws {
         guard words.isEmpty != files.paths.isEmpty else {
             throw ValidationError("expected either a cluster name or -f")
@@ -64,9 +69,10 @@ struct Delete: AsyncParsableCommand {
             name: try ResourceKind.name(in: words)
         )
         if ignoreNotFound, try directory.cluster(name).resource() == nil { return }
-        _ = try directory.resource(name)
+        let isExternal = try directory.resource(name).spec.isExternal
         try await ControlClient(reportingOn: directory).delete(name)
-        print("\(name.argument) deleted; its data is in \(directory.root)/trash")
+        let outcome = isExternal ? Self.externalOutcome : "its data is in \(directory.root)/trash"
+        print("\(name.argument) deleted; \(outcome)")
     }
 
     private func deleteManifests() async throws {
@@ -117,8 +123,12 @@ struct Delete: AsyncParsableCommand {
             if try cluster.record() != nil { return true }
             return try cluster.resource() == nil
         }
-        guard try cluster.record() != nil else { return }
+        guard let record = try cluster.record() else { return }
         try await ControlClient(reportingOn: directory).delete(name)
-        Terminal.standardError.write("note: the data of \(name) is in \(directory.root)/trash\n")
+        let note =
+            record.isExternal
+            ? "\(name): \(Self.externalOutcome)"
+            : "the data of \(name) is in \(directory.root)/trash"
+        Terminal.standardError.write("note: \(note)\n")
     }
 }

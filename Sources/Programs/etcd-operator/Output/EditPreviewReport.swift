@@ -13,6 +13,7 @@ struct EditPreviewReport {
     /// The outcome in one sentence.
     private var summary: String {
         guard let forecast else {
+            if wanted.spec.isExternal { return "the external etcd would be backed up" }
             return "the cluster would be created with \(counted(wanted.spec.replicas, "member"))"
         }
         if !forecast.problems.isEmpty { return "refused: the cluster would not change" }

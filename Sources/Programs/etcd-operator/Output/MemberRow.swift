@@ -7,6 +7,7 @@ import Verbs
 struct MemberRow: ListedResource {
     let cluster: ClusterName
     let labels: [String: String]
+    let isExternal: Bool
     var member: MemberStatus
 
     static func all(
@@ -38,7 +39,14 @@ struct MemberRow: ListedResource {
 
     private static func rows(of cluster: EtcdCluster) -> [MemberRow] {
         let members: [MemberStatus] = cluster.status?.members ?? []
-        return members.map { MemberRow(cluster: cluster.name, labels: cluster.labels, member: $0) }
+        return members.map { member in
+            MemberRow(
+                cluster: cluster.name,
+                labels: cluster.labels,
+                isExternal: cluster.spec.isExternal,
+                member: member
+            )
+        }
     }
 
     var identity: ClusterName { ClusterName(namespace: namespace, name: member.name) }
@@ -62,7 +70,7 @@ struct MemberRow: ListedResource {
 
     func cells(wide: Bool) -> [String] {
         var cells = [member.name, cluster.name, member.role.rawValue, member.health.rawValue]
-        cells.append("\(member.restarts)")
+        cells.append(isExternal ? "" : "\(member.restarts)")
         cells.append(member.revision.map { "\($0)" } ?? "")
         cells.append(member.dbSize.map(sizeCell) ?? "")
         cells.append(member.version ?? "")

@@ -76,7 +76,8 @@ struct RunReport {
         let isFirst = statuses.updateValue(status, forKey: name) == nil
         let isReady = status.condition(.ready)?.status == .true
         if isReady, !status.endpoints.isEmpty, announced.insert(name).inserted {
-            return announcement(of: name, status)
+            return status.servesWithoutProcesses
+                ? externalAnnouncement(of: name) : announcement(of: name, status)
         }
         // Report a cluster that starts out blocked. Events cover later changes.
         guard isFirst, let blocked = status.plan?.blockedBy else { return [] }
@@ -114,6 +115,20 @@ struct RunReport {
         ].map { Line(text: $0) }
     }
 
+    private func externalAnnouncement(of name: ClusterName) -> [Line] {
+        [
+            "",
+            terminal.bold("\(name.name) is ready: the operator only reads this external etcd."),
+            "",
+            "  In another terminal:",
+            "    etcd-operator backup list \(name.argument)\(stateOption)",
+            "    etcd-operator describe etcdcluster \(name.argument)\(stateOption)",
+            "",
+            "  Ctrl-C stops the operator and the backups; the etcd keeps running.",
+            "",
+        ].map { Line(text: $0) }
+    }
+
     private func interruption(_ name: ClusterName) -> String {
         stopsOnExit
             ? "Ctrl-C stops the operator and its members; their data is kept."
@@ -124,9 +139,13 @@ struct RunReport {
     private func shutdownLines(running: Int, stopped: Int) -> [Line] {
         if stopped > 0 || running == 0 {
             let members = counted(stopped, "member")
+            let idle =
+                statuses.values.contains(where: \.servesWithoutProcesses)
+                ? "The operator and its backups have stopped; an external etcd keeps running."
+                : "No members are running."
             let what =
                 stopped == 0
-                ? "No members are running." : "Stopped \(members); data is kept in \(root)."
+                ? idle : "Stopped \(members); data is kept in \(root)."
             return [Line(text: what)]
         }
         let members = running == 1 ? "1 member keeps" : "\(running) members keep"
@@ -168,5 +187,12 @@ struct RunReport {
     private func shortName(_ cluster: String) -> String {
         let prefix = "\(ClusterName.defaultNamespace)/"
         return cluster.hasPrefix(prefix) ? String(cluster.dropFirst(prefix.count)) : cluster
+    }
+}
+
+extension ClusterStatus {
+    /// Members are healthy although the operator runs none of them.
+    fileprivate var servesWithoutProcesses: Bool {
+        readyReplicas > 0 && members.allSatisfy { $0.processID == nil }
     }
 }
