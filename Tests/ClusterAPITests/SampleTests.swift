@@ -29,7 +29,7 @@ import YAML
         }
     }
 
-    @Test(arguments: ["azure-backup", "gcs-backup", "s3-backup", "standby"])
+    @Test(arguments: ["azure-backup", "external", "gcs-backup", "s3-backup", "standby"])
     func `a Kubernetes backup sample is accepted there without a warning`(name: String) throws {
         let nodes = try documents(in: "../kubernetes/samples/\(name).yaml")
         let decoded = EtcdCluster.decode(try #require(nodes.first).tree)

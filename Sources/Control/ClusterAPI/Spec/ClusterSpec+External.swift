@@ -111,14 +111,19 @@ extension EtcdCluster {
     /// The groups and fields that apply without members. The work Pod inherits `spec.pod`.
     private static let pathsForExternal = [
         "metadata", "spec.external", "spec.backup", "spec.auth.credentialsFile",
-        "spec.auth.credentialsSecretRef", "spec.healing.unhealthyAfter", "spec.paused",
-        "spec.deletionPolicy", "spec.pod", "spec.workPod", "spec.storage.storageClassName",
-        "spec.storage.maxSize", "spec.clusterDomain", "spec.commonLabels", "spec.commonAnnotations",
+        "spec.auth.credentialsSecretRef", "spec.healing.unhealthyAfter",
+        "spec.healing.replaceAfter", "spec.paused", "spec.deletionPolicy", "spec.pod",
+        "spec.workPod", "spec.storage.storageClassName", "spec.storage.maxSize",
+        "spec.commonLabels", "spec.commonAnnotations",
+    ].map(FieldPath.init(parsing:))
+
+    private static let podPathsForMembers = [
+        "spec.pod.sidecars", "spec.pod.antiAffinity", "spec.pod.topologySpreadConstraints",
     ].map(FieldPath.init(parsing:))
 
     /// Whether a field has any effect on an external etcd.
     package static func appliesToExternal(_ path: FieldPath) -> Bool {
-        path.names != ["spec", "pod", "sidecars"]
+        !podPathsForMembers.contains(path)
             && pathsForExternal.contains { path.names.starts(with: $0.names) }
     }
 

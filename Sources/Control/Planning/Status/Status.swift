@@ -65,7 +65,8 @@ private func describe(
     status.revision = serving.compactMap(\.probe.revision).max()
     status.dbSize = serving.compactMap(\.probe.dbSize).max()
     status.version = serving.compactMap(\.probe.version).min()
-    status.clusterID = !record.activity.hasStarted ? nil : record.clusterID
+    status.clusterID =
+        record.activity.hasStarted && !record.clusterID.isEmpty ? record.clusterID : nil
     // Endpoints are public only once the cluster cannot be seeded again (safety rule 11).
     if record.activity.hasBootstrapped, !seen.withholdsEndpoints(after: previous) {
         // Learners reject most requests.

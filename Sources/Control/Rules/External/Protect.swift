@@ -33,7 +33,8 @@ extension ClusterView {
         noteCorruption(&findings)
         noteLackOfBackups(&findings)
         let why = "the etcd is external, and the operator only backs it up"
-        return [Proposal(Plan(reason: why, phase: .running, recheckAfter: .seconds(5)))]
+        let idle = Plan(reason: why, phase: .running, recheckAfter: .seconds(5))
+        return purgeTrash().map { $0.during(.running) } + [Proposal(idle)]
     }
 
     private var endpoints: [String] { spec.external?.endpoints ?? [] }

@@ -47,6 +47,7 @@ extension ClusterView {
     /// After a recovery, any earlier member may hold the last copy of an acknowledged write. So may
     /// one that a user removed, as `--force-new-cluster` does, or whose data was found wrong.
     private func redundantTrash(in candidates: [DiskSpace.Trash]) -> [DiskSpace.Trash] {
+        if record.isExternal { return candidates.filter(\.isWorkVolume) }
         guard record.incarnation == 1, isHealthyAndConsistent else { return [] }
         let harmless: [MemberRemoval.Cause] = [.scaledDown, .unhealthy, .fellBehind, .dataLost]
         return candidates.filter { trash in
