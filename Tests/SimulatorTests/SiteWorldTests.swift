@@ -15,8 +15,21 @@ import Testing
             let run = try await expectNoViolation(arguments + ["--seeds", "1"])
             occasions.merge(run.occasions, uniquingKeysWith: +)
         }
-        for (counter, reached) in occasions {
+        for (counter, reached) in occasions where !counter.hasPrefix("external") {
             #expect(reached > 0, "\(counter)")
+        }
+    }
+
+    /// Seeds 5000 to 5999 have an external etcd. `EXTERNAL_SITE_SEEDS=n` runs so many.
+    @Test func `an external etcd is backed up through its faults and restores`() async throws {
+        let count = environment("EXTERNAL_SITE_SEEDS") ?? "12"
+        let summary = try await expectNoViolation(["--first", "5000", "--seeds", count])
+        #expect(summary.occasions["externalPointChecked"] == summary.seeds)
+        guard summary.seeds >= 12 else { return }
+        let rare = ["externalRestoreUnnoticed", "externalEndpointsEdited"]
+        for (kind, reached) in summary.occasions.merging(summary.faults, uniquingKeysWith: +)
+        where kind.hasPrefix("external") && !rare.contains(kind) {
+            #expect(reached > 0, "\(kind)")
         }
     }
 
@@ -83,6 +96,8 @@ import Testing
             ("freezesStandby", "true lag"), ("hidesSuccessor", "chosen source"),
             ("hidesSuccessor", "known successor"), ("hidesForgotten", "one history"),
             ("dropsLastWrites", "clean stop"), ("dropsLastHeartbeat", "clean stop"),
+            ("ignoresDivergence", "convergence"),
+            ("writesToExternal", "an external etcd is only read"),
         ] as [(String, String)]
     )
     func `an injected bug is found by its checker`(bug: String, checker: String) async throws {

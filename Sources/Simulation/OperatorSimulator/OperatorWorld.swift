@@ -252,6 +252,7 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
             plan = mistake.plan(seen)
             plan.facts = facts
         }
+        if site?.bug == .ignoresDivergence { plan.keepTimeline(seen) }
         // The fake backup has no store to run jobs on.
         if site == nil { plan.jobs.removeAll { $0.kind != .fetching } }
         site?.decides(plan, seen)

@@ -109,7 +109,13 @@ extension OperatorWorld {
             guard let site, let path = spec.folder else { fatalError("this world has no store") }
             return SimulatedStore(bucket: site.world.bucket(path), site: site, process: process)
         }
-        host.members = { [unowned self] _ in SimulatedMembers(self, process) }
+        host.members = { [unowned self] _ in
+            let members = SimulatedMembers(self, process)
+            if record?.isExternal == true, site?.bug != .writesToExternal {
+                members.restrictToReads()
+            }
+            return members
+        }
         host.snapshots = { [unowned self] _ in SimulatedSnapshotTools(world: self, disk: disk) }
         return host
     }

@@ -20,7 +20,7 @@ private struct SimulatedJobClient: JobClient {
 
     /// The member, once it has applied all committed entries.
     private func current() async throws(MemberError) -> Replica {
-        try await members.mutate(url, isAside: true) { leader throws(MemberError) in
+        try await members.mutate(url, isAside: true, isRead: true) { leader throws(MemberError) in
             let replica = try members.voter(url)
             _ = try world.currentRevision(of: replica, following: leader)
             return replica
@@ -49,6 +49,13 @@ private struct SimulatedJobClient: JobClient {
         _ receive: ([WatchResponse]) async -> Bool
     ) async throws(MemberError) {
         let replica = try members.voter(url)
+        if let compacted = world.site?.external?.present.compacted, revision < compacted {
+            world.stage.count(.externalWatchCompacted)
+            var response = WatchResponse()
+            (response.header.clusterID, response.compactRevision) = (replica.clusterID, compacted)
+            _ = await receive([response])
+            return
+        }
         var story = Replica.AppliedState()
         var position = 0
         while !Task.isCancelled, try members.voter(url) === replica {

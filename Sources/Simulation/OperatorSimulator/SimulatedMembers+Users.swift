@@ -16,7 +16,9 @@ extension SimulatedMembers: AuthRequests, UserRequests {
     }
 
     private func users(at url: String) async throws(MemberError) -> AuthState {
-        try await mutate(url, isAside: true) { leader throws(MemberError) in leader.story.auth }
+        try await mutate(url, isAside: true, isRead: true) { leader throws(MemberError) in
+            leader.story.auth
+        }
     }
 
     func requiresAuthentication(at urls: [String]) async -> Bool? {
@@ -24,7 +26,8 @@ extension SimulatedMembers: AuthRequests, UserRequests {
     }
 
     func logIn(as account: Account, at url: String) async throws(MemberError) -> Login {
-        try await mutate(url, isAside: true, asOperator: false) { leader throws(MemberError) in
+        try await mutate(url, isAside: true, isRead: true, asOperator: false) {
+            leader throws(MemberError) in
             guard leader.story.auth.isEnabled else { return .notRequired }
             return leader.story.auth.isRoot(world.aliased(account)) ? .root : .rejected
         }

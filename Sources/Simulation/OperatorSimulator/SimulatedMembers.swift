@@ -7,6 +7,7 @@ import SimulationKit
 final class SimulatedMembers: Members, @unchecked Sendable {  // because one thread drives the world
     unowned let world: OperatorWorld
     let run: OperatorRun
+    private var isReadOnly = false
 
     init(_ world: OperatorWorld, _ run: OperatorRun) {
         self.world = world
@@ -16,6 +17,7 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
     /// Probes all members concurrently. Each responds at a different time, so the combined result
     /// may show a state that never existed.
     func look(at urls: [String]) async -> [MemberProbeResult] {
+        if !isReadOnly { sendsChange("an unrestricted probe, which commits an entry") }
         var looks = urls.map { _ in MemberProbeResult(probe: Probe(.unknown)) }
         var silent: Set<UInt64> = []
         var passed = 0
@@ -84,8 +86,14 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
         }
         let isDenied = !hasAccess(to: replica)
         if isDenied { probe = Probe(.denied, message: "authentication failed") }
+        if isReadOnly, probe.isServing, let leader = world.leader(of: replica),
+            (try? world.currentRevision(of: replica, following: leader)) == nil
+        {
+            return MemberProbeResult(probe: Probe(.unreachable, message: "timed out"))
+        }
         replica.describe(in: &probe)
         process.describeVersions(in: &probe)
+        world.site?.external?.describePosition(of: replica, in: &probe)
         probe.hasUsers = replica.story.auth.isEnabled
         if isDenied { return MemberProbeResult(probe: probe) }
         probe.dbSize = world.sizes[process.data] ?? OperatorWorld.usualSize
@@ -148,12 +156,16 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
         isUnmanaged: Bool
     ) async throws(MemberError) -> HashComparison.Answer {
         await world.delay()
-        return try voter(url).hashAnswer(at: revision)
+        let replica = try voter(url)
+        if let compacted = world.site?.external?.present.compacted, revision < compacted {
+            throw MemberError(.refused, "mvcc: required revision has been compacted")
+        }
+        return try replica.hashAnswer(at: revision)
     }
 
     func currentRevision(of url: String) async throws(MemberError) -> Int64 {
-        try await mutate(url, isAside: true) { (leader) throws(MemberError) in
-            try world.commit(.nothing, on: leader)
+        try await mutate(url, isAside: true, isRead: isReadOnly) { (leader) throws(MemberError) in
+            if !isReadOnly { try world.commit(.nothing, on: leader) }
             return try world.currentRevision(of: voter(url), following: leader)
         }
     }
@@ -165,6 +177,7 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
 
     /// The member is unresponsive while it defragments, even if the caller stops waiting.
     func defragment(_ url: String) async throws(MemberError) {
+        sendsChange(#function)
         await world.delay()
         let replica = try voter(url)
         guard let process = world.listener(url) else { return }
@@ -202,7 +215,7 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
         }
     }
 
-    func restrictToReads() {}
+    func restrictToReads() { isReadOnly = true }
 
     func close() async {}
 
@@ -215,13 +228,24 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
         return replica
     }
 
-    /// Performs a mutating request, whose outcome the caller may never learn.
+    private func sendsChange(_ request: String) {
+        guard !run.isDead, let site = world.site, site.external != nil else { return }
+        let sender = run.number > 0 ? "operator \(run.number)" : "a job"
+        site.report(SiteChecker.onlyReads, "\(sender) sent \(request)")
+    }
+
+    /// Performs a request through the leader, whose outcome the caller may never learn.
+    ///
+    /// - Parameter isRead: The request changes nothing, so an external etcd may get it.
     func mutate<Result>(
         _ url: String,
         isAside: Bool = false,
+        isRead: Bool = false,
         asOperator: Bool = true,
+        request: String = #function,
         _ body: (Replica) throws(MemberError) -> Result
     ) async throws(MemberError) -> Result {
+        if !isRead { sendsChange(request) }
         await world.delay()
         let replica = try voter(url)
         guard let leader = world.leader(of: replica), world.confirms(replica) else {

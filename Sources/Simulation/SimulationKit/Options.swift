@@ -24,7 +24,7 @@ package struct Options: Sendable {
             case .members, .core: Fault.ofMembers
             case .operators: Fault.ofOperators
             case .kubernetes: Fault.ofKubernetes
-            case .sites: Fault.ofSites
+            case .sites: Fault.ofSites + Fault.ofExternal
             }
         }
 

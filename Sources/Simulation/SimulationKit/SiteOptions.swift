@@ -1,6 +1,8 @@
 import SeededRandom
 
 package struct SiteOptions: Hashable, Sendable, CustomStringConvertible {
+    /// Whether the first site backs up an etcd that the world runs.
+    package var isExternal = false
     package var isContinuous = true
     package var hasSecondStore = false
     package var hasStandby = false
@@ -15,6 +17,7 @@ package struct SiteOptions: Hashable, Sendable, CustomStringConvertible {
 
     package var description: String {
         var parts = ["etcd 3.\(minor)", isContinuous ? "continuous backup" : "full backups only"]
+        if isExternal { parts.append("an external etcd") }
         if hasSecondStore { parts.append("two stores") }
         if hasStandby { parts.append(sharesStore ? "a standby on the same store" : "a standby") }
         if hasAuthentication { parts.append("authentication") }
@@ -50,6 +53,12 @@ package enum SiteBug: String, Sendable, CaseIterable {
     case dropsLastWrites
     /// The stores drop the heartbeats of a cluster that is being stopped.
     case dropsLastHeartbeat
+    /// The planner begins no timeline for an external etcd that was restored.
+    case ignoresDivergence
+    /// The jobs treat an external etcd like a managed one, and commit an entry before they read.
+    case writesToExternal
+
+    fileprivate var needsExternal: Bool { self == .ignoresDivergence || self == .writesToExternal }
 
     fileprivate var needsStandby: Bool {
         [.freezesStandby, .hidesSuccessor, .dropsLastWrites, .dropsLastHeartbeat].contains(self)
@@ -61,7 +70,8 @@ package enum SiteBug: String, Sendable, CaseIterable {
         case .keepsPermissions: [.users, .userDrift]
         case .restoresOldUsers, .restoresDeletedUsers: [.users, .restore, .totalLoss]
         case .freezesStatus: [.storeOutage]
-        case .freezesStandby: []
+        case .freezesStandby, .writesToExternal: []
+        case .ignoresDivergence: [.externalForeignRestore]
         case .hidesSuccessor: [.splitBrain]
         case .hidesForgotten: [.revert, .totalLoss]
         case .dropsLastWrites, .dropsLastHeartbeat: [.switchover]
@@ -98,11 +108,39 @@ extension Options {
             let interval = succession.pick(fault == .hibernation ? [200_000] : [40_000, 120_000])
             if isOn { faults[fault] = interval }
         }
+        // Whole thousands, such as 5000 to 5999, so that a batch can consist of them.
+        if seed.value / 1_000 % 6 == 5 { drawExternal(seed) }
+    }
+
+    private mutating func drawExternal(_ seed: Seed) {
+        var generator = seed.generator(for: 11)
+        sites = SiteOptions(
+            isExternal: true,
+            isContinuous: sites.isContinuous,
+            hasStandby: generator.chance(0.7),
+            sharesStore: sites.sharesStore
+        )
+        faults = FaultRates()
+        let shared: [Fault] = [
+            .operatorKill, .operatorCrash, .machinePowerLoss, .memberKill, .lostAnswer,
+            .storeOutage,
+        ]
+        let rebuilds: [Fault] = [
+            .externalRestore, .externalBumpedRestore, .externalForeignRestore, .externalRecreation,
+        ]
+        for fault in shared + Fault.ofExternal {
+            let isOn = generator.chance(shared.contains(fault) ? 0.4 : 0.6)
+            // The etcd must mostly last long enough to be backed up.
+            let scale = rebuilds.contains(fault) ? 3 : 1
+            let interval = scale * generator.pick([40_000, 120_000])
+            if isOn { faults[fault] = interval }
+        }
     }
 
     /// Replaces the seed's faults with those that expose the bug, so that it is found quickly.
     mutating func inject(_ bug: SiteBug) {
-        sites = SiteOptions(hasAuthentication: true, bug: bug)
+        sites = SiteOptions(hasAuthentication: !bug.needsExternal, bug: bug)
+        sites.isExternal = bug.needsExternal
         (sites.hasStandby, sites.sharesStore) = (bug.needsStandby, bug.needsStandby)
         // A standby may be minutes behind before its status is untrue.
         if bug.needsStandby { duration = 600_000 }

@@ -23,6 +23,8 @@ package enum Simulation {
         case .core: return CoreSimulation(seed, options, trace).run()
         case .operators: return OperatorSimulation(seed, options, trace).run()
         case .kubernetes: return KubernetesSimulation(seed, options, trace).run()
+        case .sites where options.sites.isExternal:
+            return ExternalSimulation(seed, options, trace).run()
         case .sites: return SiteSimulation(seed, options, trace).run()
         }
     }

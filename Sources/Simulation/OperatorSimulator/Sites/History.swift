@@ -18,7 +18,10 @@ final class TrueTimeline {
     let previous: TrueTimeline?
     let beganAt: Int
     private(set) var story = Replica.AppliedState()
-    private var position = 0
+    /// The committed log.
+    private(set) var commands: [Command] = []
+    /// The put or deletion that made each revision.
+    private(set) var changes: [Int64: Command] = [:]
     /// For each revision: the hash of the keyspace, when it was first applied, and the auth
     /// revision at that time.
     private(set) var states: [(revision: Int64, hash: UInt32, at: Int, users: UInt64)] = []
@@ -56,15 +59,20 @@ final class TrueTimeline {
         previous = other.previous
         beganAt = other.beganAt
         story = other.story
-        position = other.position
+        commands = other.commands
+        changes = other.changes
         states = other.states
         acknowledgements = other.acknowledgements
     }
 
     func extend(with replica: Replica, at now: Int) {
-        for command in replica.commands(after: position) {
-            position += 1
+        for command in replica.commands(after: commands.count) {
+            commands.append(command)
             story.apply(command)
+            switch command {
+            case .put, .delete: changes[story.revision] = command
+            default: break
+            }
             // Earlier commands belong to the snapshot that the cluster was built from.
             if case .begin = command { states = [] }
             if story.revision != states.last?.revision {

@@ -4,12 +4,14 @@ import Planning
 /// No two clusters save data under one timeline ID, and a delta log never joins two branches.
 extension Site {
     func checkHistory(of backup: Backup, in store: Bucket) {
+        if let external { return external.checker.stores(backup) }
         if backup.cause != .safety {
             checkAuthor(backup.clusterID, of: backup.timelineName, in: store)
         }
     }
 
     func checkHistory(of segment: DeltaObject, in store: Bucket) {
+        if let external { return external.checker.stores(segment, in: store) }
         guard let timeline = timelines.last(where: { $0.timelineName == segment.timelineName })
         else {
             return

@@ -21,6 +21,9 @@ extension Site {
                     "restore \(restore.id) lacks the data of revision \(request.revision)"
                 )
             }
+        } else if restore.id == ClusterRecord.promotionID, let external = source?.external {
+            stage.count(.externalPromotionChecked)
+            external.checker.expectPresentData(in: data, "the promoted standby")
         } else if restore.id == ClusterRecord.promotionID, let stores = spec.follows {
             stage.count(.promotionChecked)
             inheritedUsers = Set(data.auth.users.keys)

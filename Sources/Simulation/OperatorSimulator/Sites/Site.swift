@@ -11,6 +11,8 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
     unowned let world: SiteWorld
     /// The site that this one is or was a standby of.
     let source: Site?
+    /// Set if the site's cluster is an etcd that the world runs on this machine.
+    var external: ExternalEtcd?
     private(set) var isDestroyed = false
     /// When the spec or a user was last edited.
     private(set) var editedAt = 0
@@ -192,6 +194,7 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
 
     func decides(_ plan: Plan, _ seen: Observation) {
         if case .read(let record) = seen.record { uid = record.uid }
+        external?.checker.decides(plan, seen)
         if case .read(let record) = seen.record, let id = UInt64(record.clusterID, radix: 16),
             seeds[id] != nil, world.history.timelines[id] == nil,
             requests[record.restores?.last?.id ?? ""] != nil
@@ -266,5 +269,7 @@ enum SiteChecker {
     static let superseded = "known successor"
     static let stop = "clean stop"
     static let history = "one history"
+    static let onlyReads = "an external etcd is only read"
+    static let timelines = "no needless timeline"
     static let versions = "no member starts below the cluster version (21)"
 }

@@ -10,17 +10,18 @@ package final class SiteSimulation {
         [
             SiteChecker.data, SiteChecker.access, SiteChecker.status, SiteChecker.versions,
             SiteChecker.leases, SiteChecker.lag, SiteChecker.source, SiteChecker.superseded,
-            SiteChecker.stop, SiteChecker.history, SiteChecker.points,
+            SiteChecker.stop, SiteChecker.history, SiteChecker.points, SiteChecker.onlyReads,
+            SiteChecker.timelines,
         ]
         + OperatorChecker.allNames.filter { !replacedCheckers.contains($0) }
 
     /// These checks assume that no key is deleted and that only snapshot files are restored.
-    private static let replacedCheckers = [
+    static let replacedCheckers = [
         OperatorChecker.loss, OperatorChecker.end, OperatorChecker.haste, OperatorChecker.target,
         OperatorChecker.safety,
     ]
     /// The convergence timeout in seconds. A failed backup is retried within half an hour.
-    private static let timeToConverge = 2_700
+    static let timeToConverge = 2_700
     private static let timeToFixAccess = 120
 
     private let options: Options
@@ -55,29 +56,18 @@ package final class SiteSimulation {
         }
         schedule.start()
         stage.note(.phase, -1) { "--- faults for \(options.duration)ms" }
-        run(for: options.duration / 1_000)
+        world.run(for: options.duration / 1_000)
         stage.note(.phase, -1) { "--- faults stop" }
         schedule.stop()
         for site in world.living { site.machine.run?.changesLeft = nil }
         checkConvergence()
         for site in world.living where !stage.isViolated && site.unsettled == nil {
-            site.checkPoints { seconds, condition in run(for: seconds, until: condition) }
+            site.checkPoints { seconds, condition in world.run(for: seconds, until: condition) }
         }
         let report = Report(stage, operations: world.writes)
         world.close()
         withExtendedLifetime(schedule) {}
         return report
-    }
-
-    /// Runs until the condition holds, which is tested every five seconds.
-    private func run(for seconds: Int, until condition: () -> Bool = { false }) {
-        var next = 0
-        _ = stage.run(atMost: seconds * 1_000_000) {
-            world.taskExecutor.drain()
-            if stage.isViolated || stage.now < next { return stage.isViolated }
-            next = stage.now + 5_000_000
-            return condition()
-        }
     }
 
     private func write() {
@@ -114,7 +104,7 @@ package final class SiteSimulation {
     }
 
     private func checkConvergence() {
-        run(for: Self.timeToConverge) {
+        world.run(for: Self.timeToConverge) {
             world.rival == nil && world.hibernation == nil
                 && world.living.allSatisfy { $0.unsettled == nil }
         }
@@ -136,7 +126,7 @@ package final class SiteSimulation {
         }
         let site = world.primary
         var difference: String?
-        run(for: Self.timeToFixAccess) {
+        world.run(for: Self.timeToFixAccess) {
             difference = site.leader.map { site.accessDifference(in: $0.story.auth) } ?? "no leader"
             return difference == nil
         }

@@ -67,6 +67,8 @@ struct SiteSpec {
     var promotes = false
     var stagesAllMembers = false
     var users: [String: User] = [:]
+    /// The declared endpoints of an external etcd.
+    var endpoints: [String]?
 
     /// Derived from `restarts`, so that it also changes while seeds are being built.
     private var keepsLeases: Bool { restarts % 2 == 1 }
@@ -82,11 +84,24 @@ struct SiteSpec {
             if let timeline { fields.append("timeline: \"\(timeline)\"") }
             return "{ \(fields.joined(separator: ", ")) }"
         }
-        return """
+        let head = """
             apiVersion: etcd-operator.dev/v1alpha1
             kind: EtcdCluster
             metadata: { name: world }
             spec:
+            """
+        let backup = """
+              backup:
+                schedule: "*/4 * * * *"
+                \(store(stores[0]))
+                \(stores.count > 1 ? "secondary: { \(store(stores[1])) }" : "# one store")
+                continuous: { enabled: \(isContinuous), flushInterval: 10s }
+                retention: { policy: KeepLast, keepLast: 3 }
+                \(isEncrypted ? "encryption: { keyFile: \(Self.keyFile) }" : "# no encryption")
+            """
+        if let endpoints { return "\(head)\n  external: { endpoints: \(endpoints) }\n\(backup)\n" }
+        return """
+            \(head)
               replicas: \(isStopped ? 0 : replicas)
               restartedAt: "\(restarts)"
               engine: { type: embedded, embedded: { compatibility: "3.\(minor)" } }
@@ -95,13 +110,7 @@ struct SiteSpec {
                 \(keepsLeases ? "leases: Keep" : "# leases are revoked")
                 quorumLoss: { after: 10s }
                 dataLoss: { after: 10s, policy: \(startsEmpty ? "Never" : "Automatic") }
-              backup:
-                schedule: "*/4 * * * *"
-                \(store(stores[0]))
-                \(stores.count > 1 ? "secondary: { \(store(stores[1])) }" : "# one store")
-                continuous: { enabled: \(isContinuous), flushInterval: 10s }
-                retention: { policy: KeepLast, keepLast: 3 }
-                \(isEncrypted ? "encryption: { keyFile: \(Self.keyFile) }" : "# no encryption")
+            \(backup)
               \(request.map { "restore: \($0)" } ?? "# no restore")
               \(standby.map { "standby: \($0)" } ?? "# no standby")
 

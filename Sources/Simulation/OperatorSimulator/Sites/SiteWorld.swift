@@ -82,12 +82,23 @@ final class SiteWorld: @unchecked Sendable {  // because one thread drives the w
     func addStandby() {
         let source = primary
         var spec = source.spec
-        (spec.follows, spec.timeline) = (spec.stores, nil)
+        (spec.follows, spec.timeline, spec.endpoints) = (spec.stores, nil, nil)
         spec.stores = options.sharesStore ? [spec.stores[0]] : ["/stores/\(sites.count)"]
         (spec.promotes, spec.restore, spec.isStopped) = (false, nil, false)
         for name in spec.users.keys { spec.users[name]?.rewind = nil }
         if stage.generator.chance(0.5) { spec.users["ann"] = nil }
         addSite(spec, following: source)
+    }
+
+    /// Runs until the condition holds, which is tested every five seconds.
+    func run(for seconds: Int, until condition: () -> Bool = { false }) {
+        var next = 0
+        _ = stage.run(atMost: seconds * 1_000_000) {
+            taskExecutor.drain()
+            if stage.isViolated || stage.now < next { return stage.isViolated }
+            next = stage.now + 5_000_000
+            return condition()
+        }
     }
 
     /// Ends everything, so that no task is left waiting.

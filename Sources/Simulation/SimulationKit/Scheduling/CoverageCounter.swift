@@ -216,6 +216,24 @@ package enum CoverageCounter: String, CaseIterable, Sendable {
     /// The operator deleted a cluster that had the primary's name.
     case rivalDeleted
 
+    // Counters of the sites world with an external etcd.
+
+    /// A timeline began because the etcd was restored or recreated.
+    case externalTimelineBegun
+    /// The operator recorded a member at an address that its spec does not name.
+    case externalMemberFound
+    /// A job's watch began at a compacted revision.
+    case externalWatchCompacted
+    /// A restore left no evidence, and its data followed a gap in the same timeline.
+    case externalRestoreUnnoticed
+    /// A user corrected the endpoints of an etcd that the operator had lost.
+    case externalEndpointsEdited
+    /// A standby kept its data until a user named the etcd's new timeline.
+    case externalTimelineNamed
+    /// The latest point was exported, and compared with the etcd's data.
+    case externalPointChecked
+    case externalPromotionChecked
+
     /// The counters of the members and core worlds.
     package static let ofMembers = Array(allCases.prefix { $0 != .stepBootstrapped })
     package static let ofOperators = Array(

@@ -216,6 +216,26 @@ package enum Fault: String, CaseIterable, Sendable {
     /// An admission webhook fails every creation of a Pod for a while.
     case webhookOutage
 
+    // Faults of the sites world with an external etcd.
+
+    /// The operator is killed, and stays down for a while.
+    case operatorOutage
+    /// The etcd's leader is killed, and stays down for a while.
+    case externalLeaderKill
+    /// All of its members are down for a while.
+    case externalOutage
+    /// One of its members is replaced by one at a new address.
+    case externalReplacement
+    case externalCompaction
+    /// It is restored to an earlier revision, with the same cluster ID.
+    case externalRestore
+    /// The same, but its revision is then raised and marked as compacted.
+    case externalBumpedRestore
+    /// It is restored with another cluster ID.
+    case externalForeignRestore
+    /// It is created again empty, with the same cluster ID or another.
+    case externalRecreation
+
     /// The faults of the members and core worlds.
     package static let ofMembers = Array(allCases.prefix { $0 != .operatorKill })
     package static let ofOperators: [Fault] = {
@@ -231,7 +251,10 @@ package enum Fault: String, CaseIterable, Sendable {
         return shared + Array(own) + [.restore, .replacement, .lostSeed] + Fault.ofUsers
             + Fault.ofSecondDay
     }()
-    static let ofSecondDay = Array(allCases.drop { $0 != .badSidecar })
+    static let ofSecondDay = Array(
+        allCases.drop { $0 != .badSidecar }.prefix { $0 != .operatorOutage }
+    )
+    package static let ofExternal = Array(allCases.drop { $0 != .operatorOutage })
     static let ofUsers: [Fault] = [.users, .credentialsOutage]
     package static let ofSites: [Fault] = {
         let shared: [Fault] = [
