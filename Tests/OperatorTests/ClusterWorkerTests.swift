@@ -21,7 +21,7 @@ final class Workshop: Sendable {
     var worker: ClusterWorker { local.worker }
 
     /// - Parameter disk: What an earlier operator has left.
-    init(disk: MemoryDisk = MemoryDisk()) throws {
+    init(disk: MemoryDisk = MemoryDisk(), backupWork: (any BackupWork)? = nil) throws {
         self.disk = disk
         members = FakeMembers(disk: disk, withLog: [])
         cluster = try StateDirectory(creating: "/state", on: disk).cluster(Sample.name)
@@ -39,6 +39,7 @@ final class Workshop: Sendable {
             tools: NoTools(),
             ports: Ports(records: []) { _, _ in .free },
             adoptionBlocker: { _ in nil },
+            backupWork: backupWork,
             progress: progress,
             logger: Fleet.logger
         )

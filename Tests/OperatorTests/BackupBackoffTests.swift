@@ -1,0 +1,50 @@
+import Controller
+import Planning
+import Synchronization
+import Testing
+
+/// Each job runs until the test lets it fail.
+private final class HeldJobs: BackupWork {
+    let started = Atomic(0)
+    let failures = Atomic(0)
+
+    func run(_ job: BackgroundJob) async throws(OperatorError) {
+        let number = started.add(1, ordering: .relaxed).newValue
+        while failures.load(ordering: .relaxed) < number {
+            try? await Task.sleep(for: .milliseconds(5))
+        }
+        throw OperatorError(.store, "no such bucket")
+    }
+
+    func cancelFetch() async {}
+    func dropFetchedSnapshot() async throws(OperatorError) {}
+}
+
+@Suite struct BackupBackoffTests {
+    @Test(.timeLimit(.minutes(1)))
+    func `a job from before an edit does not delay the next by failing`() async throws {
+        let jobs = HeldJobs()
+        defer { jobs.failures.store(.max, ordering: .relaxed) }
+        let shop = try Workshop(backupWork: jobs)
+        func declare(store: String) {
+            shop.declare(
+                "external: { endpoints: ['http://127.0.0.1:1'] }, "
+                    + "backup: { store: { file: { path: \(store) } } }"
+            )
+        }
+        func reconcile(untilJobs count: Int) async throws {
+            for _ in 0..<2000 where jobs.started.load(ordering: .relaxed) < count {
+                _ = await shop.worker.reconcile()
+                try await Task.sleep(for: .milliseconds(10))
+            }
+            let started = jobs.started.load(ordering: .relaxed)
+            #expect(started == count)
+        }
+        declare(store: "/wrong")
+        try await reconcile(untilJobs: 1)
+        declare(store: "/right")
+        _ = await shop.worker.reconcile()
+        jobs.failures.store(1, ordering: .relaxed)
+        try await reconcile(untilJobs: 2)
+    }
+}
