@@ -89,6 +89,32 @@ import Testing
         #expect(builder.cut()?.leases == [term])
     }
 
+    @Test func `finishing saves the complete revisions after the last read`() throws {
+        var builder = DeltaBuilder(of: 7, from: 5)
+        builder.add(Self.moment(4, at: 100))
+        var events = [Self.event(5), Self.event(6), Self.event(7)]
+        events[1].kv.lease = 11
+        try builder.add(Self.answer(events, isFragment: true))
+        builder.add(Self.moment(9, at: 200))
+        #expect(builder.cut() == nil)
+        builder.finish(at: 300, leaseTTL: 5)
+        let cut = builder.cut()
+        let delta = try #require(cut)
+        #expect(delta.events.map(\.kv.modRevision) == [5, 6], "revision 7 may be incomplete")
+        #expect(delta.leases.map(\.ttl) == [5])
+        #expect(delta.moments.map(\.revision) == [4, 6])
+        #expect(delta.moments.last?.begun == 100 && delta.moments.last?.ended == 300)
+        #expect(builder.cut() == nil)
+    }
+
+    @Test func `finishing keeps the time of a read of the last revision`() throws {
+        var builder = DeltaBuilder(of: 7, from: 5)
+        try builder.add(Self.answer([Self.event(5)]))
+        builder.add(Self.moment(5, at: 100))
+        builder.finish(at: 300, leaseTTL: 5)
+        #expect(builder.cut()?.moments == [Self.moment(5, at: 100)])
+    }
+
     /// A store with a full backup at each of these revisions, and parts of the log between others.
     private static func contents(
         fulls: [Int64],

@@ -1,10 +1,9 @@
-import Backup
+package import Backup
 package import ClusterAPI
 package import Controller
-import EtcdProto
 package import FoundationEssentials
 package import Machine
-import Planning
+package import Planning
 
 /// The changes of some keys in a cluster's delta log, oldest first and through all its timelines.
 package struct KeyLog {
@@ -29,9 +28,8 @@ package struct KeyLog {
         case note(String)
     }
 
-    private let series: BackupSeries
+    private let search: SegmentSearch
     private let contents: BackupSeries.Contents
-    private let ring: KeyRing
     private let timelines: [Timeline]
 
     /// - Parameter known: Nil if the cluster is unknown locally.
@@ -40,25 +38,43 @@ package struct KeyLog {
         _ spec: ClusterSpec.Backup,
         _ known: ClusterDirectory?
     ) throws(OperatorError) {
-        let series = try BackupSeries(of: cluster, spec, with: known)
-        let record = try known?.record()
+        try self.init(try known?.record(), try spec.keyRing()) { () throws(OperatorError) in
+            try BackupSeries(of: cluster, spec, with: known)
+        }
+    }
+
+    /// - Parameter open: Opens the stores anew, since only one thread may use each connection.
+    package init(
+        _ record: ClusterRecord?,
+        _ ring: KeyRing,
+        open: () throws(OperatorError) -> BackupSeries
+    ) throws(OperatorError) {
+        let series = try open()
         var contents = try storing { () throws(StoreError) in try series.contents() }
         contents.add(timelinesOf: record)
         let choice = contents.choice(record.map { .cluster($0.uid) } ?? .name)
         if let conflict = choice.conflict { throw OperatorError(.refused, conflict) }
-        timelines = choice.timeline?.line(among: contents.timelines).reversed() ?? []
+        // A timeline may have a log before it is restorable.
+        let newest = choice.timeline.map { contents.tip(of: $0) ?? $0 }
+        timelines = newest?.line(among: contents.timelines).reversed() ?? []
         guard timelines.contains(where: { !contents.segments(of: "\($0.id)").isEmpty }) else {
             throw OperatorError(
                 .notFound,
-                "\(cluster) has no delta log\(contents.outageNote)",
+                "\(series.cluster) has no delta log\(contents.outageNote)",
                 at: series.place,
                 remedy: "set spec.backup.continuous.enabled to true to record future changes"
             )
         }
-        (self.series, self.contents, ring) = (series, contents, try spec.keyRing())
+        var readers = [series]
+        while readers.count < SegmentSearch.readerCount { readers.append(try open()) }
+        // Each reader would wait for the unreachable store again.
+        if contents.outage != nil {
+            readers = readers.map { $0.reachable(in: contents).first?.series ?? $0 }
+        }
+        (search, self.contents) = (SegmentSearch(readers, ring), contents)
     }
 
-    /// Holds one segment in memory at a time.
+    /// Holds only a few segments in memory at a time.
     package func read(
         _ keys: KeySpan,
         since start: Timestamp?,
@@ -68,47 +84,35 @@ package struct KeyLog {
         if let outage = contents.outage { try emit(.note("\(outage)")) }
         var hasBegun = false
         for timeline in timelines {
-            if hasBegun, let origin = timeline.origin {
-                try emit(.note("timeline \(timeline.id) begins: \(origin.summary)"))
-            }
+            let origin = hasBegun ? timeline.origin : nil
+            if let origin { try emit(.note("timeline \(timeline.id) begins: \(origin.summary)")) }
+            var segments: [DeltaObject] = []
+            // For each of them, the last revision that precedes its new ones.
+            var known: ArraySlice<Int64> = []
             var reached: Int64?
             for segment in contents.segments(of: "\(timeline.id)") {
+                // Retention may have removed the start of this log, and kept an earlier timeline.
+                let before = reached ?? min(segment.first - 1, origin?.firstRevision ?? .max)
                 // Two operators may have saved the same revisions.
-                let known = reached ?? segment.first - 1
-                guard segment.last > known else { continue }
+                guard segment.last > before else { continue }
                 reached = segment.last
                 if let start, segment.time < start { continue }
+                segments.append(segment)
+                known.append(before)
                 hasBegun = true
-                if segment.first > known + 1 {
-                    try emit(.note("the log lacks revisions \(known + 1) to \(segment.first - 1)"))
+            }
+            try search.find(keys, in: segments) { segment, changes in
+                let before = known.removeFirst()
+                if segment.first > before + 1 {
+                    try emit(.note("the log lacks revisions \(before + 1) to \(segment.first - 1)"))
                 }
-                tell("reading revision \(segment.first) of \(timeline.revision)")
-                let delta = try storing { () throws(StoreError) in try series.delta(segment, ring) }
-                let found = Self.changes(of: keys, in: delta, of: segment)
-                    .filter { $0.revision > known && $0.time >= start ?? $0.time }
+                let found = changes.filter { $0.revision > before && $0.time >= start ?? $0.time }
                 if !found.isEmpty { try emit(.changes(found)) }
+                tell("read revision \(segment.last) of \(timeline.revision)")
             }
-            if let reached, reached < timeline.revision {
-                try emit(.note("the log of timeline \(timeline.id) ends at revision \(reached)"))
+            if let end = reached ?? origin?.firstRevision, end < timeline.revision {
+                try emit(.note("the log of timeline \(timeline.id) ends at revision \(end)"))
             }
-        }
-    }
-
-    private static func changes(of keys: KeySpan, in delta: Delta, of segment: DeltaObject)
-        -> [Change]
-    {
-        var moments = delta.moments[...]
-        return delta.events.filter { keys.contains($0.kv.key) }.map { event in
-            let (pair, isDeletion) = (event.kv, event.type == .delete)
-            moments = moments.drop { $0.revision < pair.modRevision }
-            return Change(
-                time: moments.first.map { Timestamp(milliseconds: $0.ended) } ?? segment.time,
-                timeline: segment.timelineName,
-                revision: pair.modRevision,
-                change: isDeletion ? .delete : pair.version == 1 ? .create : .update,
-                key: pair.key,
-                value: isDeletion ? nil : pair.value
-            )
         }
     }
 }

@@ -1,4 +1,5 @@
 import Adapters
+import CLinux
 package import Controller
 import DiskIO
 import Machine
@@ -16,10 +17,11 @@ package final class SnapshotServer: Sendable {
     }
 
     private let process = Mutex<ToolProcess?>(nil)
+    private let killSwitch = Mutex<KillSwitch?>(nil)
 
     package init() {}
 
-    /// Returns once the member serves.
+    /// Returns once the member serves. Disables fsync for the rest of this process.
     ///
     /// - Parameter folder: An empty directory that only the caller can read, and cleans up.
     package func start(
@@ -27,6 +29,8 @@ package final class SnapshotServer: Sendable {
         in folder: String,
         tell: (String) -> Void
     ) async throws(OperatorError) -> Endpoint {
+        // No copy needs to survive a crash. If this is not permitted, the start only takes longer.
+        _ = clinux_skip_syncs()
         let (disk, path) = (FileDisk(), folder + "/snapshot.db")
         try await snapshot.write(to: path, tell: tell)
         tell("loading \(snapshot.name)")
@@ -38,7 +42,8 @@ package final class SnapshotServer: Sendable {
         let events = try FileEvents()
         let programs = MemberProgram(folder: folder, embedded: nil, on: disk, events: events)
         let member = try TemporaryMember("past", on: folder + "/data", certificateIn: folder)
-        let hasHash = try SnapshotTrailer.isThere(in: file)
+        // `snapshot restore` verifies the checksum while it loads.
+        let hasHash = try SnapshotTrailer.isThere(in: file, isRight: true)
         var parameters = SeedParameters(
             snapshot: path,
             salvaged: .init(snapshot: path, hasHash: hasHash, revision: 0, bump: 0),
@@ -62,6 +67,8 @@ package final class SnapshotServer: Sendable {
             log: folder + "/member.log"
         )
         process.withLock { $0 = running }
+        let armed = try KillSwitch(for: running)
+        killSwitch.withLock { $0 = armed }
         guard let revision = await member.revision(of: running), let files = member.files else {
             throw Self.failure("did not become healthy", in: folder)
         }

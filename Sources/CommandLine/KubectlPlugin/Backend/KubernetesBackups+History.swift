@@ -40,13 +40,23 @@ extension KubernetesBackups {
             }
             served.url = tunnel.forwards[0].localURL
             served.announce()
-            while try child.read() != nil {}
+            while !hasExited(child.pid), !forwarders.contains(where: hasExited) {
+                try await Task.sleep(for: .milliseconds(200))
+            }
             // Ctrl-C also ends kubectl. Its handler needs a moment to end this program.
             try await Task.sleep(for: .seconds(1))
-            throw CommandFailure(.failed, "the member in pod \(shell.cluster.workPod) has ended")
+            let what = hasExited(child.pid) ? "the member in" : "the port-forward to"
+            throw CommandFailure(.failed, "\(what) pod \(shell.cluster.workPod) has ended")
         } whenInterrupted: {
             for pid in forwarders { _ = kill(pid, SIGTERM) }
         }
-        withExtendedLifetime(tunnel) {}
+        withExtendedLifetime((child, tunnel)) {}
     }
+}
+
+/// Does not reap the child, so its process ID stays safe to signal.
+private func hasExited(_ child: pid_t) -> Bool {
+    var info = unsafe siginfo_t()
+    let result = unsafe waitid(P_PID, id_t(child), &info, WEXITED | WNOHANG | WNOWAIT)
+    return unsafe result != 0 || info.si_signo != 0
 }

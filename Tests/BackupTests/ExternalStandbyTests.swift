@@ -1,0 +1,38 @@
+import Backup
+import BackupJobs
+import ClusterAPI
+import Planning
+import Testing
+
+/// A standby of an external etcd that was restored or recreated.
+@Suite struct ExternalStandbyTests {
+    /// For a standby that has loaded the backup of timeline `loaded`, out of `count` timelines.
+    private func plan(loaded: Int, of count: Int, named: String?) throws -> StandbySyncPlan {
+        var contents = BackupSeries.Contents()
+        for number in 1...count {
+            let time = noon.advanced(by: .seconds(number))
+            let full = backup("full-\(number)", at: time, incarnation: number)
+            contents.backups.append(full)
+            contents.origins[full.timeline] = TimelineOrigin(full.timeline, .external, began: time)
+        }
+        let point = StandbyPoint(contents.backups[loaded - 1])
+        let order = StandbyFetchRequest(staged: point, stagedAt: noon, asked: noon)
+        return try #require(
+            StandbySyncPlan(order, named: named, in: contents, saved: 0, waits: false)
+        )
+    }
+
+    @Test(arguments: [String?.none, "u1-1"])
+    func `it keeps its data and warns`(named: String?) throws {
+        let found = try plan(loaded: 1, of: 2, named: named)
+        #expect(found.base == nil && found.isPartial)
+        #expect(found.warning?.contains("now writes timeline u1-2") == true)
+    }
+
+    @Test func `naming the new timeline gives up the data only once`() throws {
+        let chosen = try plan(loaded: 1, of: 2, named: "u1-2")
+        #expect(chosen.base?.name == "full-2" && chosen.warning == nil)
+        let again = try plan(loaded: 2, of: 3, named: "u1-2")
+        #expect(again.base == nil && again.warning?.contains("u1-3") == true)
+    }
+}
