@@ -1,8 +1,5 @@
-import DiskIO
 import EtcdProto
 import Foundation
-import Keyspace
-import Member
 import TestKit
 import Testing
 
@@ -116,17 +113,7 @@ extension EndToEndTests {
             defer { try? FileManager.default.removeItem(atPath: file) }
             // The output is `exported revision N to FILE`.
             let revision = said.split(separator: " ").dropFirst(2).first.flatMap { Int64($0) }
-            return (try #require(revision, "\(said)"), try keys(in: file))
-        }
-
-        private static func keys(in path: String) throws -> [Data: KeyValue] {
-            let view = try SnapshotView(of: try FileDisk().open(path, .read))
-            defer { view.close() }
-            var request = RangeRequest()
-            request.key = Data(RecordedPast.prefix.utf8)
-            request.rangeEnd = Data(RecordedPast.end.utf8)
-            let keyspace = try Keyspace(backend: ReadOnlyBackend(view))
-            return Dictionary(keysOf: try keyspace.range(request).kvs)
+            return (try #require(revision, "\(said)"), try RecordedPast.keys(inSnapshot: file))
         }
     }
 }

@@ -1,6 +1,9 @@
+import DiskIO
 import EtcdClient
 import EtcdProto
 import Foundation
+import Keyspace
+import Member
 import NIOCore
 import NIOPosix
 import TestKit
@@ -19,8 +22,28 @@ struct RecordedPast {
     private var doubts: [ClosedRange<Int64>] = []
     private var generator: Generator
     private var leases: [Int64] = []
+    /// The number of changing requests that it has sent, by gRPC method.
+    private(set) var sent: [String: Int] = [:]
 
     init(seed: UInt64) { generator = Generator(seed: seed) }
+
+    /// A copy that continues with other writes, for a cluster that is restored to this state.
+    func branch(seed: UInt64) -> RecordedPast {
+        var copy = self
+        (copy.generator, copy.sent) = (Generator(seed: seed), [:])
+        return copy
+    }
+
+    /// The writer's keys in a snapshot file.
+    static func keys(inSnapshot path: String) throws -> [Data: KeyValue] {
+        let view = try SnapshotView(of: try FileDisk().open(path, .read))
+        defer { view.close() }
+        var request = RangeRequest()
+        request.key = Data(prefix.utf8)
+        request.rangeEnd = Data(end.utf8)
+        let keyspace = try Keyspace(backend: ReadOnlyBackend(view))
+        return Dictionary(keysOf: try keyspace.range(request).kvs)
+    }
 
     var last: Int64 { states[states.count - 1].revision }
 
@@ -80,6 +103,7 @@ struct RecordedPast {
             }
             request.success.append(operation)
         }
+        sent["Txn", default: 0] += 1
         let revision = try await client.txn(request).header.revision
         var keys = states[states.count - 1].keys
         var hasChanged = false
@@ -101,12 +125,14 @@ struct RecordedPast {
     }
 
     private mutating func grant(_ client: EtcdClient) async throws(EtcdClientError) {
+        sent["LeaseGrant", default: 0] += 1
         leases.append(try await client.leaseGrant(ttl: 3600).id)
     }
 
     /// Its keys go with it.
     private mutating func revoke(_ client: EtcdClient) async throws(EtcdClientError) {
         guard let lease = leases.first else { return }
+        sent["LeaseRevoke", default: 0] += 1
         let revision = try await client.leaseRevoke(lease).header.revision
         leases.removeFirst()
         let keys = states[states.count - 1].keys
@@ -117,6 +143,7 @@ struct RecordedPast {
     /// Some history goes, never what came last.
     private mutating func compact(_ client: EtcdClient) async throws(EtcdClientError) {
         guard last > 300 else { return }
+        sent["Compact", default: 0] += 1
         var request = CompactionRequest()
         request.revision = last - Int64(generator.within(100...200))
         do throws(EtcdClientError) {
