@@ -6,8 +6,8 @@ import Verbs
 extension KubernetesBackups {
     func workPath(of path: String) -> String { path + ".part" }
 
-    func exportToStandardOutput(_ moment: String, withBump: Bool) throws {
-        try download(moment, from: try shell(), withBump: withBump) { bytes, _ in
+    func exportToStandardOutput(_ moment: String, withBump _: Bool) throws -> RevisionBump? {
+        try download(moment, from: try shell(), withBump: true) { bytes, _ in
             guard Terminal.standardOutput.write(bytes: bytes) else {
                 throw CommandFailure(.failed, "cannot write to standard output")
             }
@@ -35,7 +35,6 @@ extension KubernetesBackups {
 
     /// `kubectl exec` can drop the end of a stream and still succeed, so this checks the SHA-256
     /// that ends every snapshot.
-    @discardableResult
     private func download(
         _ moment: String,
         from shell: WorkPodShell,

@@ -10,8 +10,8 @@ struct BackupExport<Source: BackupSource>: AsyncParsableCommand {
             """
             The file has the format that `etcdctl snapshot save` writes, and is not encrypted.
 
-            After writing a file, prints to standard error the etcdutl command that restores it \
-            with a revision above any that clients have seen. For a cluster, add each member's \
+            Afterwards, prints to standard error the etcdutl command that restores it with a \
+            revision above any that clients have seen. For a cluster, add each member's \
             --name and --initial-* flags, and use the same --bump-revision on all of them.
 
             EXAMPLES
@@ -59,7 +59,9 @@ struct BackupExport<Source: BackupSource>: AsyncParsableCommand {
                     remedy: "redirect standard output, or specify a file"
                 )
             }
-            return try await source.exportToStandardOutput(moment, withBump: withBump)
+            let bump = try await source.exportToStandardOutput(moment, withBump: withBump)
+            if let bump, !withBump { Terminal.standardError.write(bump.advice(for: "FILE")) }
+            return
         }
         let path = absolutePath(file)
         for taken in [path, source.workPath(of: path)] where try FileDisk().status(taken) != nil {

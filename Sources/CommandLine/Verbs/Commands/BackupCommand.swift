@@ -23,7 +23,7 @@ package protocol BackupSource: Backend {
     func serve(_ moment: String, isAttached: Bool) async throws
 
     /// - Parameter withBump: Writes `RevisionBump.header` first.
-    func exportToStandardOutput(_ moment: String, withBump: Bool) async throws
+    func exportToStandardOutput(_ moment: String, withBump: Bool) async throws -> RevisionBump?
 
     /// The temporary file or directory of an export to `path`.
     func workPath(of path: String) -> String

@@ -121,18 +121,19 @@ extension BackupScope {
     }
 
     /// Goes through a temporary file, so that nothing is written before it has been verified.
-    func exportToStandardOutput(_ moment: String, withBump: Bool) async throws {
+    func exportToStandardOutput(_ moment: String, withBump: Bool) async throws -> RevisionBump? {
         let snapshot = try snapshot(moment)
-        let header = withBump ? try bump(for: snapshot).header : []
+        let bump = try bump(for: snapshot)
         let content = try await produce { folder, line in
             let path = folder + "/export.db"
             try await snapshot.write(to: path) { line.show($0) }
             return try FileDisk().open(path, .read)
         }
-        guard header.isEmpty || Terminal.standardOutput.write(bytes: header) else {
+        guard !withBump || Terminal.standardOutput.write(bytes: bump.header) else {
             throw CommandFailure(.failed, "cannot write to standard output")
         }
         try printFile(content)
+        return bump
     }
 
     func show(_ key: String, at moment: String) async throws {
