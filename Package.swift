@@ -355,8 +355,9 @@ let tests: [Target] = [
     .testTarget(
         name: "BackupTests",
         dependencies: [
-            "Backup", "ClusterAPI", "Cryptography", "DiskIO", "Encoding", "EtcdProto", "HTTPClient",
-            "Storage", "StorageDoubles", "TestKit", nioCore, nioPosix, nioHTTP1, protobuf,
+            "Backup", "BackupJobs", "ClusterAPI", "Controller", "Cryptography", "DiskIO",
+            "Encoding", "EtcdProto", "HTTPClient", "Planning", "Storage", "StorageDoubles",
+            "TestKit", nioCore, nioPosix, nioHTTP1, protobuf,
         ],
         exclude: ["Testdata"]
     ),

@@ -56,7 +56,8 @@ struct SavedHistory: Sendable {
         var tail = directory.tail(of: record.timelineName)
         let end: Int64 = max(tail.last, logEnd, backup?.revision ?? 0)
         // Every copy of the disks has the data that the timeline began with.
-        guard end > max(1, record.origin?.firstRevision ?? 0) else { return nil }
+        let shared = record.origin?.isRebuild == true ? record.origin?.firstRevision : nil
+        guard end > max(1, shared ?? 0) else { return nil }
         if tail.last < end, logEnd == end {
             let spec = record.accepted.spec.backup
             let series = try BackupSeries(of: record.cluster, spec, timeout: .seconds(10))

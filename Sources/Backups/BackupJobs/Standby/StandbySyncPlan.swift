@@ -59,9 +59,8 @@ package struct StandbySyncPlan: Hashable, Sendable {
                 return
             }
             // Only a person knows whether an external etcd was restored, or emptied by accident.
-            let isChosen = named.flatMap { TimelineID($0) }.map { $0 > point.timeline } ?? false
             if timeline.origin?.cause == .external, timeline.id.uid == point.uid,
-                timeline.id > point.timeline, !isChosen
+                timeline.id > point.timeline, named != "\(timeline.id)"
             {
                 warning =
                     "the source was restored or recreated, and now writes timeline \(timeline); "
