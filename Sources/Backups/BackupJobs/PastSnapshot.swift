@@ -221,6 +221,15 @@ package struct PastSnapshot {
         try await replay.apply(legs, after: reached, series, spec, tell: tell)
     }
 
+    /// Fetches the segments that `complete` applies first, and returns their directory.
+    func fetchSegments(with replay: Replay, tell: (String) -> Void) throws(OperatorError) -> String
+    {
+        try replay.fetch(target?.deltas ?? [], users: users?.replacement, series, spec, tell: tell)
+    }
+
+    /// The full backup alone.
+    var base: PastSnapshot { PastSnapshot(backup, nil, in: contents, series, spec) }
+
     /// Lists the backup store and resolves `moment` against the listing.
     package init(
         at moment: PointInTime,

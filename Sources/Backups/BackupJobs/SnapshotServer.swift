@@ -31,22 +31,16 @@ package final class SnapshotServer: Sendable {
     ) async throws(OperatorError) -> Endpoint {
         // No copy needs to survive a crash. If this is not permitted, the start only takes longer.
         _ = clinux_skip_syncs()
-        let (disk, path) = (FileDisk(), folder + "/snapshot.db")
-        try await snapshot.write(to: path, tell: tell)
-        tell("loading \(snapshot.name)")
-        let file = try onDisk { () throws(DiskError) in try disk.open(path, .read) }
-        defer { file.close() }
-        try onDisk { () throws(DiskError) in
-            try disk.checkRoom(for: try file.size(), to: "load \(snapshot.name) in", folder)
-        }
+        let disk = FileDisk()
         let events = try FileEvents()
         let programs = MemberProgram(folder: folder, embedded: nil, on: disk, events: events)
+        let tools = MemberTools(events: events, programs: programs, disk: disk)
+        let path = try await Self.load(snapshot, in: folder, with: tools, tell: tell)
         let member = try TemporaryMember("past", on: folder + "/data", certificateIn: folder)
-        // `snapshot restore` verifies the checksum while it loads.
-        let hasHash = try SnapshotTrailer.isThere(in: file, isRight: true)
         var parameters = SeedParameters(
             snapshot: path,
-            salvaged: .init(snapshot: path, hasHash: hasHash, revision: 0, bump: 0),
+            // The checksum was verified during the download.
+            salvaged: .init(snapshot: path, hasHash: false, revision: 0, bump: 0),
             data: member.data,
             name: member.name,
             peerURL: member.peerURL,
@@ -57,8 +51,8 @@ package final class SnapshotServer: Sendable {
             log: folder + "/restore.log"
         )
         parameters.extendsLeases = true
-        try await MemberTools(events: events, programs: programs, disk: disk).restore(parameters)
-        try onDisk { () throws(DiskError) in try disk.remove(path) }
+        try await tools.restore(parameters)
+        try onDisk { () throws(DiskError) in try disk.removeAll(path) }
         tell("starting a temporary member")
         let running = try member.start(
             programs.embeddedPath,
@@ -78,6 +72,43 @@ package final class SnapshotServer: Sendable {
             authority: files.authorities,
             identity: files.certificate
         )
+    }
+
+    /// Returns a snapshot file or staged data, for `snapshot restore`. Staging a point in the delta
+    /// log saves writing it out as a snapshot first.
+    private static func load(
+        _ snapshot: ClusterSnapshot,
+        in folder: String,
+        with tools: MemberTools,
+        tell: (String) -> Void
+    ) async throws(OperatorError) -> String {
+        let (disk, path) = (FileDisk(), folder + "/snapshot.db")
+        guard case .past(let past) = snapshot, past.legs.isEmpty else {
+            try await snapshot.write(to: path, tell: tell)
+            tell("loading \(snapshot.name)")
+            try onDisk { () throws(DiskError) in
+                let size = try disk.status(path)?.size ?? 0
+                try disk.checkRoom(for: size, to: "load \(snapshot.name) in", folder)
+            }
+            return path
+        }
+        try await past.base.write(to: path, tell: tell)
+        let (work, staged) = (PastSnapshot.workPath(of: path), folder + "/staged")
+        let replay = Replay(path: path, work: work, disk: disk, snapshots: try host.snapshots(nil))
+        let segments = try past.fetchSegments(with: replay, tell: tell)
+        tell("loading \(snapshot.name)")
+        let log = folder + "/stage.log"
+        try await tools.stage(
+            staged,
+            snapshot: path,
+            segments: segments,
+            upTo: past.revision,
+            log: log
+        )
+        try onDisk { () throws(DiskError) in
+            for used in [path, work] { try disk.removeAll(used) }
+        }
+        return staged
     }
 
     /// Returns after `stop`, and throws if the member exits without it.

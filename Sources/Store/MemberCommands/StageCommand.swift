@@ -18,6 +18,13 @@ enum StageCommand {
             """,
         flags: [
             Flag("load", .text, "", "Snapshot file to load; DIR must not exist."),
+            Flag("skip-hash-check", .boolean, "false", "Do not verify that file's checksum."),
+            Flag(
+                "revision",
+                .unsigned,
+                "0",
+                "Stop at this revision, and keep all history; 0 means the latest."
+            ),
             Command.writeOut,
         ],
         examples: [
@@ -27,10 +34,12 @@ enum StageCommand {
     ) { call throws(Fatal) in
         let path = call.path(call.operand)
         let segments = try SnapshotAtCommand.paths(of: call)
+        let asked = try call.revision("revision")
         let directory: StagedDirectory
         if let snapshot = call.flags.nonEmpty("load") {
             let file = try call.open(snapshot)
             defer { file.close() }
+            if !call.flags.isOn("skip-hash-check") { try SnapshotAtCommand.refuseDamaged(file) }
             directory = try StagedDirectory(path, loading: file, on: call.disk)
         } else {
             directory = try StagedDirectory(path, checksPages: segments.isEmpty, on: call.disk)
@@ -38,8 +47,18 @@ enum StageCommand {
         defer { directory.close() }
         var store = directory.store
         try inBackend { () throws(BackendError) in
-            for segment in segments { try store.apply(try DeltaFiles.read(segment, on: call.disk)) }
-            if store.needsCompaction { try store.compact() }
+            for segment in segments {
+                let delta = try DeltaFiles.read(segment, on: call.disk)
+                try store.apply(delta, upTo: asked == 0 ? .max : asked)
+            }
+            if asked == 0, store.needsCompaction { try store.compact() }
+        }
+        guard asked == 0 || store.revision == asked else {
+            throw Fatal(
+                .failure,
+                "\(path) is at revision \(store.revision), not \(asked)",
+                remedy: "load an earlier snapshot, or pass the segments that reach that revision"
+            )
         }
         let revision = OutputRow.Value("revision", "revision", field: "Revision", store.revision)
         StandardStream.output.write(OutputRow(values: [revision]).text(call.format))
@@ -69,7 +88,6 @@ struct StagedDirectory {
     }
 
     init(_ path: String, loading file: any DiskFile, on disk: any Disk) throws(Fatal) {
-        try SnapshotAtCommand.refuseDamaged(file)
         let size = try onDisk { () throws(DiskError) in
             guard try disk.status(path) == nil else {
                 throw DiskError(.alreadyExists, "create", path, reason: "it already exists")

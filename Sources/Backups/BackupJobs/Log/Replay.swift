@@ -54,6 +54,21 @@ struct Replay {
         _ spec: ClusterSpec.Backup,
         tell: (String) -> Void
     ) async throws(OperatorError) {
+        let folder = try fetch(segments, after: jump, users: users, series, spec, tell: tell)
+        tell("replaying the delta log to revision \(revision)")
+        try await snapshots.rewind(path, folder, to: revision, as: work + "/past.db")
+        try replaceSnapshot()
+    }
+
+    /// Returns the directory that has the segments.
+    func fetch(
+        _ segments: [DeltaObject],
+        after jump: Delta? = nil,
+        users: Delta?,
+        _ series: BackupSeries,
+        _ spec: ClusterSpec.Backup,
+        tell: (String) -> Void
+    ) throws(OperatorError) -> String {
         let ring = try spec.keyRing()
         // Pass the segments in a directory, because they may not fit on a command line.
         let folder = work + "/deltas"
@@ -73,16 +88,15 @@ struct Replay {
             }
         }
         if let jump { try add(try jump.encoded(), as: DeltaObject.prefix(startingAt: 0)) }
+        let end = segments.last?.last ?? 0
         for segment in segments {
-            tell("fetching delta log segments: revision \(segment.last) of \(revision)")
+            tell("fetching delta log segments: revision \(segment.last) of \(end)")
             let content = try storing { () throws(StoreError) in try series.fetch(segment, ring) }
             try add(content, as: segment.fileName)
         }
         // The name sorts after those of segments.
         if let users { try add(try users.encoded(), as: "users") }
-        tell("replaying the delta log to revision \(revision)")
-        try await snapshots.rewind(path, folder, to: revision, as: work + "/past.db")
-        try replaceSnapshot()
+        return folder
     }
 
     private func revokeLeases(raisingTo revision: Int64) async throws(OperatorError) {

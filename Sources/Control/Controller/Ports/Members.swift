@@ -56,8 +56,8 @@ package protocol Members: Sendable {
     /// earlier entries, which Raft syncs only with the next entry (`MustSync` in etcd's raft).
     func settle(through url: String) async throws(MemberError)
 
-    /// From now on, sends nothing that goes through the Raft log, apart from logins. Each probe
-    /// then has the member's state after a linearizable read.
+    /// From now on, probes and `currentRevision` propose nothing to Raft. Each probe then has the
+    /// member's state after a linearizable read.
     func restrictToReads()
 
     func close() async

@@ -61,6 +61,21 @@ package struct MemberTools: RecoveryTools {
         return try Self.revision(in: output, of: "snapshot stage")
     }
 
+    /// Loads a verified snapshot, and replays a directory of segments onto it.
+    package func stage(
+        _ directory: String,
+        snapshot: String,
+        segments: String,
+        upTo revision: Int64,
+        log: String
+    ) async throws(OperatorError) {
+        let arguments = [
+            "snapshot", "stage", directory, "--load=\(snapshot)", "--skip-hash-check",
+            "--revision=\(revision)", segments,
+        ]
+        _ = try await runner.run(programs.embeddedPath, arguments, log: log)
+    }
+
     private static func revision(in output: String, of command: String) throws(OperatorError)
         -> Int64
     {

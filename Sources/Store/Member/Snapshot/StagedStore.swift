@@ -38,10 +38,10 @@ package struct StagedStore {
     }
 
     /// Adds the segment's new revisions in one transaction. Fails if any before it are missing.
-    package mutating func apply(_ delta: Delta) throws(BackendError) {
+    package mutating func apply(_ delta: Delta, upTo limit: Int64 = .max) throws(BackendError) {
         var batch = WriteBatch(number: 0)
         var rows = DeltaRows(after: revision)
-        try rows.add(delta) { row, value in
+        try rows.add(delta, upTo: limit) { row, value in
             batch.records.append(WriteBatch.Record(key: row, value: value))
             return true
         }
