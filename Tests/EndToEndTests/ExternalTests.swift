@@ -11,7 +11,7 @@ extension EndToEndTests {
         /// The gRPC methods that change nothing. Txn and Alarm can, so they are not among them.
         private static let reads: Set = [
             "Range", "Watch", "Status", "MemberList", "Snapshot", "LeaseLeases", "LeaseTimeToLive",
-            "AuthStatus",
+            "AuthStatus", "HashKV", "RoleList",
         ]
 
         @Test(arguments: Kind.firstOrAll([.current, .v3_5, .v3_4]), Seed.batch(1))
