@@ -2563,6 +2563,46 @@ spec:
                 x-kubernetes-validations:
                 - rule: has(self.cluster)
                   message: cluster is required
+              external:
+                type: object
+                description: Backs up an etcd that something else runs, instead of running members. The operator only reads from it. If it has authentication, name a user with the root role in spec.auth.
+                properties:
+                  endpoints:
+                    type: array
+                    maxItems: 9
+                    items:
+                      type: string
+                      pattern: ^\s*([Hh][Tt][Tt][Pp][Ss]?://)?([A-Za-z0-9._-]{1,253}|\[[0-9A-Fa-f:]{2,39}\]):[0-9]{1,5}/*\s*$
+                      maxLength: 267
+                    x-kubernetes-list-type: set
+                    description: Client URLs of one or more members. The others are found through the member list. Required for an external etcd.
+                  tls:
+                    type: object
+                    description: Certificates for https endpoints.
+                    properties:
+                      caFile:
+                        type: string
+                        pattern: ^[^\x00]+$
+                        maxLength: 4095
+                        description: Path to the CA that signed the members' certificates. Defaults to the system's roots. Not on Kubernetes.
+                      certFile:
+                        type: string
+                        pattern: ^[^\x00]+$
+                        maxLength: 4095
+                        description: Path to a client certificate. Not on Kubernetes.
+                      keyFile:
+                        type: string
+                        pattern: ^[^\x00]+$
+                        maxLength: 4095
+                        description: Path to that certificate's private key. Not on Kubernetes.
+                      secretName:
+                        type: string
+                        pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
+                        maxLength: 253
+                        description: Kubernetes only. A Secret in place of the files, with ca.crt, tls.crt and tls.key. It may lack the CA, or the other two.
+                x-kubernetes-validations:
+                - rule: has(self.endpoints) && size(self.endpoints) > 0
+                  message: endpoints is required
             default:
               replicas: 3
             x-kubernetes-validations:
@@ -2578,6 +2618,8 @@ spec:
               message: restore.from.backup requires backup.store or restore.from.cluster
             - rule: self.replicas != 0 || !has(self.storage) || !has(self.storage.ephemeral) || !self.storage.ephemeral
               message: replicas must not be 0 with ephemeral storage, which would lose all data
+            - rule: '!has(self.external) || (has(self.backup) && (has(self.backup.store) && (has(self.backup.store.file) || has(self.backup.store.s3) || has(self.backup.store.pvc) || has(self.backup.store.azure) || has(self.backup.store.gcs))))'
+              message: external requires backup.store
           status:
             type: object
             description: Most recently observed state of the cluster.
@@ -2695,7 +2737,7 @@ spec:
                   properties:
                     name:
                       type: string
-                      description: Name of the member, <cluster>-<number>. Numbers are never reused.
+                      description: Name of the member, <cluster>-<number>. Numbers are never reused. A member of an external etcd keeps its own name.
                     id:
                       type: string
                       description: etcd member ID, in hexadecimal.

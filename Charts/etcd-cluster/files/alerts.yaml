@@ -71,6 +71,7 @@ groups:
               etcd_operator_condition{type="QuorumHealthy", status="False"}
             )
             unless cluster:etcd_operator_offline:max
+            unless on (site, namespace, cluster) etcd_operator_external
           )
           or (
             count by (site, namespace, cluster) (up{job=~"etcd-member.*"})
@@ -88,11 +89,26 @@ groups:
           max by (site, namespace, cluster) (
             etcd_operator_condition{type="QuorumHealthy", status="Unknown"}
           )
+          unless on (site, namespace, cluster) etcd_operator_external
         for: 5m
         labels: {severity: critical}
         annotations:
           summary: The operator cannot check {{ $labels.namespace }}/{{ $labels.cluster }}.
           runbook_url: Troubleshooting.md#the-operator-is-blocked
+
+      # The operator cannot tell a lost quorum from a broken route or expired credentials.
+      - alert: EtcdExternalUnreachable
+        expr: |
+          max by (site, namespace, cluster) (etcd_operator_has_quorum) == 0
+          and on (site, namespace, cluster) etcd_operator_external
+          unless cluster:etcd_operator_stopped:max
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: >-
+            The operator cannot read the external etcd
+            {{ $labels.namespace }}/{{ $labels.cluster }}, so it is not backed up.
+          runbook_url: Troubleshooting.md#backups-or-drills-fail
 
       # The second half covers members that no operator reports.
       - alert: EtcdMemberDown
@@ -116,6 +132,7 @@ groups:
         expr: |
           max by (site, namespace, cluster, member) (etcd_operator_member_healthy) == 1
           unless on (site, namespace, cluster, member) up{job=~"etcd-member.*"} == 1
+          unless on (site, namespace, cluster) etcd_operator_external
         for: 15m
         labels: {severity: warning}
         annotations:
