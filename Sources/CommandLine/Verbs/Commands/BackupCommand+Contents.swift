@@ -64,6 +64,10 @@ struct BackupExport<Source: BackupSource>: AsyncParsableCommand {
             return
         }
         let path = absolutePath(file)
+        let folder = Path.parent(of: path)
+        guard try FileDisk().status(folder) != nil else {
+            throw CommandFailure(.failed, "\(folder) does not exist", remedy: "create it first")
+        }
         for taken in [path, source.workPath(of: path)] where try FileDisk().status(taken) != nil {
             throw CommandFailure(.failed, "\(taken) already exists", remedy: "choose another file")
         }
