@@ -111,7 +111,9 @@ extension EndToEndTests {
             try await Self.expectRefusals(at: site, fields, in: folder.path)
 
             let store = Self.store(in: folder.path)
-            let following = try Self.managedSpec("standby: { cluster: outside, \(store) }")
+            let following = try Self.managedSpec(
+                "auth: { allowUnauthenticated: true }\n  standby: { cluster: outside, \(store) }"
+            )
             let standby = try RunningCluster(spec: following)
             let cloning = """
                 backup: { \(store) }
@@ -149,7 +151,7 @@ extension EndToEndTests {
         ) async throws {
             let down = try await site.operatorCommand("down", "outside")
             #expect(down.status != 0)
-            #expect(down.errors.contains("neither stops nor starts"), "\(down.errors)")
+            #expect(down.errors.contains("it is an external etcd"), "\(down.errors)")
 
             let file = "\(folder)/scaled.yaml"
             try writePrivately(externalSpec("replicas: 5\n  \(fields)", in: folder), to: file)

@@ -55,7 +55,7 @@ struct ExternalEtcd {
 
     /// All three members are recorded, and serve.
     static func known(_ endpoints: [String] = [url(1)]) -> Observation {
-        declared(endpoints).probing(ExternalEtcd().responses).afterExternalSteps
+        declared(endpoints).probing(ExternalEtcd().responses).afterExternalSteps.afterExternalSteps
     }
 }
 
@@ -169,7 +169,7 @@ extension Observation {
         odd.entries[1].name = "../etcd"
         odd.entries[2].isLearner = true
         let seen = ExternalEtcd.declared().probing([1, 2].map { odd.response(of: $0) })
-        let names = seen.afterExternalSteps.known.members.map(\.name)
+        let names = seen.afterExternalSteps.afterExternalSteps.known.members.map(\.name)
         #expect(Set(names) == ["etcd-1", "\(odd.entries[1].id)"])
     }
 

@@ -39,7 +39,7 @@ import Testing
         ]
         let files = try targets.flatMap(SourceTree.swift(of:))
         // These have the kinds of steps, which are no reasons.
-        let labels = ["Step+Label.swift", "RebuildStep.swift"]
+        let labels = ["Step+Label.swift", "RebuildStep.swift", "ExternalStep.swift"]
         for file in files where !labels.contains(where: file.path.hasSuffix) {
             for word in file.lines.joined().matches(of: /"([A-Z][a-z][A-Za-z]*)"/).map(\.1)
             where !others.contains(word) {

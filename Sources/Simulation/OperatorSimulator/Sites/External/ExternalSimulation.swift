@@ -61,7 +61,10 @@ package final class ExternalSimulation: @unchecked Sendable {  // because one th
         world.run(for: options.duration / 1_000)
         stage.note(.phase, -1) { "--- faults stop" }
         schedule.stop()
-        for site in world.living { site.machine.run?.changesLeft = nil }
+        for site in world.living {
+            site.machine.run?.changesLeft = nil
+            site.machine.lostAnswers = 0
+        }
         world.run(for: 60)
         stage.note(.phase, -1) { "--- writes stop" }
         isWriting = false
