@@ -1,8 +1,9 @@
 """The history of an external etcd: what following costs it, `backup serve` and `backup log`.
 
-cost:  etcd's CPU time for each put of 1 KiB, alone and with an operator that follows it. Each
-       round has a new etcd, and the order alternates. Eight clients write --rate times a second,
-       and then as fast as they can. A single member is the worst case, as only one is watched.
+cost:  etcd's CPU time for each put of 1 KiB, alone, with an operator that follows it, and with
+       only `etcdctl watch` on all keys. Each round has a new etcd, and the order rotates. Eight
+       clients write --rate times a second, and then as fast as they can. A single member is the
+       worst case, as only one is watched.
 serve: from the start of `backup serve` to the first read, for a revision 10,000 changes after the
        backup of a database of --size MiB. Values have 2 KiB, half of each random.
 log:   `backup log` of one key among --events changes of 256 B, written 100 to a transaction.
@@ -40,6 +41,7 @@ from ..traffic import data_key, fill, pair, writes_for
 MARKER = "/marker"
 LOG_KEYS = 10_000
 REPLAYED = 10_000
+READERS = ("none", "operator", "watch")
 
 
 @contextlib.contextmanager
@@ -80,12 +82,16 @@ def following(options: Namespace, etcd: Cluster) -> Iterator[Operator]:
         yield operator
 
 
-def cost_round(options: Namespace, is_followed: bool) -> dict[str, tuple[float, float]]:
+def cost_round(options: Namespace, reader: str) -> dict[str, tuple[float, float]]:
     """For each load, etcd's CPU microseconds per write, and the writes a second."""
     loads = {f"{options.rate} writes/s": options.rate, "Full speed": None}
     found = {}
     with external_etcd(options, options.members) as etcd, contextlib.ExitStack() as stack:
-        operator = stack.enter_context(following(options, etcd)) if is_followed else None
+        operator = stack.enter_context(following(options, etcd)) if reader == "operator" else None
+        if reader == "watch":
+            endpoint = f"--endpoints={etcd.setup.url(etcd.ports[-1])}"
+            watch = shlex.join([str(etcd_binary(options, "etcdctl")), endpoint, "watch"])
+            stack.enter_context(started(["sh", "-c", f"exec {watch} --prefix '' >/dev/null"]))
         # A new etcd first has to grow its heap and its database.
         writes_for(1, etcd.leader.endpoint)
         for name, rate in loads.items():
@@ -102,15 +108,16 @@ def cost_round(options: Namespace, is_followed: bool) -> dict[str, tuple[float, 
 
 
 def cost(options: Namespace, number: int) -> dict[str, Figures]:
-    order = (True, False) if number % 2 else (False, True)
-    rounds = {is_followed: cost_round(options, is_followed) for is_followed in order}
+    order = [READERS[(number + step) % len(READERS)] for step in range(len(READERS))]
+    rounds = {reader: cost_round(options, reader) for reader in order}
     cases = {}
-    for name, (cpu, rate) in rounds[False].items():
-        followed_cpu, followed_rate = rounds[True][name]
+    for name, (cpu, rate) in rounds["none"].items():
+        followed_cpu, followed_rate = rounds["operator"][name]
         cases[name] = {
             "CPU per write alone, µs": cpu,
             "followed, µs": followed_cpu,
             "cost, %": 100 * (followed_cpu / cpu - 1),
+            "etcdctl watch, %": 100 * (rounds["watch"][name][0] / cpu - 1),
             "writes/s alone": rate,
             "writes/s followed": followed_rate,
         }
