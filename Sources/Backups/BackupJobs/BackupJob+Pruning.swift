@@ -54,7 +54,7 @@ extension BackupJob {
         memory.survey(contents, of: record)
     }
 
-    /// The backups that a restore may still need, with the reason, by name.
+    /// The backups that a pending restore needs, with the reason, by name.
     private func neededBackups(in contents: BackupSeries.Contents, _ record: ClusterRecord)
         -> [String: String]
     {
@@ -66,15 +66,6 @@ extension BackupJob {
                 continue
             }
             needed[base.name] = "timeline \(origin.timeline) began with it, and has no backup yet"
-        }
-        // An external etcd may have been emptied by accident, and its new backups be worthless.
-        for origin in record.origins ?? []
-        where origin.cause == .external && contents.now.since(origin.began) < .seconds(30 * 86_400)
-        {
-            let earlier = contents.timelines.filter { $0.id.uid == record.uid }
-                .last { $0.id < origin.timeline && !$0.backups.isEmpty }
-            guard let last = earlier?.backups.last else { continue }
-            needed[last.name] = "the last before the etcd was restored or recreated"
         }
         let declared = record.accepted.spec.restore.flatMap { record.hasRestored($0.id) ? nil : $0 }
         for wanted in [declared].compactMap(\.self) + directory.pendingRewinds() {
