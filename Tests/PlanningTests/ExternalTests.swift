@@ -256,9 +256,9 @@ extension Observation {
 
     @Test func `only a declared endpoint can introduce another cluster`() {
         let other = ExternalEtcd(clusterID: "c2")
-        let stranger = ExternalEtcd.known()
+        let otherEtcd = ExternalEtcd.known()
             .probing([ExternalEtcd.silence(at: 1), other.response(of: 2)])
-        #expect(plan(stranger).steps.isEmpty)
+        #expect(plan(otherEtcd).steps.isEmpty)
         let replaced = ExternalEtcd.known().probing(other.responses)
         #expect(note(.externalReplaced, replaced).contains("from c1 to c2"))
         #expect(replaced.afterExternalSteps.known.clusterID == "c2")

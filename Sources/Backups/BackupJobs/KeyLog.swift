@@ -43,7 +43,7 @@ package struct KeyLog {
         }
     }
 
-    /// - Parameter open: Opens the stores anew, since only one thread may use each connection.
+    /// - Parameter open: Opens new connections to the stores, because threads cannot share one.
     package init(
         _ record: ClusterRecord?,
         _ ring: KeyRing,

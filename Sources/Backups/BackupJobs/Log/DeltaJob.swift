@@ -68,7 +68,7 @@ package struct DeltaJob: Sendable {
         }
     }
 
-    /// The last watch on an external etcd, which nobody stops for a last flush. If no other watch
+    /// The last watch on an external etcd, which stops without a final flush. If no other watch
     /// follows, this one may have the only copy of the last changes.
     private struct InterruptedSession {
         let session: DeltaSession

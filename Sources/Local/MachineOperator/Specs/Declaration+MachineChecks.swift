@@ -81,7 +81,7 @@ extension Declaration {
         if isBinary {
             return isProgram(path) ? nil : "\(path) is not executable; run `chmod +x \(path)`"
         }
-        // Whatever runs an external etcd decides who may read its files.
+        // The operator does not own an external etcd's files, so it accepts any permissions.
         if field.hasPrefix("spec.external.") {
             if unsafe access(path, R_OK) == 0 { return nil }
             return "\(path) is not readable by this user; give the operator's user access"
