@@ -129,6 +129,24 @@ import Testing
         }
     }
 
+    @Test func `a keys-only range is right after a restart, and past the index's share`() throws {
+        let padding = String(repeating: "x", count: 400)
+        for number in 0..<3_000 { put("m\(number)\(padding)", size: 1) }
+        put("m1" + padding, size: 1, lease: 900)
+        put("k10", size: 1)
+        try commit()
+        var request = everything
+        request.keysOnly = true
+        let wanted = try plain(request)
+        for keyspace in [keyspace, try Keyspace(backend: backend)] {
+            var walk = try RangeWalk(request, keyspace)
+            let records = try #require(try walk.step(keyspace, keys: .max))
+            let outcome = RangeEncoder(records, header: header).start(keyspace, bytes: .max)
+            let isEqual = outcome.map(bytes) == wanted
+            #expect(isEqual)
+        }
+    }
+
     private func overwriteAndCompact() throws {
         for number in 10..<70 { put("k\(number)", size: 9) }
         let revision = keyspace.revision

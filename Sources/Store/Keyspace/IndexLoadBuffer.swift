@@ -6,6 +6,7 @@ struct IndexLoadBuffer {
     private struct Row {
         let key: Range<Int>
         let row: RecordKey
+        let hasLease: Bool
         let version: Int64
         let createRevision: Int64
     }
@@ -30,17 +31,20 @@ struct IndexLoadBuffer {
     }
 
     /// Rows must be added in revision order.
-    mutating func add(
-        _ key: Span<UInt8>,
-        _ row: RecordKey,
-        version: Int64,
-        createRevision: Int64
-    ) {
+    mutating func add(_ key: Span<UInt8>, _ row: RecordKey, _ fields: RecordFields) {
         let start = keys.count
         for position in key.indices { keys.append(key[position]) }
         let range = start..<keys.count
         prefixCount = rows.isEmpty ? range.count : sharedCount(key)
-        rows.append(Row(key: range, row: row, version: version, createRevision: createRevision))
+        rows.append(
+            Row(
+                key: range,
+                row: row,
+                hasLease: fields.lease != 0,
+                version: fields.version,
+                createRevision: fields.createRevision
+            )
+        )
     }
 
     /// How many bytes of the common prefix `key` shares.
@@ -67,7 +71,8 @@ struct IndexLoadBuffer {
                 bytes.extracting(row.key),
                 row.row,
                 version: row.version,
-                createRevision: row.createRevision
+                createRevision: row.createRevision,
+                hasLease: row.hasLease
             )
         }
     }

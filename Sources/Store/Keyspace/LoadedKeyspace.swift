@@ -63,12 +63,7 @@ struct LoadedKeyspace {
             try backend.scan(.key, from: []) { key, value in
                 do throws(KeyspaceError) {
                     let (row, fields) = try checker.check(key, value)
-                    rows.add(
-                        value.extracting(fields.key),
-                        row,
-                        version: fields.version,
-                        createRevision: fields.createRevision
-                    )
+                    rows.add(value.extracting(fields.key), row, fields)
                     attachments.note(
                         value.extracting(fields.key),
                         lease: fields.lease,

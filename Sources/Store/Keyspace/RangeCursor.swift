@@ -36,7 +36,8 @@ package struct RangeCursor {
         guard let range = rest else { return true }
         guard revision >= keyspace.compactRevision else { throw .compacted }
         var (keysLeft, bytesLeft) = (keys, bytes)
-        let next = keyspace.index.consume(range) { history in
+        let next = keyspace.index.consume(range) { page, position in
+            let history = page.histories[position]
             guard keysLeft > 0, bytesLeft > 0 else { return false }
             keysLeft -= 1
             guard let version = history.revision(at: revision) else { return true }

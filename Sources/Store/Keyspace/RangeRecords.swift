@@ -13,6 +13,7 @@ package struct RangeRecords: Sendable {
     private let revision: Int64
     private let isInKeyOrder: Bool
     private var unread: ArraySlice<Revision>
+    private let indexed: IndexedRecords?
     /// Records that are yet to be filtered or sorted.
     private var held: [Record] = []
     private var pending: PendingWrites?
@@ -25,6 +26,7 @@ package struct RangeRecords: Sendable {
         isInKeyOrder = request.isAnsweredInKeyOrder
         hasMore = isInKeyOrder && scan.hasMore
         unread = scan.versions[...]
+        indexed = scan.indexed
     }
 
     /// An upper bound on the records in the response, before any is read.
@@ -41,6 +43,10 @@ package struct RangeRecords: Sendable {
     package mutating func read(_ keyspace: Keyspace, bytes: Int, _ body: RecordParts) -> Bool {
         var bytesLeft = bytes
         while bytesLeft > 0, let version = unread.popFirst() {
+            if let size = indexed?.pass(unread.startIndex - 1, to: body) {
+                bytesLeft -= size
+                continue
+            }
             keyspace.withRecord(version) { record, fields in
                 bytesLeft -= record.count
                 take(record, fields, body)
@@ -65,6 +71,7 @@ package struct RangeRecords: Sendable {
     ) throws(BackendError) {
         guard let pending else { fatalError("the range was not detached from its keyspace") }
         while let version = unread.popFirst() {
+            if indexed?.pass(unread.startIndex - 1, to: body) != nil { continue }
             try pending.withRecord(version, orFrom: view) { take($0, $1, body) }
         }
         self.pending = nil

@@ -8,6 +8,8 @@ struct RangeScan {
     let current: Int64
     let revision: Int64
     private(set) var versions: [Revision] = []
+    /// Nil unless the response has the versions in this order, without values.
+    private(set) var indexed: IndexedRecords?
     private let range: KeyRange
     private let limit: Int64
     /// The most versions to collect; further keys are only counted.
@@ -31,6 +33,7 @@ struct RangeScan {
         wanted = request.countOnly ? 0 : isLimited ? Int(request.limit) : request.fetchLimit
         limit = request.countOnly ? 0 : request.limit
         rest = range
+        if request.keysOnly, request.isAnsweredInKeyOrder { indexed = IndexedRecords() }
         // The index counts what an unfinished entry has changed, which only that entry may see.
         if revision == current, current > keyspace.revision || !keyspace.hasPartialWrites {
             known = keyspace.index.liveCount(range)
@@ -53,10 +56,10 @@ struct RangeScan {
         var keysLeft = keys
         if let earlier = surplus, let total = known {
             var found = 0
-            let next = keyspace.index.consume(earlier) { history in
+            let next = keyspace.index.consume(earlier) { page, position in
                 guard keysLeft > 0 else { return false }
                 keysLeft -= 1
-                if history.revision(at: revision) != nil { found += 1 }
+                if page.histories[position].revision(at: revision) != nil { found += 1 }
                 return true
             }
             known = total - found
@@ -65,12 +68,15 @@ struct RangeScan {
         }
         if let unvisited = rest, !isComplete {
             if versions.isEmpty, let known { versions.reserveCapacity(min(known, wanted)) }
-            let next = keyspace.index.consume(unvisited) { history in
+            let next = keyspace.index.consume(unvisited) { page, position in
                 guard keysLeft > 0, !isComplete else { return false }
                 keysLeft -= 1
+                let history = page.histories[position]
                 guard let version = history.revision(at: revision) else { return true }
                 counted += 1
-                if counted <= wanted { versions.append(version) }
+                guard counted <= wanted else { return true }
+                versions.append(version)
+                indexed?.add(version, of: history, at: position, in: page)
                 return true
             }
             rest = next
@@ -91,13 +97,13 @@ struct RangeScan {
 }
 
 extension KeyIndex {
-    /// Offers the histories of a range in key order until `body` declines one.
+    /// Offers the entries of a range in key order until `body` declines one.
     ///
     /// - Returns: The range from the declined key on; nil if none was declined.
-    func consume(_ range: KeyRange, _ body: (KeyHistory) -> Bool) -> KeyRange? {
+    func consume(_ range: KeyRange, _ body: (IndexPage, _ position: Int) -> Bool) -> KeyRange? {
         var rest: KeyRange?
         visit(range) { page, positions in
-            for position in positions where !body(page.histories[position]) {
+            for position in positions where !body(page, position) {
                 rest = KeyRange(from: Array(page.keys[position]), end: range.end)
                 return false
             }

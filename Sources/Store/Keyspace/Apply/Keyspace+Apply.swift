@@ -146,8 +146,8 @@ extension Keyspace {
         counters.puts += 1
         counters.putBytes += key.count + request.value.count
         let revision = transaction.next
-        let history = index.put(key.span, revision)
         let lease = request.ignoreLease ? previous?.lease ?? 0 : request.lease
+        let history = index.put(key.span, revision, hasLease: lease != 0)
         let bytes: [UInt8]
         if request.ignoreValue, let previous {
             bytes = encode(key, previous.value, history, revision.main, lease)

@@ -59,7 +59,8 @@ struct TxnComparisons {
         }
         var (holds, found) = (true, hasFoundKey)
         let range = rest ?? KeyRange(key: compare.key, rangeEnd: compare.rangeEnd)
-        let next = keyspace.index.consume(range) { history in
+        let next = keyspace.index.consume(range) { page, position in
+            let history = page.histories[position]
             guard holds, work > 0 else { return false }
             work -= 1
             guard let state = CompareState(history, compare.target, keyspace) else { return true }

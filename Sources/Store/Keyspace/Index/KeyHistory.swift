@@ -24,6 +24,8 @@ package struct KeyHistory: Sendable {
 
     private var main: Int64
     private var sub: UInt32
+    /// False only if the last revision is known to have no lease.
+    private var mayHaveLease: Bool
     /// The key's current version; 0 if the last revision is a tombstone.
     package private(set) var version: Int64
     /// The revision that started the last generation; 0 if only the tombstone is left.
@@ -33,7 +35,8 @@ package struct KeyHistory: Sendable {
     /// The most changes that one revision can hold.
     static let maximalSub = Int64(UInt32.max)
 
-    init(_ revision: Revision, version: Int64, createRevision: Int64) {
+    init(_ revision: Revision, version: Int64, createRevision: Int64, hasLease: Bool) {
+        mayHaveLease = hasLease
         main = revision.main
         sub = KeyHistory.pack(revision.sub)
         self.version = version
@@ -64,6 +67,11 @@ package struct KeyHistory: Sendable {
         return older[position].key.revision
     }
 
+    /// Whether this history has all fields of that version's record, except key and value.
+    func describes(_ found: Revision) -> Bool {
+        !mayHaveLease && found.main == main && found.sub == sub
+    }
+
     /// The last change of each revision from the given one on, in ascending order.
     func since(_ revision: Int64) -> [RecordKey] {
         var found: [RecordKey] = []
@@ -77,8 +85,9 @@ package struct KeyHistory: Sendable {
     }
 
     /// Adds a version; after a tombstone it begins a generation.
-    mutating func put(_ revision: Revision) {
+    mutating func put(_ revision: Revision, hasLease: Bool) {
         push(revision)
+        mayHaveLease = hasLease
         if version == 0 {
             createRevision = revision.main
             version = 1
@@ -105,6 +114,7 @@ package struct KeyHistory: Sendable {
         }
         main = last.main
         sub = last.sub
+        mayHaveLease = true
         version = last.isTombstone ? 0 : before
         createRevision = last.isTombstone ? 0 : created
     }

@@ -25,9 +25,18 @@ package struct KeyIndex {
 
     /// Adds a version of a key; returns the history as it is then.
     @discardableResult
-    package mutating func put(_ key: Span<UInt8>, _ revision: Revision) -> KeyHistory {
-        let first = KeyHistory(revision, version: 1, createRevision: revision.main)
-        return insert(key, first) { $0.put(revision) }
+    package mutating func put(
+        _ key: Span<UInt8>,
+        _ revision: Revision,
+        hasLease: Bool = false
+    ) -> KeyHistory {
+        let first = KeyHistory(
+            revision,
+            version: 1,
+            createRevision: revision.main,
+            hasLease: hasLease
+        )
+        return insert(key, first) { $0.put(revision, hasLease: hasLease) }
     }
 
     /// Marks a key as deleted; false when it does not exist.
@@ -43,18 +52,20 @@ package struct KeyIndex {
         _ key: Span<UInt8>,
         _ row: RecordKey,
         version: Int64,
-        createRevision: Int64
+        createRevision: Int64,
+        hasLease: Bool
     ) {
         let first = KeyHistory(
             row.revision,
             version: row.isTombstone ? 0 : version,
-            createRevision: row.isTombstone ? 0 : createRevision
+            createRevision: row.isTombstone ? 0 : createRevision,
+            hasLease: hasLease
         )
         _ = insert(key, first) { history in
             if row.isTombstone {
                 history.delete(row.revision)
             } else {
-                history.put(row.revision)
+                history.put(row.revision, hasLease: hasLease)
             }
         }
     }
@@ -115,7 +126,7 @@ package struct KeyIndex {
 
     /// Changes the history of a key that is present.
     private func change(_ key: Span<UInt8>, _ body: (inout KeyHistory) -> Void) {
-        let unused = KeyHistory(Revision(main: 0), version: 0, createRevision: 0)
+        let unused = KeyHistory(Revision(main: 0), version: 0, createRevision: 0, hasLease: false)
         var insertion = Insertion(history: unused)
         KeyIndex.insert(root, key, &insertion, body)
         guard !insertion.isNew else { fatalError("key to update is missing from the index") }
