@@ -61,6 +61,24 @@ import Testing
         }
     }
 
+    @Test func `another object of the same sizes is refused`() throws {
+        var stored = try store([1, 2, 3], .none)
+        stored.bytes = try store([1, 2, 4], .none).bytes
+        let error = #expect(throws: StoreError.self) { try load(stored, .none) }
+        #expect(error?.kind == .damaged)
+    }
+
+    @Test func `an intact snapshot is used although its object's checksum differs`() throws {
+        let stored = try store([1, 2, 3], .none)
+        let other = try store([1, 2, 4], .none).sums.object
+        let changed = Stored(
+            bytes: stored.bytes,
+            sums: (stored.sums.snapshot, other),
+            isSealed: false
+        )
+        #expect(try load(changed, .none) == [1, 2, 3])
+    }
+
     @Test func `a key is changed by putting a new one before it`() throws {
         let stored = try store([1, 2, 3], try disk.ring(1))
         #expect(try load(stored, try disk.ring(2, 1)) == [1, 2, 3])

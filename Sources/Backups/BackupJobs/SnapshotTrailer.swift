@@ -1,4 +1,5 @@
 import Adapters
+import Backup
 import Controller
 import DiskIO
 

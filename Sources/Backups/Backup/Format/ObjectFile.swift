@@ -71,14 +71,17 @@ package enum ObjectFile {
         )
     }
 
-    /// Decodes an object piece by piece, and verifies it by the snapshot's checksum. The object's
-    /// own checksum is only for readers without the key.
+    /// Decodes an object piece by piece, and verifies it.
+    ///
+    /// Without a target it checks the snapshot's checksum, which also proves that the object was
+    /// encoded correctly. With one, somebody waits, so it checks the object's, which covers far
+    /// fewer bytes.
     package struct Decoder {
         private let expected: (snapshot: FileDigest, object: FileDigest)
         private let target: (any DiskFile)?
         private let decompressor = Decompressor()
         private var unsealer: StreamDecryptor?
-        private var snapshotHash = SHA256()
+        private let hash = BackgroundHash()
         /// The number of input bytes so far.
         package private(set) var taken: Int64 = 0
         private var written: Int64 = 0
@@ -101,6 +104,7 @@ package enum ObjectFile {
             guard taken <= expected.object.size else {
                 throw StoreError(.damaged, "the object is larger than expected")
             }
+            if target != nil { hash.update(data: bytes) }
             try unpack(try unsealer?.add(bytes) ?? bytes)
         }
 
@@ -113,20 +117,31 @@ package enum ObjectFile {
                 )
             }
             if let rest = try unsealer?.finish() { try unpack(rest) }
-            guard decompressor.isComplete, written == expected.snapshot.size,
-                hexadecimal(snapshotHash.finalize()) == expected.snapshot.sha256
+            guard decompressor.isComplete, written == expected.snapshot.size, try hasRightSum()
             else { throw StoreError(.damaged, "the content does not match its checksum") }
             target?.startWriteback()
         }
 
+        private func hasRightSum() throws(StoreError) -> Bool {
+            let found = hexadecimal(hash.finalize())
+            guard let target else { return found == expected.snapshot.sha256 }
+            if found == expected.object.sha256 { return true }
+            // A changed bit of the frame's header may leave the content intact.
+            do throws(DiskError) {
+                return hexadecimal(try target.sha256(ofFirst: written)) == expected.snapshot.sha256
+            } catch {
+                throw StoreError(error)
+            }
+        }
+
         private mutating func unpack(_ packed: [UInt8]) throws(StoreError) {
-            var (hash, position) = (snapshotHash, written)
+            var position = written
             let (limit, target) = (expected.snapshot.size, target)
             try decompressor.add(packed) { bytes throws(StoreError) in
                 guard position + Int64(bytes.count) <= limit else {
                     throw StoreError(.damaged, "the decompressed data is larger than expected")
                 }
-                hash.update(data: bytes)
+                if target == nil { hash.update(data: bytes) }
                 do throws(DiskError) {
                     try target?.write(bytes, at: position)
                 } catch {
@@ -136,7 +151,7 @@ package enum ObjectFile {
             }
             // Every 4 MiB.
             if position >> 22 != written >> 22 { target?.startWriteback() }
-            (snapshotHash, written) = (hash, position)
+            written = position
         }
     }
 }

@@ -1,10 +1,9 @@
-import Backup
 import Cryptography
-import DiskIO
+package import DiskIO
 import Encoding
 
 extension DiskFile {
-    func sha256(ofFirst count: Int64) throws(DiskError) -> [UInt8] {
+    package func sha256(ofFirst count: Int64) throws(DiskError) -> [UInt8] {
         var hash = SHA256()
         var offset: Int64 = 0
         while offset < count {
@@ -16,7 +15,7 @@ extension DiskFile {
         return hash.finalize()
     }
 
-    func matches(_ sum: ObjectFile.FileDigest) throws(DiskError) -> Bool {
+    package func matches(_ sum: ObjectFile.FileDigest) throws(DiskError) -> Bool {
         guard try size() == sum.size else { return false }
         return hexadecimal(try sha256(ofFirst: sum.size)) == sum.sha256
     }
