@@ -145,6 +145,61 @@ extension RunningMembers {
             #expect(restored.status == 0, "\(restored.errors)")
         }
 
+        private func restoreThree(_ more: String...) async throws -> Program.Outcome {
+            let arguments = [
+                "snapshot", "restore", "bare.db", "--skip-hash-check", "--name=a", "--data-dir=a",
+                "--initial-cluster=a=http://localhost:2380,b=http://b:2380,c=http://c:2380",
+            ]
+            let program = try #require(Programs.member)
+            return try await Program.run(program, arguments + more, directory: directory.path)
+        }
+
+        @Test(arguments: [("lmdb", "store/data.mdb"), ("bbolt", "snap/db")])
+        func `further members get copies of the database`(backend: String, file: String)
+            async throws
+        {
+            try makeDatabase("bare.db")
+            let restored = try await restoreThree("--backend=\(backend)", "b=b", "c=x=y,z")
+            #expect(restored.status == 0, "\(restored.errors)")
+            let members = ["a", "b", "x=y,z"]
+            let databases = try members.map { try FileDisk().read(path("\($0)/member/\(file)")) }
+            #expect(Set(databases).count == 1)
+            let log = "member/wal/0000000000000000-0000000000000000.wal"
+            let logs = try members.map { try FileDisk().read(path("\($0)/\(log)")) }
+            #expect(Set(logs).count == 3)
+        }
+
+        @Test(arguments: [
+            ["b"], ["b="], ["d=d"], ["a=e"], ["b=a"], ["b=a/b"], ["b=a.restoring"],
+            ["b=b", "c=./b/"], ["b=b", "b=c"], ["b=b", "--wal-dir=w"], ["b=bare.db"],
+        ])
+        func `a wrong further member is refused before anything is written`(more: [String])
+            async throws
+        {
+            try makeDatabase("bare.db")
+            let refused = try await restoreThree(more[0], more.count > 1 ? more[1] : "-w=json")
+            #expect(refused.status != 0)
+            #expect(try FileDisk().list(directory.path) == ["bare.db"])
+        }
+
+        @Test func `a database that changed after its restore is checked at the start`()
+            async throws
+        {
+            try makeDatabase("bare.db")
+            _ = try await run("snapshot", "restore", "bare.db", "--data-dir=d", "--skip-hash-check")
+            let file = try FileDisk().open(path("d/member/store/data.mdb"), .write)
+            let size = Int(try file.size())
+            try file.write([UInt8](repeating: 0xFF, count: size - 8_192), at: 8_192)
+            let started = try await run(
+                "--data-dir=d",
+                "--listen-client-urls=http://127.0.0.1:0",
+                "--advertise-client-urls=http://127.0.0.1:1",
+                "--listen-peer-urls=http://127.0.0.1:0"
+            )
+            #expect(started.status == ExitCode.corruption.rawValue, "\(started.errors)")
+            #expect(try FileDisk().status(path("d/member/verified")) == nil)
+        }
+
         @Test func `what a restore that was cut off has left is no hindrance`() async throws {
             try makeDatabase("bare.db")
             try FileDisk().createDirectory(path("d.restoring/member/store"))

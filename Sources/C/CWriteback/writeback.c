@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <unistd.h>
 
 #ifdef __linux__
 
@@ -16,7 +17,17 @@ int cwriteback_await(int fd, long long end) {
     return sync_file_range(fd, 0, end, flags) != 0 ? -errno : 0;
 }
 
+long long cwriteback_copy(int source, int target, long long offset, long long count) {
+    off64_t from = offset, to = offset;
+    const ssize_t copied = copy_file_range(source, &from, target, &to, (size_t)count, 0);
+    return copied < 0 ? -errno : copied;
+}
+
 #else
+
+long long cwriteback_copy(int source, int target, long long offset, long long count) {
+    return -ENOSYS;
+}
 
 int cwriteback_start(int fd) { return -ENOSYS; }
 

@@ -70,6 +70,11 @@ package struct DirectorySeeds: SeedBuilder, DirectoryPort {
                 rootUsersFile: auth == .managed ? directory.passwords.path : nil,
                 log: "\(files.path)/log/restore.log"
             )
+            // Copying a finished database is much cheaper than building it again.
+            if let same = restores.firstIndex(where: first.hasSameData) {
+                restores[same].copies[member.name] = files.data
+                continue
+            }
             first.cluster = Dictionary(uniqueKeysWithValues: cluster.map { ($0.name, $0.peerURL) })
             first.usersFile = try users.map { users throws(OperatorError) in
                 try write(users, for: member.name)
@@ -134,5 +139,13 @@ package struct DirectorySeeds: SeedBuilder, DirectoryPort {
 
     package func releaseSeed(_ member: String) async throws(OperatorError) -> Bool {
         try await clearSeed(member)
+    }
+}
+
+extension SeedParameters {
+    /// For members of one cluster, which are restored from the same snapshot.
+    fileprivate func hasSameData(as other: SeedParameters) -> Bool {
+        (isEtcd, disablesAuth, rootUsersFile)
+            == (other.isEtcd, other.disablesAuth, other.rootUsersFile)
     }
 }

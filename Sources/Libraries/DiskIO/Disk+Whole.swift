@@ -54,9 +54,13 @@ extension Disk {
 }
 
 extension DiskFile {
-    /// Copies all of `source` into this file in chunks. Not durable until `sync`.
+    /// Copies all of `source` into this file, as a clone where the file system can. Not durable
+    /// until `sync`.
     package func fill(from source: any DiskFile) throws(DiskError) {
         var offset: Int64 = 0
+        if let target = self as? FileHandle, let source = source as? FileHandle {
+            offset = target.copyInKernel(from: source)
+        }
         while true {
             let piece = try source.read(at: offset, count: 1 << 20)
             if piece.isEmpty { return }

@@ -88,6 +88,23 @@ final class FileHandle: DiskFile, DiskLock {
         }
     }
 
+    /// Copies the start of a file inside the kernel, and returns the bytes copied. It stops at any
+    /// error: a file system may not support this, and a plain copy reports the others.
+    func copyInKernel(from source: FileHandle) -> Int64 {
+        var offset: Int64 = 0
+        while true {
+            let copied = cwriteback_copy(
+                source.descriptor.load(ordering: .relaxed),
+                descriptor.load(ordering: .relaxed),
+                offset,
+                16 << 20
+            )
+            guard copied > 0 else { return offset }
+            offset += Int64(copied)
+            startWriteback()
+        }
+    }
+
     func truncate(to size: Int64) throws(DiskError) {
         while ftruncate(descriptor.load(ordering: .relaxed), off_t(size)) != 0 {
             guard errno == EINTR else { throw DiskError(errno: errno, "truncate", path) }

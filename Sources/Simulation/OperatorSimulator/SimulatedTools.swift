@@ -170,7 +170,16 @@ package struct SimulatedTools: RecoveryTools, BinaryStore {
         return data.story.revision
     }
 
-    package func restore(_ member: SeedParameters) async throws(OperatorError) {
+    package func restore(_ first: SeedParameters) async throws(OperatorError) {
+        try build(first)
+        for (name, data) in first.copies.sorted(by: { $0.key < $1.key }) {
+            var copy = first
+            (copy.name, copy.data, copy.peerURL) = (name, data, first.cluster[name] ?? "")
+            try build(copy)
+        }
+    }
+
+    private func build(_ member: SeedParameters) throws(OperatorError) {
         let cluster = member.cluster.sorted { $0.key < $1.key }
         let identity = ExpectedIdentity(peerURLs: cluster.map(\.value), token: member.token)
         let ids = identity.memberIDs.compactMap(\.number)

@@ -14,10 +14,10 @@ import Storage
 /// interrupted restore leaves nothing that a member could start from.
 struct Restore {
     private let call: Command.Call
-    private let name: String
     private let cluster: InitialCluster
-    private let member: MemberInfo
-    private let target: String
+    private let first: RestoreTarget
+    /// These get copies of the first one's database.
+    private let others: [RestoreTarget]
     /// Nil if the WAL goes into the data directory.
     private let walDirectory: String?
     private let rewriting: Startup.RestoreRewrites
@@ -30,24 +30,26 @@ struct Restore {
         case bbolt
 
         var program: String { self == .lmdb ? "etcd-member" : "etcd" }
+        /// Within the data directory.
+        var folder: String { self == .lmdb ? "/member/store" : "/member/snap" }
     }
 
     init(_ call: Command.Call) throws(Fatal) {
         self.call = call
         let flags = call.flags
-        name = flags.value("name")
-        target = call.path(flags.nonEmpty("data-dir") ?? flags.value("name") + ".etcd")
+        let target = call.path(flags.nonEmpty("data-dir") ?? flags.value("name") + ".etcd")
         walDirectory = try WALDirectory.path(flags, data: target, in: call.workingDirectory)
         do throws(ClusterConfigurationError) {
             cluster = try InitialCluster(
                 parsing: flags.value("initial-cluster"),
                 token: flags.value("initial-cluster-token")
             )
-            member = try cluster.localMember(
-                named: name,
+            let member = try cluster.localMember(
+                named: flags.value("name"),
                 advertising: flags.value("initial-advertise-peer-urls").split(separator: ",")
                     .map(String.init)
             )
+            first = RestoreTarget(member: member, path: target)
         } catch {
             throw Fatal(
                 .configuration,
@@ -55,6 +57,7 @@ struct Restore {
                 remedy: "check --initial-cluster, --name and --initial-advertise-peer-urls"
             )
         }
+        others = try RestoreTarget.others(of: call, in: cluster, besides: first)
         var rewriting = Startup.RestoreRewrites()
         let amount = try call.revision("bump-revision")
         rewriting.bumpRevision = amount
@@ -111,52 +114,68 @@ struct Restore {
         self.rewriting = rewriting
     }
 
+    private var targets: [RestoreTarget] { [first] + others }
+
     func run() throws(Fatal) {
         let source = call.path(call.operand)
         let status = try onDisk { () throws(DiskError) in try call.disk.status(source) }
         if status?.isDirectory == true {
             let staged = try StagedDirectory(source, checksPages: false, on: call.disk)
             defer { staged.close() }
-            try refuseUsedDirectory()
-            return try build { work throws(Fatal) in try fill(work, from: staged, at: source) }
+            for target in targets { try target.refuseIfUsed(on: call.disk) }
+            return try build(isCompared: false) { work throws(Fatal) in
+                try fill(work, from: staged, at: source)
+            }
         }
         let file = try call.open(call.operand)
         defer { file.close() }
-        try refuseUsedDirectory()
+        for target in targets { try target.refuseIfUsed(on: call.disk) }
         try requireChecksum(in: file)
-        try build { work throws(Fatal) in try fill(work, from: file) }
+        try build(isCompared: true) { work throws(Fatal) in try fill(work, from: file) }
     }
 
-    /// - Parameter fill: Creates the database in the given data directory.
-    private func build(_ fill: (String) throws(Fatal) -> SnapshotSummary) throws(Fatal) {
-        let work = target + ".restoring"
+    /// - Parameters:
+    ///   - isCompared: Whether `fill` reads back the whole database.
+    ///   - fill: Creates the database in the given data directory, and its copies.
+    private func build(
+        isCompared: Bool,
+        _ fill: (String) throws(Fatal) -> SnapshotSummary
+    ) throws(Fatal) {
         let began = NIODeadline.now()
         try onDisk { () throws(DiskError) in
-            // Remove the leftovers of an interrupted restore.
-            try call.disk.removeAll(work)
-            try call.disk.createDirectory(work + "/member")
+            for target in targets { try target.begin(on: call.disk) }
         }
-        let log = try prepareLog(in: work)
+        let log = try prepareLog(in: first.work)
         defer { log.lock?.release() }
-        let summary = try fill(work)
-        try starting { () throws(StartError) in
-            try Startup.createRestoredLog(
-                for: member.id,
-                of: cluster,
-                at: Startup.restoredState(of: cluster, summary, rewriting),
-                on: call.disk,
-                in: log.path
-            )
+        let summary: SnapshotSummary
+        do throws(Fatal) {
+            summary = try fill(first.work)
+        } catch {
+            // Free the space now. The next restore removes what is left, or reports why it cannot.
+            for target in others { try? call.disk.removeAll(target.work) }
+            throw error
         }
-        try onDisk { () throws(DiskError) in
-            let rows = form == .lmdb ? "/member/store" : "/member/snap"
-            for directory in [work + rows, work + "/member", work] {
-                try call.disk.syncDirectory(directory)
+        let logs = [log.path] + others.map { $0.work + "/member/wal" }
+        for (target, path) in zip(targets, logs) {
+            try starting { () throws(StartError) in
+                try Startup.createRestoredLog(
+                    for: target.member.id,
+                    of: cluster,
+                    at: Startup.restoredState(of: cluster, summary, rewriting),
+                    on: call.disk,
+                    in: path
+                )
             }
-            try call.disk.rename(work, to: target)
-            try call.disk.syncDirectory(Self.parent(of: target))
         }
-        report(summary, seconds: Double((NIODeadline.now() - began).nanoseconds) / 1e9)
+        for target in targets {
+            try onDisk { () throws(DiskError) in
+                if isCompared, form == .lmdb {
+                    try VerifiedMarker(in: target.work + "/member", on: call.disk).write()
+                }
+                try target.finish(form.folder, on: call.disk)
+            }
+            report(summary, target, seconds: Double((NIODeadline.now() - began).nanoseconds) / 1e9)
+        }
     }
 
     /// Where to write the WAL. A dedicated directory is locked, and recorded in the data directory.
@@ -164,7 +183,7 @@ struct Restore {
     {
         guard let walDirectory else { return (work + "/member/wal", nil) }
         // A directory inside the data directory is renamed with it.
-        let data = WALDirectory.normalized(target)
+        let data = WALDirectory.normalized(first.path)
         let isInside = walDirectory.hasPrefix(data + "/")
         let path = isInside ? work + String(walDirectory.dropFirst(data.count)) : walDirectory
         do throws(DiskError) {
@@ -186,25 +205,8 @@ struct Restore {
         )
     }
 
-    private static func parent(of path: String) -> String {
+    static func parent(of path: String) -> String {
         "/" + path.split(separator: "/").dropLast().joined(separator: "/")
-    }
-
-    /// Fails unless the target is missing or empty. Existing data is never touched.
-    private func refuseUsedDirectory() throws(Fatal) {
-        do throws(DiskError) {
-            guard let status = try call.disk.status(target) else { return }
-            if status.isDirectory, try call.disk.list(target).isEmpty {
-                return try call.disk.remove(target)
-            }
-        } catch {
-            throw .disk(error)
-        }
-        throw Fatal(
-            .dataDirectory,
-            "data-dir \"\(target)\" not empty or could not be read",
-            remedy: "restore into a new directory"
-        )
     }
 
     private func requireChecksum(in file: any DiskFile) throws(Fatal) {
@@ -278,7 +280,10 @@ struct Restore {
         try starting { () throws(StartError) in
             try Startup.restore(backend, loaded: summary, as: cluster, rewriting: rewriting)
         }
-        guard form == .bbolt else { return summary }
+        guard form == .bbolt else {
+            try copyDatabase().get()
+            return summary
+        }
         let source = try inBackend { () throws(BackendError) in try backend.openView() }
         defer { source.close() }
         try convert(backend, in: work, matching: source, upTo: summary.revision)
@@ -319,8 +324,10 @@ struct Restore {
         if form == .lmdb {
             // The comparison comes first, so that the disk writes in the meantime.
             data.startWriteback()
-            try compare(try? backend.openView(), with: source, upTo: summary.revision)
-            try inBackend { () throws(BackendError) in try backend.resumeSyncs() }
+            _ = try inParallel(copyDatabase) { () throws(Fatal) in
+                try compare(try? backend.openView(), with: source, upTo: summary.revision)
+                try inBackend { () throws(BackendError) in try backend.resumeSyncs() }
+            }
         } else {
             try convert(backend, in: work, matching: source, upTo: summary.revision)
         }
@@ -341,6 +348,18 @@ struct Restore {
         try compare(try? SnapshotView(of: database), with: source, upTo: revision)
         backend.close()
         try onDisk { () throws(DiskError) in try call.disk.removeAll(work + "/member/store") }
+        try copyDatabase().get()
+    }
+
+    /// A job that copies the finished database for the other members.
+    private var copyDatabase: @Sendable () -> Result<Void, Fatal> {
+        let (first, others, folder, disk) = (first, others, form.folder, call.disk)
+        return {
+            Result { () throws(DiskError) in
+                try first.copyDatabase(in: folder, to: others, on: disk)
+            }
+            .mapError(Fatal.disk)
+        }
     }
 
     /// etcd 3.6 refuses the storage version 3.7, although the schema is the same. etcd 3.7 raises
@@ -386,19 +405,20 @@ struct Restore {
         guard found == expected else {
             throw Fatal(
                 .corruption,
-                "the data restored to \(target) does not match \(call.operand)",
+                "the data restored to \(first.path) does not match \(call.operand)",
                 remedy: "check the disk (`dmesg`) and restore to a different disk"
             )
         }
     }
 
-    private func report(_ summary: SnapshotSummary, seconds: Double) {
+    private func report(_ summary: SnapshotSummary, _ target: RestoreTarget, seconds: Double) {
+        let member = target.member
         let revision = summary.revision + rewriting.bumpRevision
         let milliseconds = Int64(seconds * 1000)
         switch call.format {
         case .json:
             StandardStream.output.write(
-                "{\"dataDir\":\(JSONText.string(target)),\"revision\":\(revision),"
+                "{\"dataDir\":\(JSONText.string(target.path)),\"revision\":\(revision),"
                     + "\"versions\":\(summary.versionCount),\"size\":\(summary.size),"
                     + "\"backend\":\"\(form.rawValue)\",\"memberID\":\"\(member.id)\","
                     + "\"clusterID\":\"\(cluster.clusterID)\","
@@ -408,10 +428,10 @@ struct Restore {
             let ignored = summary.ignoredBuckets.map { "\nignored: bucket \($0)" }.joined()
             StandardStream.output.write(
                 """
-                restored \(target) in \(milliseconds) ms: \
+                restored \(target.path) in \(milliseconds) ms: \
                 \(summary.versionCount) key versions, \
                 \(ByteText.readable(summary.size)), revision \(revision), \(form.program) format
-                member \(member.id) (\(name)) of cluster \(cluster.clusterID), \
+                member \(member.id) (\(member.name)) of cluster \(cluster.clusterID), \
                 \(cluster.members.count) members\(ignored)
 
                 """

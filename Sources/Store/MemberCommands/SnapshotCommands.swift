@@ -32,13 +32,14 @@ enum SnapshotCommands {
 
     static let restore = Command(
         name: "snapshot restore",
-        operands: "FILE",
-        operandCount: 1...1,
+        operands: "FILE [NAME=DIR...]",
+        operandCount: 1...Int.max,
         meaning:
             """
             Restore a snapshot into the data directory of a member of a new cluster. Restore every \
             initial member from the same file with the same cluster flags, then start the members \
-            as usual. FILE can also be a directory from `snapshot stage`, which is used up.
+            as usual. Each NAME=DIR restores another member on this machine, by copying the \
+            database. FILE can also be a directory from `snapshot stage`, which is used up.
             """,
         flags: restoreFlags,
         examples: [

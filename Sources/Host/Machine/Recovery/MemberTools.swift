@@ -195,6 +195,7 @@ package struct MemberTools: RecoveryTools {
             arguments += ["--delete-users", names.joined(separator: ",")]
         }
         if !member.salvaged.hasHash { arguments.append("--skip-hash-check") }
+        arguments += member.copies.map { "\($0.key)=\($0.value)" }.sorted()
         _ = try await runner.run(programs.embeddedPath, arguments, log: member.log)
     }
 }

@@ -22,7 +22,7 @@ package protocol RecoveryTools: Sendable {
     /// False for an `etcd-member` release that ignores the authentication in its data.
     func enforcesAuthentication(_ binary: String) async throws(OperatorError) -> Bool
 
-    /// Creates the data directory of one member of a new cluster from a snapshot.
+    /// Creates the data directories of a new cluster's member and of its copies from a snapshot.
     func restore(_ member: SeedParameters) async throws(OperatorError)
 
     /// Loads a snapshot into a new directory, or applies a delta log segment to it. With neither,
@@ -62,6 +62,8 @@ package struct SeedParameters: Hashable, Sendable {
     package var peerURL: String
     /// The peer URLs of all members, by name. By default this is the only one.
     package var cluster: [String: String]
+    /// The data directories of further members that get the same data, by name.
+    package var copies: [String: String] = [:]
     package var token: String
     /// Whether the member will run upstream etcd.
     package var isEtcd: Bool

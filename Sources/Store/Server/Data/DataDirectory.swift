@@ -9,6 +9,7 @@ package import Storage
 ///     <data-dir>/member/store/      the keyspace, LMDB (`Member.StoreDirectories`)
 ///     <data-dir>/member/snapshot/   snapshots in transit; emptied at startup
 ///     <data-dir>/member/logins      digests of simple tokens, between a stop and the next start
+///     <data-dir>/member/verified    between a restore and the first start (`VerifiedMarker`)
 ///     <data-dir>/member.etcd/       etcd's files from before a conversion (`Member.Conversion`)
 ///     <data-dir>/identity.json      name and IDs, for people and the operator (see `Identity`)
 ///     <data-dir>/retired            marker file: no member may start from this directory

@@ -39,7 +39,9 @@ final class MemberComponents {
         // `--force-new-cluster` applies only here, to an existing WAL. Reopening must not force
         // again, because other members may have joined by then.
         let isForced = settings.forcesNewCluster && plan.first == nil
-        let replica = try Replica(opening: plan, isForced: isForced)
+        let marker = VerifiedMarker(in: plan.directory.member, on: plan.disk)
+        let isVerified = try onDisk { () throws(DiskError) in try marker.take() }
+        let replica = try Replica(opening: plan, isForced: isForced, checksPages: !isVerified)
         identity = replica.identity
         try plan.directory.stamp(identity)
         if settings.bootstrapDefragBytes > 0 {

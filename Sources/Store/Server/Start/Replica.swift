@@ -18,7 +18,7 @@ struct Replica {
 
     /// - Parameters:
     ///   - isForced: Applies `--force-new-cluster` before opening the member.
-    ///   - checksPages: False for files that this process has already checked or written.
+    ///   - checksPages: False for files that were just checked or written.
     init(opening plan: MemberComponents.Plan, isForced: Bool = false, checksPages: Bool = true)
         throws(Fatal)
     {
