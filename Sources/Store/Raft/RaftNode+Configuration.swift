@@ -27,6 +27,9 @@ extension RaftNode {
         /// With asynchronous storage, committed entries are handed out before they are on this
         /// node's disk. The owner must not persist their effects beyond `stableIndex`.
         package var appliesUnstable = false
+        /// A leader that forms a quorum with the follower that asks for a read index responds
+        /// without a round of heartbeats.
+        package var countsReadRequester = false
         /// Limits the entries of one append. A single entry may be larger.
         package var maxSizePerMessage: Int
         /// Limits the committed entries that are handed out and not yet applied.

@@ -32,6 +32,8 @@ extension RaftNode {
             return
         }
         switch configuration.readOnly {
+        case .safe where formsQuorum(with: message.from):
+            answer(message, at: log.committed)
         case .safe:
             let mark = readOnly.add(message, at: log.committed)
             _ = readOnly.confirm(mark, by: id)
@@ -39,6 +41,17 @@ extension RaftNode {
         case .leaseBased:
             answer(message, at: log.committed)
         }
+    }
+
+    /// Whether the requester can confirm the leadership itself. It drops a response from an older
+    /// term than its own, so if it uses this one, neither node had voted in a later term when the
+    /// read began.
+    private func formsQuorum(with requester: NodeID) -> Bool {
+        guard configuration.countsReadRequester, requester != .none, requester != id else {
+            return false
+        }
+        return tracker.configuration.voters.verdict { $0 == id || $0 == requester ? true : nil }
+            == .won
     }
 
     /// Resumes the deferred reads once an entry of the current term is committed.
