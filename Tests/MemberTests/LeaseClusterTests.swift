@@ -77,8 +77,8 @@ import Testing
         world.run(atMost: 60_000) { !has(1, world, on: second) }
         #expect(!has(1, world, on: second))
         #expect(world.now - promotedAt >= 5_000)
-        // Its whole time, an election timeout, a tick or two, and some skew of the clock.
-        #expect(world.now - promotedAt < 7_000)
+        // Its whole time, an election timeout, the one that was skipped, and a tick or two.
+        #expect(world.now - promotedAt < 7_400)
         #expect(world.machines[second].member?.value(of: "leased1") == nil)
         let isQuiet = world.converges(within: 20_000)
         #expect(isQuiet)
@@ -229,7 +229,8 @@ import Testing
         let member = try #require(world.machines[leader].member)
         try grant(1, ttl: 5, world, on: leader)
         world.run(milliseconds: 4_800)
-        world.partition([leader])
+        // Closed connections would be a reason for doubt too.
+        world.drops = { _ in true }
         if isInDoubt { member.doubtLeadership() }
         let before = member.lastLogIndex
         world.run(milliseconds: 500)
@@ -242,7 +243,7 @@ import Testing
         world.wake(leader)
         world.run(milliseconds: 100)
         #expect(renewal == nil)
-        world.healNetwork()
+        world.drops = nil
         world.run(atMost: 5_000) { renewal != nil }
         #expect(renewal == .notFound)
         #expect(member.isLeader)

@@ -15,6 +15,12 @@ extension RunningMembers {
         private func withCluster(_ body: (ChildProcess, EtcdClient) async throws -> Void)
             async throws
         {
+            try await withProcesses { leader, _, client in try await body(leader, client) }
+        }
+
+        private func withProcesses(
+            _ body: (ChildProcess, _ followers: [ChildProcess], EtcdClient) async throws -> Void
+        ) async throws {
             let program = try #require(Programs.member)
             try await TestCluster.with(size: 3) { cluster in
                 var processes: [ChildProcess] = []
@@ -39,7 +45,8 @@ extension RunningMembers {
                 }
                 let leader = try #require(found)
                 let client = await cluster.client((leader + 1) % 3)
-                try await body(processes[leader], client)
+                let followers = [1, 2].map { processes[(leader + $0) % 3] }
+                try await body(processes[leader], followers, client)
             }
         }
 
@@ -52,6 +59,19 @@ extension RunningMembers {
                 _ = try await client.put(PutRequest("k", "v"), timeout: .seconds(30))
                 let found = try await client.range(RangeRequest("k"))
                 #expect(found.kvs.first?.version == 1)
+            }
+        }
+
+        @Test func `a follower learns from a refused connection that its leader is gone`()
+            async throws
+        {
+            try await withProcesses { leader, followers, _ in
+                leader.signal(SIGKILL)
+                for follower in followers {
+                    let hasFollowed = try await follower.waits(for: "lost leader")
+                    #expect(hasFollowed)
+                }
+                #expect(followers.contains { $0.output.contains("refuses new ones") })
             }
         }
 

@@ -21,7 +21,8 @@ package struct Options: Sendable {
         /// The faults that the world can inject.
         package var faults: [Fault] {
             switch self {
-            case .members, .core: Fault.ofMembers
+            case .members: Fault.ofMembers + [.refusedConnections]
+            case .core: Fault.ofMembers
             case .operators: Fault.ofOperators
             case .kubernetes: Fault.ofKubernetes
             case .sites: Fault.ofSites + Fault.ofExternal
@@ -84,6 +85,7 @@ extension Options {
         options.drawWorld(&generator)
         options.core = CoreOptions.swarm(&generator)
         options.drawWatchesAndLeases(seed)
+        if options.kind == .members { options.drawRefusals(seed) }
         if options.kind == .operators { options.drawOperators(seed) }
         if options.kind == .kubernetes { options.drawKubernetes(seed) }
         if options.kind == .sites { options.drawSites(seed) }
@@ -116,6 +118,11 @@ extension Options {
         world.watchReport = generator.pick([100, 700, 5_000])
         holders = generator.pick([0, 1, 2, 4])
         world.checkpointSeconds = generator.pick([nil, nil, 1, 2])
+    }
+
+    private mutating func drawRefusals(_ seed: Seed) {
+        var generator = seed.generator(for: 7)
+        faults[.refusedConnections] = generator.pick([0, 0, 1_000, 4_000])
     }
 
     private mutating func drawOperators(_ seed: Seed) {

@@ -60,7 +60,7 @@ final class ClusterFaultInjector {
         case .flakyLink: flakyLink(&generator)
         case .slowDisk: slowDisk(&generator)
         case .powerLossInSync, .failedSync, .fullDisk, .failedCommit, .bitRot, .transfer,
-            .forgetLeader, .reconfiguration, .compaction, .snapshotCrash:
+            .forgetLeader, .reconfiguration, .compaction, .snapshotCrash, .refusedConnections:
             world.inject(fault, &generator)
         default:
             // The operator simulations inject the others.

@@ -63,6 +63,7 @@ extension Member {
         noteTerm()
         failover.silentTicks = 0
         failover.isLinkBroken = false
+        election = EarlyElection()
     }
 
     /// Offers the queued proposals to Raft, unless it would forward them to a leader that seems to
@@ -105,11 +106,12 @@ extension Member {
     /// Must run before a proposal is offered in a new term, and before the silence is reset.
     private func noteTerm() {
         guard term > failover.term else { return }
+        let isLeaderGone = isLeaderSilent || election.term == failover.term
         failover.term = term
         let queued = Set(proposals.ids)
         // A leader that was heard recently has probably transferred its leadership. It forwards
         // late proposals to its successor, and those succeed after the new term's first entry.
-        let graceTicks = isLeaderSilent ? 0 : configuration.electionTicks
+        let graceTicks = isLeaderGone ? 0 : configuration.electionTicks
         let ids = waiters.ids.filter { !queued.contains($0) }
         failover.stranded = Failover.EarlierTermProposals(ids: ids, graceTicks: graceTicks)
     }

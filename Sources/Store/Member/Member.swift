@@ -25,6 +25,7 @@ package final class Member {
     var raft: RaftNode
     let log: MemoryLog
     var logWrites: LogWrites
+    private var lastAcknowledgement = LastAcknowledgement()
     /// An unwritten commit index has waited a tick and goes to the WAL in the next turn.
     var commitWaited = false
     var applyQueue = ApplyQueue()
@@ -43,6 +44,7 @@ package final class Member {
     var proposals = ProposalQueue()
     var reads = ReadRounds()
     var failover = Failover()
+    var election = EarlyElection()
     var tokens: SimpleTokens
     var writeLog: WriteLog
     /// Set when another loop iteration has work: a request, a new leader or a membership change.
@@ -158,6 +160,7 @@ package final class Member {
             seed: configuration.seed
         )
         raft.appliesUnstable = true
+        raft.countsReadRequester = true
         return raft
     }
 }
@@ -169,6 +172,7 @@ extension Member {
     package func tick(missed: Int = 0) {
         now += 1
         countLeaderSilence()
+        campaignIfDue()
         raft.tick()
         expireRequests()
         repeatReadRound()
@@ -199,7 +203,7 @@ extension Member {
             output.lostUpTo = message.commit
             return
         }
-        if holdsProposal(message) || lacksRoom(for: message) { return }
+        if holdsProposal(message) || lacksRoom(for: message) || outranksRival(message) { return }
         step(message.normalizedForRaft)
         noteContact(message)
     }
@@ -233,6 +237,7 @@ extension Member {
     package func peerDisconnected(_ id: MemberID) {
         connections[id] = nil
         noteBrokenLink(to: id)
+        noteDisconnection(of: id)
     }
 
     /// Records a peer's version; nil if the peer no longer responds.
@@ -267,7 +272,11 @@ extension Member {
     /// Routes messages to peers, or back into Raft if they are addressed to this member.
     func deliver(_ messages: [Message]) {
         for message in messages {
-            if message.to == raft.id { step(message) } else { output.messages.append(message) }
+            if message.to == raft.id {
+                step(message)
+            } else if !lastAcknowledgement.isRepeated(by: message, at: now) {
+                output.messages.append(message)
+            }
         }
     }
 }

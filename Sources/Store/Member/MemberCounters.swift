@@ -3,6 +3,8 @@ import Keyspace
 /// Event counts for metrics.
 package struct MemberCounters: Sendable {
     package internal(set) var leaderChanges = 0
+    /// Pre-votes that did not wait for Raft's election timer.
+    package internal(set) var earlyCampaigns = 0
     /// Proposals that timed out or were withdrawn.
     package internal(set) var failedProposals = 0
     /// Failed proposals that failed early because their leader was replaced.

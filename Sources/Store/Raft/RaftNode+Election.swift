@@ -84,6 +84,13 @@ extension RaftNode {
         startCampaign(configuration.preVote ? .preElection : .election)
     }
 
+    /// Gives up a pre-vote campaign. The election timer keeps running.
+    package mutating func withdrawPreVote() {
+        guard role == .preCandidate else { return }
+        tracker.forgetVotes()
+        role = .follower
+    }
+
     /// Starts an election at the leader's request.
     mutating func campaignForTransfer() {
         startCampaign(.transfer)

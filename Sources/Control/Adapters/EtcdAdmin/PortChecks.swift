@@ -1,6 +1,5 @@
 import EtcdClient
 import GRPC
-import Libc
 import NIOCore
 import NIOPosix
 import Synchronization
@@ -45,16 +44,8 @@ final class PortChecks: Sendable {
             // The path works even if closing fails.
             try? await channel.close().get()
             return true
-        } catch let error as NIOConnectionError {
-            // A name may have several addresses, and all must refuse.
-            return !error.connectionErrors.isEmpty
-                && error.connectionErrors.allSatisfy { PortChecks.isRefusal($0.error) }
         } catch {
-            return PortChecks.isRefusal(error)
+            return isConnectionRefused(error)
         }
-    }
-
-    private static func isRefusal(_ error: any Error) -> Bool {
-        (error as? IOError)?.errnoCode == ECONNREFUSED
     }
 }

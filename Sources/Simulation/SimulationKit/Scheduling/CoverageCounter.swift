@@ -57,6 +57,8 @@ package enum CoverageCounter: String, CaseIterable, Sendable {
     case slowLeaderMoved
     /// A member with a stalled disk fell behind the others.
     case clientsSentAway
+    /// A follower campaigned at once, because its leader refused a connection.
+    case campaignedOnRefusal
 
     // Counters of the operator world. A step's counter is named after the event that reports the
     // step.

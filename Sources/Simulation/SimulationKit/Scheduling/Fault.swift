@@ -236,6 +236,12 @@ package enum Fault: String, CaseIterable, Sendable {
     /// It is created again empty, with the same cluster ID or another.
     case externalRecreation
 
+    // A fault of the members world. It comes last, because a fault's position selects its generator.
+
+    /// Connections to a running leader close and are refused, as when a proxy restarts or a
+    /// firewall rejects them.
+    case refusedConnections
+
     /// The faults of the members and core worlds.
     package static let ofMembers = Array(allCases.prefix { $0 != .operatorKill })
     package static let ofOperators: [Fault] = {
@@ -254,7 +260,9 @@ package enum Fault: String, CaseIterable, Sendable {
     static let ofSecondDay = Array(
         allCases.drop { $0 != .badSidecar }.prefix { $0 != .operatorOutage }
     )
-    package static let ofExternal = Array(allCases.drop { $0 != .operatorOutage })
+    package static let ofExternal = Array(
+        allCases.drop { $0 != .operatorOutage }.prefix { $0 != .refusedConnections }
+    )
     static let ofUsers: [Fault] = [.users, .credentialsOutage]
     package static let ofSites: [Fault] = {
         let shared: [Fault] = [

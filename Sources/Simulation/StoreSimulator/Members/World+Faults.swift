@@ -17,6 +17,7 @@ extension World: FaultTarget {
         case .compaction: compact(&generator)
         case .reconfiguration: administrator?.reconfigure(&generator) ?? false
         case .snapshotCrash: armTransferFault(&generator)
+        case .refusedConnections: refuseConnections(&generator)
         default: false
         }
     }

@@ -266,11 +266,11 @@ extension World {
     }
 
     /// The time in milliseconds within which an unrenewed lease must expire after the faults stop,
-    /// by the slowest clock. A new leader restarts the TTL and adds an election timeout and
-    /// rounding to ticks. A lost revocation is retried after three seconds and must then be
+    /// by the slowest clock. A new leader restarts the TTL and adds up to two election timeouts
+    /// and rounding to ticks. A lost revocation is retried after three seconds and must then be
     /// committed.
     func leaseBound(ttl: Int64) -> Int {
-        let ticks = 10 + 5
+        let ticks = 20 + 5
         let milliseconds = Int(ttl) * 1_000 + ticks * options.tick + 2 * 3_000
         return milliseconds * slowestClock / 1_000 + 5_000
     }

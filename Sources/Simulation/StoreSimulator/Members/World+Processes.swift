@@ -88,6 +88,8 @@ extension World {
         endWatches(index, isSilent: tear != .everything)
         for other in machines.indices where other != index {
             machines[other].member?.peerDisconnected(machines[index].id)
+            // Only a machine that still runs can refuse a connection.
+            if tear == .everything { redial(index, from: other) { !$0.isRunning(index) } }
         }
     }
 

@@ -39,6 +39,7 @@ package final class World {
     var transferFault: TransferFault?
     var clockGenerator: Generator
     var watchGenerator: Generator
+    var refusalGenerator: Generator
     private var nextLeaseCall: UInt64 = 0
 
     // Checkers.
@@ -59,6 +60,7 @@ package final class World {
         stage = SimulationScheduler(seed, options.network, trace)
         clockGenerator = seed.generator(for: 3)
         watchGenerator = seed.generator(for: 6)
+        refusalGenerator = seed.generator(for: 8)
         reference = try ReferenceHistory()
         let names = (1...options.members).map { "n\($0)" }
         let cluster = try InitialCluster(

@@ -230,7 +230,7 @@ final class LeaseManager {
     /// Call when the first entry of the current term, and thus every earlier entry, is applied.
     func promoteIfLeader() {
         guard member.isLeader else { return }
-        lessor.promote(member.keyspace.allLeases, electionTicks: member.configuration.electionTicks)
+        lessor.promote(member.keyspace.allLeases, electionTicks: member.leaseExtensionTicks)
         promotedTerm = member.term
         leadership = .confirmed
         answerLeadershipWaiters(true)

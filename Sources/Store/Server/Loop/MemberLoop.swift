@@ -104,7 +104,8 @@ final class MemberLoop {
             context: context,
             events: PeerEvents(
                 unreachable: { mailbox.loop?.member.reportUnreachable($0) },
-                connection: { mailbox.loop?.connectionChanged($0, isConnected: $1) }
+                connection: { mailbox.loop?.connectionChanged($0, isConnected: $1) },
+                refused: { mailbox.loop?.refused(by: $0, hasOpenStreams: $1) }
             )
         )
         mailbox.loop = self
@@ -206,6 +207,12 @@ final class MemberLoop {
             member.peerDisconnected(peer)
             member.reportVersion(nil, of: peer)
         }
+        wake()
+    }
+
+    private func refused(by peer: MemberID, hasOpenStreams: Bool) {
+        guard !isIdle else { return }
+        member.peerRefused(peer, hasOpenStreams: hasOpenStreams)
         wake()
     }
 
@@ -325,7 +332,7 @@ final class MemberLoop {
             // A sole voter may campaign now and need not wait for a tick.
             wake()
         }
-        if !turn.messages.isEmpty { transport.send(turn.messages) }
+        if !turn.messages.isEmpty { send(turn.messages) }
         if turn.mustReopen { return reopen() }
         for message in turn.snapshots { sendSnapshot(message) }
         if let batch = turn.backend { commit(batch) }
@@ -343,6 +350,15 @@ final class MemberLoop {
         answerCompactionWaiters()
         hashCompaction()
         backendSoon()
+    }
+
+    /// Announcements of a commit index go out after the turn's responses to clients, which are
+    /// flushed by a task that is already queued.
+    private func send(_ messages: [Message]) {
+        guard messages.allSatisfy({ $0.kind == .append && $0.entries.isEmpty }) else {
+            return transport.send(messages)
+        }
+        eventLoop.assumeIsolated().execute { self.transport.send(messages) }
     }
 
     private func write(_ batch: LogBatch, number: UInt64) {

@@ -47,9 +47,14 @@ final class PeerLink {
         )
         if !isRemote {
             readers = StreamKind.allCases.map {
-                StreamReader($0, peer: id, addresses: addresses, context: context) { [weak self] in
-                    self?.connectionMayHaveChanged()
-                }
+                StreamReader(
+                    $0,
+                    peer: id,
+                    addresses: addresses,
+                    context: context,
+                    onChange: { [weak self] in self?.connectionMayHaveChanged() },
+                    onRefused: { [weak self] in self?.reportRefusal() }
+                )
             }
         }
     }
@@ -117,6 +122,10 @@ final class PeerLink {
         }
     }
 
+    private func reportRefusal() {
+        events.refused(id, !writers.isEmpty)
+    }
+
     private func connectionMayHaveChanged() {
         guard isConnected != wasConnected else { return }
         wasConnected = isConnected
@@ -137,4 +146,6 @@ struct PeerEvents {
     /// Called with true when the first stream from the peer opens, and with false when the last
     /// closes.
     let connection: (MemberID, Bool) -> Void
+    /// The peer's address has refused a connection.
+    let refused: (MemberID, _ hasOpenStreams: Bool) -> Void
 }

@@ -1,4 +1,5 @@
 import EtcdProto
+import GRPC
 import Logging
 import NIOCore
 import NIOHTTP1
@@ -19,6 +20,9 @@ final class StreamReader {
         didSet { if isOpen != oldValue { onChange() } }
     }
     private let onChange: () -> Void
+    private let onRefused: () -> Void
+    /// The pauses before the next dials, in milliseconds, until the backoff applies.
+    private var quickPauses: ArraySlice<Int> = []
     private var lastRead = NIODeadline.now()
     /// The last failure logged, so that an unreachable peer is logged only once.
     private var lastReason = ""
@@ -28,9 +32,11 @@ final class StreamReader {
         peer: MemberID,
         addresses: PeerAddresses,
         context: PeerContext,
-        onChange: @escaping () -> Void
+        onChange: @escaping () -> Void,
+        onRefused: @escaping () -> Void
     ) {
         self.onChange = onChange
+        self.onRefused = onRefused
         self.kind = kind
         self.peer = peer
         self.addresses = addresses
@@ -59,6 +65,7 @@ final class StreamReader {
                 case .failure(let error):
                     self.addresses.failed(url)
                     self.retry(because: "\(error)")
+                    if isConnectionRefused(error), !self.isStopped { self.onRefused() }
                 }
             }
     }
@@ -130,6 +137,9 @@ final class StreamReader {
     }
 
     func closed(because reason: String) {
+        // Find out whether the peer is gone. A dying process closes its sockets one by one, and
+        // its listener may be the last.
+        if isOpen { quickPauses = [2, 5, 10, 20, 40] }
         channel = nil
         isOpen = false
         retry(because: reason)
@@ -146,7 +156,7 @@ final class StreamReader {
                 ["stream": "\(kind)", "reason": "\(reason)"]
             )
         }
-        let pause = min(100 << min(failures / 4, 4), 1_000)
+        let pause = quickPauses.popFirst() ?? min(100 << min(failures / 4, 4), 1_000)
         failures += 1
         nextDial = context.eventLoop.assumeIsolated().scheduleTask(
             in: .milliseconds(Int64(pause))

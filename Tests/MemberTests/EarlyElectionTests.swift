@@ -1,0 +1,138 @@
+import EtcdProto
+import Keyspace
+import Member
+import Raft
+import SimulationKit
+import StorageDoubles
+import StoreSimulator
+import TestKit
+import Testing
+
+/// Elections that do not wait for Raft's timer, and the evidence that must not start one.
+@Suite struct EarlyElectionTests {
+    private func cluster(
+        _ size: Int = 3,
+        seed: UInt64,
+        preVote: Bool = true
+    ) throws -> (world: World, leader: Int, followers: [Int]) {
+        var options = WorldOptions()
+        options.members = size
+        options.preVote = preVote
+        let world = try World(Seed(seed), options)
+        try world.startAll()
+        world.run(milliseconds: 8_000 + Int(seed) * 7)
+        let leader = try #require(world.leader)
+        return (world, leader, world.machines.indices.filter { $0 != leader })
+    }
+
+    private func millisecondsToWrite(_ world: World, on index: Int) -> Int {
+        let start = world.now
+        let write = world.put("k", "v", on: index)
+        world.run(atMost: 10_000) { write.result != nil }
+        #expect(write.isSuccess)
+        #expect(world.violations.isEmpty)
+        return world.now - start
+    }
+
+    @Test(arguments: [3, 5], 1...30 as ClosedRange<UInt64>)
+    func `a killed leader is replaced without an election timeout`(size: Int, seed: UInt64) throws {
+        let (world, leader, followers) = try cluster(size, seed: seed)
+        let member = try #require(world.machines[followers[0]].member)
+        let term = member.term
+        world.crash(leader)
+        world.run(milliseconds: 6)
+        let elapsed = millisecondsToWrite(world, on: followers[0])
+        // Five members may split the vote once.
+        let isSplit = size == 5 && member.term == term + 2
+        #expect(elapsed < (isSplit ? 300 : 100))
+        #expect(isSplit || member.term == term + 1)
+    }
+
+    @Test(arguments: [0, 1], 1...5 as ClosedRange<UInt64>)
+    func `the follower with the longer log wins`(behind: Int, seed: UInt64) throws {
+        let (world, leader, followers) = try cluster(seed: seed)
+        let node = world.machines[followers[behind]].id.node
+        world.drops = { $0.kind == .append && $0.to == node }
+        _ = millisecondsToWrite(world, on: leader)
+        world.crash(leader)
+        world.drops = nil
+        world.run(milliseconds: 100)
+        #expect(world.leader == followers[1 - behind])
+    }
+
+    @Test(arguments: 1...15 as ClosedRange<UInt64>)
+    func `a silent leader is replaced after one election timeout`(seed: UInt64) throws {
+        let (world, leader, _) = try cluster(seed: seed)
+        world.crash(leader, tear: .nothing)
+        world.run(milliseconds: 750)
+        #expect(world.leader == nil)
+        world.run(milliseconds: 350)
+        #expect(world.leader != nil)
+    }
+
+    @Test func `without pre-vote a killed leader is replaced after the timeout`() throws {
+        let (world, leader, followers) = try cluster(seed: 1, preVote: false)
+        world.crash(leader)
+        world.run(milliseconds: 6)
+        #expect(millisecondsToWrite(world, on: followers[0]) > 750)
+    }
+
+    @Test(arguments: World.Refusal.allCases, [3, 5])
+    func `a minority that is refused deposes nobody`(refusal: World.Refusal, size: Int) throws {
+        let (world, leader, followers) = try cluster(size, seed: 1)
+        let term = world.machines[leader].member?.term
+        world.refuse(Array(followers.prefix(size / 2)), at: leader, refusal, milliseconds: 3_000)
+        world.run(milliseconds: 5_000)
+        #expect(world.leader == leader)
+        #expect(world.machines[leader].member?.term == term)
+        #expect(millisecondsToWrite(world, on: followers[0]) < 100)
+    }
+
+    @Test(arguments: 1...5 as ClosedRange<UInt64>)
+    func `a proxy that restarts in front of the leader deposes nobody`(seed: UInt64) throws {
+        let (world, leader, followers) = try cluster(seed: seed)
+        world.refuse(followers, at: leader, .inboundProxy, milliseconds: 500)
+        world.run(milliseconds: 3_000)
+        #expect(world.leader == leader)
+        #expect(followers.allSatisfy { world.machines[$0].member?.counters.earlyCampaigns == 0 })
+    }
+
+    @Test func `a write that the killed leader had taken fails at once`() throws {
+        let (world, leader, followers) = try cluster(seed: 1)
+        world.drops = { $0.kind == .propose }
+        let write = world.put("k", "v", on: followers[0])
+        world.run(milliseconds: 10)
+        world.crash(leader)
+        world.run(milliseconds: 100)
+        #expect(write.error == .timeoutDueToLeaderFail)
+    }
+
+    @Test(arguments: [World.Refusal.everything, .unnoticed], 1...10 as ClosedRange<UInt64>)
+    func `a renewal by the deposed leader lasts its TTL`(refusal: World.Refusal, seed: UInt64)
+        throws
+    {
+        let (world, leader, followers) = try cluster(seed: seed)
+        let old = try #require(world.machines[leader].member)
+        let follower = try #require(world.machines[followers[0]].member)
+        var grant = InternalRaftRequest()
+        (grant.leaseGrant.id, grant.leaseGrant.ttl) = (1, 5)
+        old.propose(grant) { _ in }
+        world.wake(leader)
+        world.run(milliseconds: 110 * Int(seed))
+        var renewedAt = world.now
+        world.refuse(followers, at: leader, refusal, milliseconds: 60_000)
+        let cutAt = world.now
+        world.run(milliseconds: 100)
+        #expect(world.leader != leader)
+        for _ in 0..<150 {
+            old.renewLease(LeaseID(1)) { if $0 == .renewed(ttl: 5) { renewedAt = world.now } }
+            world.wake(leader)
+            world.run(milliseconds: 20)
+        }
+        // A leader that sees its connections close renews nothing without a quorum.
+        #expect((renewedAt == cutAt) == (refusal == .everything))
+        world.run(atMost: 20_000) { follower.keyspace.lease(LeaseID(1)) == nil }
+        #expect(follower.keyspace.lease(LeaseID(1)) == nil)
+        #expect(world.now >= renewedAt + 5_000)
+    }
+}
