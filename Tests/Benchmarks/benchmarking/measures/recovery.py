@@ -1,6 +1,6 @@
 """Backup and disaster recovery, beside doing the same by hand with etcd's tools.
 
-One embedded member gets values of 4 KiB, half of each random. `backup create` is compared with
+One embedded member gets values that are half random. `backup create` is compared with
 `etcdctl snapshot save` and zstd, on that same member. The member and its operator are then removed.
 
 A recovery starts a new operator, with an empty state directory, a copy of the store and a spec with
@@ -34,17 +34,16 @@ from ..servers import upstream
 from ..traffic import count_keys, fill, pair, takes_writes
 from ..waiting import LIMIT, Condition, sampled, seconds_until, timed
 
-VALUE_BYTES = 4096
 # The operator probes a new member more often for its first ten seconds.
 SETTLE_SECONDS = 15
 
 
 def key_count(options: Namespace) -> int:
-    return int(options.size * MIB // VALUE_BYTES)
+    return int(options.size * MIB // options.value_bytes)
 
 
 def quota(options: Namespace) -> int:
-    """A value with its key does not fit on one page, so the database is up to twice the size."""
+    """A value that just misses a page makes the database twice the size."""
     return int(8192 + 2 * options.size) * MIB
 
 
@@ -75,7 +74,7 @@ def peak_memory(operator: Operator, what: str) -> Iterator[Figures]:
 
 def back_up(options: Namespace, store: Path, file: Path) -> list[Figures]:
     """Leaves our first backup in `store`, and etcdctl's in FILE.zst."""
-    etcdctl, half = etcd_binary(options, "etcdctl"), VALUE_BYTES // 2
+    etcdctl, half = etcd_binary(options, "etcdctl"), options.value_bytes // 2
     runs: list[Figures] = []
     with new_operator(options) as operator:
         operator.bring_up({CLUSTER: cluster_spec(options, operator, replicas=1)})
@@ -141,6 +140,7 @@ def configure(parser: ArgumentParser) -> None:
     add_common(parser, runs=3)
     add_etcd(parser, UPSTREAM)
     add_count(parser, "--size", 512, "MiB of values")
+    add_count(parser, "--value-bytes", 4096, "the size of each")
 
 
 def measure(options: Namespace) -> None:

@@ -1,0 +1,116 @@
+"""How long writes pause when one of three members fails, beside etcd.
+
+    Tests/Benchmarks/measure failover --etcd DIR
+    # With the chart installed:
+    .ci/kube-lab exec -- Tests/Benchmarks/measure failover --kubernetes
+
+The members have the default timeouts. A client begins a write every 10 ms, each on a connection of
+its own, so no write waits for an earlier one. The pause is the longest time between two responses.
+
+On one machine the client uses a member that survives. On Kubernetes it uses the Service, and only
+the leader's process is killed.
+"""
+
+import itertools
+import os
+import signal
+import threading
+import time
+from argparse import ArgumentParser, Namespace
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
+
+from .. import UPSTREAM, Failed, progress
+from ..cluster import Setup, running
+from ..commands import scratch
+from ..figures import Figures, show, show_cases
+from ..options import Runtime, add_common, add_engines, add_port, runtime, servers
+from ..processes import command_lines
+from ..resources import CLUSTER, healthy_voters, is_steady
+from ..rpc import Endpoint
+from ..traffic import pair, takes_writes
+from ..waiting import background, wait
+
+# The position of the victim, where the leader comes first, and its signal.
+FAULTS = {
+    "A follower crashes": (1, signal.SIGKILL),
+    "The leader shuts down": (0, signal.SIGTERM),
+    "The leader crashes": (0, signal.SIGKILL),
+    "The leader goes silent": (0, signal.SIGSTOP),
+}
+
+
+def pause_ms(endpoint: Endpoint, fault: Callable[[], None]) -> float:
+    responses: list[float] = []
+
+    def put() -> None:
+        if endpoint.attempt("KV/Put", pair(b"/probe", b"x"), timeout=1) is not None:
+            responses.append(time.monotonic())
+
+    def write(done: threading.Event) -> None:
+        with ThreadPoolExecutor(128) as pool:
+            while not done.wait(0.01):
+                pool.submit(put)
+
+    with background(write):
+        wait("writes are acknowledged", lambda: len(responses) > 50, step=0.01)
+        first = len(responses) - 1
+        fault()
+        end = time.monotonic() + 1
+        wait("writes are acknowledged again", lambda: responses[-1] > end, limit=30)
+    gaps = itertools.pairwise(sorted(responses[first:]))
+    return 1000 * max(later - earlier for earlier, later in gaps)
+
+
+def on_one_machine(options: Namespace) -> None:
+    cases: dict[str, list[Figures]] = {name: [] for name in FAULTS}
+    with scratch() as directory:
+        for _, name in itertools.product(range(options.runs), FAULTS):
+            progress(name)
+            (victim, number), figures = FAULTS[name], Figures()
+            for server in servers(options):
+                with running(Setup(directory, options.port), server, 3) as cluster:
+                    fault = partial(cluster.members[victim].process.send_signal, number)
+                    figures[f"{server.name}, ms"] = pause_ms(cluster.members[2].endpoint, fault)
+            cases[name].append(figures)
+    show_cases("Pause of writes", cases)
+
+
+def leader_pid(operator: Runtime) -> int:
+    members = operator.status()["members"]
+    leader = next(member["name"] for member in members if member["role"] == "Leader")
+    for pid, words in command_lines():
+        if f"--name={leader}" in words and any(operator.marker in word for word in words):
+            return pid
+    raise Failed(f"{leader} does not run on this machine; use .ci/kube-lab")
+
+
+def on_kubernetes(options: Namespace) -> None:
+    runs: list[Figures] = []
+    with runtime(options) as operator:
+
+        def is_whole() -> bool:
+            return is_steady(status := operator.status()) and len(healthy_voters(status)) == 3
+
+        operator.declare({CLUSTER: {"replicas": 3}})
+        for _ in range(options.runs):
+            # The status must have seen the last kill, and the agent must not back off.
+            time.sleep(15)
+            wait("three members are healthy", is_whole, step=1)
+            service = operator.endpoints()[0]
+            wait("the Service takes writes", partial(takes_writes, service))
+            kill = partial(os.kill, leader_pid(operator), signal.SIGKILL)
+            runs.append({"pause of writes, ms": pause_ms(service, kill)})
+    show("The leader crashes", runs)
+
+
+def configure(parser: ArgumentParser) -> None:
+    add_common(parser, runs=5)
+    add_engines(parser, UPSTREAM)
+    add_port(parser)
+    parser.add_argument("--kubernetes", action="store_true", help="use kubectl's current cluster")
+
+
+def measure(options: Namespace) -> None:
+    (on_kubernetes if options.kubernetes else on_one_machine)(options)
