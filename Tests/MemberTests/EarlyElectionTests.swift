@@ -107,10 +107,16 @@ import Testing
         #expect(write.error == .timeoutDueToLeaderFail)
     }
 
-    @Test(arguments: [World.Refusal.everything, .unnoticed], 1...10 as ClosedRange<UInt64>)
-    func `a renewal by the deposed leader lasts its TTL`(refusal: World.Refusal, seed: UInt64)
-        throws
-    {
+    /// With a head start, the follower that would win is cut off that long before the other.
+    @Test(
+        arguments: [(World.Refusal.everything, 0), (.unnoticed, 0), (.unnoticed, 900)],
+        1...10 as ClosedRange<UInt64>
+    )
+    func `a renewal by the deposed leader lasts its TTL`(
+        fault: (refusal: World.Refusal, headStart: Int),
+        seed: UInt64
+    ) throws {
+        let (refusal, headStart) = fault
         let (world, leader, followers) = try cluster(seed: seed)
         let old = try #require(world.machines[leader].member)
         let follower = try #require(world.machines[followers[0]].member)
@@ -119,6 +125,13 @@ import Testing
         old.propose(grant) { _ in }
         world.wake(leader)
         world.run(milliseconds: 110 * Int(seed))
+        if headStart > 0 {
+            let winner = try #require(
+                followers.max { world.machines[$0].id < world.machines[$1].id }
+            )
+            world.refuse([winner], at: leader, refusal, milliseconds: 60_000)
+            world.run(milliseconds: headStart)
+        }
         var renewedAt = world.now
         world.refuse(followers, at: leader, refusal, milliseconds: 60_000)
         let cutAt = world.now

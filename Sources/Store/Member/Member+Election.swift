@@ -12,8 +12,6 @@ struct EarlyElection {
     var rankedUntil: Tick = 0
     /// When this member campaigns again, if it and a lesser rival have split the vote.
     var retryDue: Tick?
-    /// The first tick at which that leader's silence alone could have started an election.
-    var timeoutDue: Tick = 0
 }
 
 /// Replaces a failed leader without the random part of Raft's election timeout.
@@ -54,11 +52,8 @@ extension Member {
         let former = leader
         raft.campaign()
         guard raftStatus.role == .preCandidate else { return }
-        election = EarlyElection(
-            term: term,
-            rankedUntil: now + configuration.electionTicks,
-            timeoutDue: now + configuration.electionTicks - failover.silentTicks
-        )
+        election = EarlyElection(term: term, rankedUntil: now + configuration.electionTicks)
+        failover.lastEarlyCampaign = now
         counters.earlyCampaigns += 1
         logger.info("replacing leader", metadata: ["leader": "\(former)", "why": "\(reason)"])
     }
@@ -87,9 +82,12 @@ extension Member {
         return false
     }
 
-    /// The time that a new leader adds to every lease. It includes the wait that an early election
-    /// has skipped, since a leader that was only cut off may still be renewing leases.
+    /// The time that a new leader adds to every lease. A leader that was only cut off renews leases
+    /// for up to two election timeouts, and an early election has waited for none of them. That
+    /// also holds if its winner transfers the leadership at once.
     var leaseExtensionTicks: Int {
-        configuration.electionTicks + max(0, election.timeoutDue - now)
+        let timeout = configuration.electionTicks
+        let isRecent = failover.lastEarlyCampaign.map { now - $0 < 2 * timeout } ?? false
+        return election.term != nil || isRecent ? 2 * timeout : timeout
     }
 }

@@ -19,6 +19,7 @@ struct Failover {
     var silentTicks = 0
     /// The transport has reported a problem with the leader since its last append or heartbeat.
     var isLinkBroken = false
+    var lastEarlyCampaign: Tick?
     /// Other members' proposals that arrived during a change of leader, and since when.
     var forwarded: [Message] = []
     var forwardedBytes = 0

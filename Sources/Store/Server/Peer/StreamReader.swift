@@ -23,6 +23,7 @@ final class StreamReader {
     private let onRefused: () -> Void
     /// The pauses before the next dials, in milliseconds, until the backoff applies.
     private var quickPauses: ArraySlice<Int> = []
+    private var openedAt = NIODeadline.now()
     private var lastRead = NIODeadline.now()
     /// The last failure logged, so that an unreachable peer is logged only once.
     private var lastReason = ""
@@ -106,6 +107,7 @@ final class StreamReader {
 
     func opened() {
         isOpen = true
+        openedAt = .now()
         failures = 0
         lastReason = ""
         lastRead = .now()
@@ -138,8 +140,8 @@ final class StreamReader {
 
     func closed(because reason: String) {
         // Find out whether the peer is gone. A dying process closes its sockets one by one, and
-        // its listener may be the last.
-        if isOpen { quickPauses = [2, 5, 10, 20, 40] }
+        // its listener may be the last. A peer that closes every stream at once gets the backoff.
+        if isOpen, .now() - openedAt > .milliseconds(100) { quickPauses = [2, 5, 10, 20, 40] }
         channel = nil
         isOpen = false
         retry(because: reason)
