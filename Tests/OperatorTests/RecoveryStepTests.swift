@@ -37,7 +37,9 @@ import Testing
 
         func restore(_ member: SeedParameters) async throws(OperatorError) {
             restored.withLock { $0.append(member) }
-            write(member.data + "/member/wal/0000000000000000-0000000000000000.wal")
+            for data in [member.data] + member.copies.values {
+                write(data + "/member/wal/0000000000000000-0000000000000000.wal")
+            }
             if let error = failure.withLock({ $0 }) { throw error }
         }
 
@@ -334,13 +336,12 @@ import Testing
 
         let builds = desk.tools.restored.withLock { $0 }
         let last = try #require(builds.last)
-        #expect(builds.count == (change == "nothing" ? 3 : 6))
+        #expect(builds.count == (change == "nothing" ? 1 : 2))
         #expect(last.salvaged.bump >= revision + 1_000_000_000)
         let members = desk.known.members.map { ($0.name, $0.peerURL) }
-        for build in builds.suffix(3) {
-            #expect(build.token == desk.known.token && build.salvaged == last.salvaged)
-            #expect(build.cluster == Dictionary(uniqueKeysWithValues: members))
-        }
+        #expect(last.token == desk.known.token)
+        #expect(last.cluster == Dictionary(uniqueKeysWithValues: members))
+        #expect([last.name] + last.copies.keys.sorted() == members.map(\.0))
     }
 
     @Test func `one seed is built if several could not be`() async throws {
