@@ -236,7 +236,7 @@ package enum Fault: String, CaseIterable, Sendable {
     /// It is created again empty, with the same cluster ID or another.
     case externalRecreation
 
-    // A fault of the members world. It comes last, because a fault's position selects its generator.
+    // A fault of the members world. It is last, because a fault's position selects its generator.
 
     /// Connections to a running leader close and are refused, as when a proxy restarts or a
     /// firewall rejects them.
