@@ -78,7 +78,7 @@ import Testing
     }
 
     @Test(arguments: World.Refusal.allCases, [3, 5])
-    func `a minority that is refused deposes nobody`(refusal: World.Refusal, size: Int) throws {
+    func `a minority that is refused keeps its leader`(refusal: World.Refusal, size: Int) throws {
         let (world, leader, followers) = try cluster(size, seed: 1)
         let term = world.machines[leader].member?.term
         world.refuse(Array(followers.prefix(size / 2)), at: leader, refusal, milliseconds: 3_000)
@@ -89,7 +89,7 @@ import Testing
     }
 
     @Test(arguments: 1...5 as ClosedRange<UInt64>)
-    func `a proxy that restarts in front of the leader deposes nobody`(seed: UInt64) throws {
+    func `the leader stays while its inbound proxy restarts`(seed: UInt64) throws {
         let (world, leader, followers) = try cluster(seed: seed)
         world.refuse(followers, at: leader, .inboundProxy, milliseconds: 500)
         world.run(milliseconds: 3_000)

@@ -22,7 +22,7 @@ struct EarlyElection {
 ///
 /// Followers get that evidence at the same moment, and would split the vote. So rivals are ranked,
 /// by log and then by ID, and only the best continues. All of this only starts campaigns and drops
-/// messages, which Raft allows at any time. If it elects nobody, Raft's own timer still runs.
+/// messages, which Raft allows at any time. If it fails, Raft's own timer still runs.
 extension Member {
     /// Call when a peer's address refuses a connection.
     ///

@@ -74,7 +74,7 @@ package enum ObjectFile {
     /// Decodes an object piece by piece, and verifies it.
     ///
     /// Without a target it checks the snapshot's checksum, which also proves that the object was
-    /// encoded correctly. With one, somebody waits, so it checks the object's, which covers far
+    /// encoded correctly. A download checks the object's instead, which covers far
     /// fewer bytes.
     package struct Decoder {
         private let expected: (snapshot: FileDigest, object: FileDigest)
