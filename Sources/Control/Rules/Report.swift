@@ -33,6 +33,7 @@ extension ClusterView {
         noteLeadership(&findings)
         noteBlockedDrains(&findings)
         noteDiskPressure(&findings)
+        noteMissingCompaction(&findings)
         noteScaling(&findings)
         noteRollout(&findings)
         noteAuthentication(&findings)

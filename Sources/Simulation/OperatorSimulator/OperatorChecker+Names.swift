@@ -29,12 +29,13 @@ extension OperatorChecker {
     static let safety = "what a restore ends is kept (8)"
     static let revisions = "no revision comes again (28)"
     static let addresses = "client ports last (37)"
+    static let compaction = "a long history is reported"
 }
 
 extension OperatorChecker {
     static let allNames: [String] = [
         cutOff, loss, end, beginning, twins, quorum, single, used, needed, deletion, haste, consent,
         obedience, repetition, trial, timing, engine, admission, hibernation, pause, unasked,
-        sharing, alarm, convergence, once, target, safety, revisions, addresses,
+        sharing, alarm, convergence, once, target, safety, revisions, addresses, compaction,
     ]
 }

@@ -148,6 +148,7 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         if let occasion = plan.replacementOccasion { world.stage.count(occasion) }
         if plan.phase == .paused { world.stage.count(.passPaused) }
         if plan.phase == .hibernated { world.stage.count(.passHibernated) }
+        checkCompactionWarning(plan, seen)
         if case .read(let record) = seen.record { ordinals.next = record.nextOrdinal }
         if let next = seen.rebuilt?.nextOrdinal, next < ordinals.next {
             ordinals = (next, ordinals.forgotten + ordinals.next - next)

@@ -43,6 +43,7 @@ final class OperatorFaultInjector {
         world.hiddenFolder = nil
         world.unreadableFolder = nil
         world.isFull = false
+        world.hasLongHistory = false
         world.lacksCertificates = false
         world.deaf = []
         world.cutOff = []
@@ -195,6 +196,9 @@ final class OperatorFaultInjector {
         case .deletion: return delete(&generator)
         case .restore: return restore(&generator)
         case .corruptAlarm: return raiseCorrupt(&generator)
+        case .longHistory:
+            world.hasLongHistory = true
+            return forWhile(10...120, &generator) { world.hasLongHistory = false }
         case .fullStore:
             // A store can only fill up after a write.
             guard let victim = generator.pickIfAny(members), let replica = victim.replica,

@@ -72,9 +72,11 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
     var alarms: [Alarm] = []
     var sizes: [String: Int64] = [:]
     var isCompacted = false
+    var hasLongHistory = false
     /// Every password that a member has been sent.
     let passwords = PasswordAliases()
     static let usualSize: Int64 = 20 << 20
+    static let sizeWithLongHistory: Int64 = 5 << 30
 
     // Declared resources.
     private(set) var spec: [UInt8]?

@@ -96,8 +96,10 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
         world.site?.external?.describePosition(of: replica, in: &probe)
         probe.hasUsers = replica.story.auth.isEnabled
         if isDenied { return MemberProbeResult(probe: probe) }
-        probe.dbSize = world.sizes[process.data] ?? OperatorWorld.usualSize
-        probe.dbSizeInUse = OperatorWorld.usualSize
+        let used =
+            world.hasLongHistory ? OperatorWorld.sizeWithLongHistory : OperatorWorld.usualSize
+        probe.dbSize = world.sizes[process.data] ?? used
+        probe.dbSizeInUse = used
         if probe.verdict == .noLeader {
             return MemberProbeResult(probe: probe, leaderlessList: world.list(of: replica))
         }

@@ -36,6 +36,7 @@ package enum Reason: String, Hashable, Sendable, CaseIterable, CustomStringConve
     case clockJumped = "ClockJumped"
     case clusterNotFound = "ClusterNotFound"
     case compacted = "Compacted"
+    case compactionDisabled = "CompactionDisabled"
     case configurationRefused = "ConfigurationRefused"
     case dataCorrupt = "DataCorrupt"
     case dataDamaged = "DataDamaged"

@@ -35,7 +35,8 @@ package func status(
     status.backup = seen.backupStatus
     status.restore = seen.restoreStatus
     status.restores = seen.restoreHistory
-    let warnings = seen.warnings
+    let compaction = plan.notes.filter { $0.reason == .compactionDisabled }
+    let warnings = seen.warnings + compaction.map(\.message)
     status.warnings = warnings.isEmpty ? nil : warnings
     status.judgeAuthentication(seen)
     status.auth = seen.authStatus

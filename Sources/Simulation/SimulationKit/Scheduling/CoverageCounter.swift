@@ -107,6 +107,8 @@ package enum CoverageCounter: String, CaseIterable, Sendable {
     /// Reconciles of a paused cluster.
     case passPaused
     case passHibernated
+    /// Reconciles that warned of a history that nobody compacts.
+    case passUncompacted
     /// A `down` command was confirmed.
     case keptDown
     /// A write was lost together with every member that had it.

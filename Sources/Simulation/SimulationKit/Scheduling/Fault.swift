@@ -236,17 +236,19 @@ package enum Fault: String, CaseIterable, Sendable {
     /// It is created again empty, with the same cluster ID or another.
     case externalRecreation
 
-    // A fault of the members world. It is last, because a fault's position selects its generator.
+    // Faults of earlier worlds. They come last, because a fault's position selects its generator.
 
     /// Connections to a running leader close and are refused, as when a proxy restarts or a
     /// firewall rejects them.
     case refusedConnections
+    /// The history fills more than half of the quota, until a client compacts it.
+    case longHistory
 
     /// The faults of the members and core worlds.
     package static let ofMembers = Array(allCases.prefix { $0 != .operatorKill })
     package static let ofOperators: [Fault] = {
         let own = Fault.allCases.dropFirst(Fault.ofMembers.count).prefix { $0 != .staleCache }
-        return Array(own) + [.replacement, .lostSeed]
+        return Array(own) + [.replacement, .lostSeed, .longHistory]
     }()
     package static let ofKubernetes: [Fault] = {
         let shared: [Fault] = [
