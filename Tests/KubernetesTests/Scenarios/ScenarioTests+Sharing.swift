@@ -1,8 +1,4 @@
-import EtcdClient
-import EtcdProto
 import Foundation
-import NIOPosix
-import TLS
 import TestKit
 import Testing
 
@@ -27,10 +23,10 @@ extension ScenarioTests {
         defer { files.remove() }
         try await ScenarioCluster.run("share", manifest: manifest, followsSecrets: true) {
             cluster in
-            var tenants: [Tenant] = []
+            var tenants: [ScenarioTenant] = []
             try await cluster.step("declare three users") {
                 for name in ["red", "blue", "old"] {
-                    let tenant = Tenant(name: name, cluster: cluster, root: files.path)
+                    let tenant = ScenarioTenant(name: name, cluster: cluster, root: files.path)
                     try await tenant.declare(prefixes: ["/\(name)/"])
                     tenants.append(tenant)
                 }
@@ -61,7 +57,7 @@ extension ScenarioTests {
         try await server.request("GET", configMaps)
     }
 
-    private func rewind(_ tenant: Tenant, _ server: ScenarioAPIServer) async throws {
+    private func rewind(_ tenant: ScenarioTenant, _ server: ScenarioAPIServer) async throws {
         let (cluster, path) = (tenant.cluster, Self.configMaps)
         try await pollKubernetes("the delta log runs") {
             try await cluster.get("{.status.backup.log.revision}") != ""
@@ -84,7 +80,11 @@ extension ScenarioTests {
         try #require(cached.contains(#""42""#) && !cached.contains(#""later""#), "\(cached)")
     }
 
-    private func restore(_ cluster: ScenarioCluster, changing tenant: Tenant, deleting old: Tenant)
+    private func restore(
+        _ cluster: ScenarioCluster,
+        changing tenant: ScenarioTenant,
+        deleting old: ScenarioTenant
+    )
         async throws
     {
         try await tenant.declare(prefixes: ["/blue/", "/before/"])
@@ -111,74 +111,5 @@ extension ScenarioTests {
             try await tenant.mayRead("/after/")
         }
         try #require(try await !tenant.mayRead("/before/"))
-    }
-}
-
-/// An EtcdUser, whose clients have only the files of its Secret.
-private struct Tenant {
-    let name: String
-    let cluster: ScenarioCluster
-    let root: String
-
-    var object: String { "etcduser/\(name)" }
-    private var directory: String { "\(root)/\(name)" }
-
-    private var endpoints: String {
-        get throws { try String(contentsOfFile: "\(directory)/endpoints", encoding: .utf8) }
-    }
-
-    func declare(prefixes: [String]) async throws {
-        let permissions = prefixes.map { "{prefix: \($0), access: ReadWrite}" }
-        let namespace = cluster.namespace
-        try await namespace.apply(
-            """
-            apiVersion: etcd-operator.dev/v1alpha1
-            kind: EtcdUser
-            metadata: {name: \(name)}
-            spec: {cluster: quickstart, permissions: [\(permissions.joined(separator: ", "))]}
-            """
-        )
-        try await namespace.kubectl("wait", "--for=condition=Ready", "--timeout=60s", object)
-        try await cluster.plugin("credentials quickstart --user \(name) --output-dir \(directory)")
-    }
-
-    func patch(_ spec: String) async throws {
-        try await cluster.namespace.kubectl(
-            "patch",
-            object,
-            "--type=merge",
-            "-p={\"spec\":\(spec)}"
-        )
-    }
-
-    func runAPIServer(_ body: (ScenarioAPIServer) async throws -> Void) async throws {
-        try await ScenarioAPIServer.run(
-            endpoints: endpoints,
-            prefix: "/\(name)",
-            in: directory,
-            body
-        )
-    }
-
-    func mayRead(_ key: String) async throws -> Bool {
-        var tls = TLSSettings()
-        tls.trustedCAs = .file("\(directory)/ca.crt")
-        tls.certificate = .file("\(directory)/tls.crt")
-        tls.key = .file("\(directory)/tls.key")
-        let client = EtcdClient(
-            endpoint: try endpoints,
-            group: MultiThreadedEventLoopGroup.singleton,
-            tls: { [tls] in tls }
-        )
-        defer { Task { await client.close() } }
-        var request = RangeRequest()
-        request.key = Data(key.utf8)
-        do {
-            _ = try await client.range(request)
-            return true
-        } catch {
-            guard "\(error)".contains("permission denied") else { throw error }
-            return false
-        }
     }
 }
