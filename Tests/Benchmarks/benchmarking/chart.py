@@ -5,8 +5,8 @@ from dataclasses import dataclass
 from html import escape
 
 from .results import Results, Spread
-from .table import cluster_size, memory_titles
-from .workloads import workloads
+from .table import cluster_size
+from .workloads import MEMORY_AFTER_LOADS, workloads
 
 # The chart has its own background: an image cannot know the theme of the page that shows it.
 BACKGROUND, STRIPE, BORDER, TEXT, MUTED = "#ffffff", "#f6f8fa", "#d0d7de", "#1f2328", "#59636e"
@@ -15,6 +15,8 @@ WIDTH, MARGIN, PANEL, BAR = 920, 20, 270, 11
 LEFT, RIGHT = WIDTH - MARGIN - 2 * PANEL, WIDTH - MARGIN - PANEL
 # Room for the figure after the longest bar.
 FIGURE = 56
+# The commonest requests, all from etcd's own benchmark tool. The tables have the other workloads.
+TYPICAL = ["put-1", "put-100", "get-100", "watch-1000"]
 
 
 @dataclass(frozen=True)
@@ -74,6 +76,23 @@ def section(
     return shapes, bottom + 14
 
 
+def load_titles(results: Results) -> dict[str, str]:
+    """The typical workloads, and the one with the lowest throughput relative to the rival's."""
+    # A workload without a target for its rate is there for its latency, which is not drawn.
+    titles = {load.name: load.title for load in workloads(results.keys) if load.target.rate}
+    rates = [
+        (row.ratio("rate").median, name)
+        for name in titles
+        for size in results.sizes
+        if (row := results.row(name, size))
+    ]
+    chosen = {name: titles[name] for name in TYPICAL}
+    if rates:
+        _, worst = min(rates)
+        chosen[worst] = "Worst: " + titles[worst].removesuffix(" (h2load)")
+    return chosen
+
+
 def svg(results: Results) -> str:
     title = f"{results.ours} relative to {results.theirs}"
     shapes = [
@@ -84,15 +103,13 @@ def svg(results: Results) -> str:
         x = MARGIN + 105 * place
         shapes.append(rectangle(x, 85, BAR, BAR, COLORS[place]))
         shapes.append(text(x + BAR + 6, 95, cluster_size(size), 12))
-    # A workload without a target for its rate is there for its latency, which is not drawn.
-    titles = {load.name: load.title for load in workloads(results.keys) if load.target.rate}
     panels = [
         Panel(LEFT, "rate", "Throughput", "higher is better"),
         Panel(RIGHT, "cpu", "Server CPU per operation", "lower is better"),
     ]
-    loads, bottom = section(results, 66, titles, panels)
+    loads, bottom = section(results, 66, load_titles(results), panels)
     panels = [Panel(LEFT, "memory", "Anonymous memory", "lower is better")]
-    memory, bottom = section(results, bottom, memory_titles(results), panels)
+    memory, bottom = section(results, bottom, {MEMORY_AFTER_LOADS: "After all workloads"}, panels)
     height = max(bottom, 110)
     fonts = "-apple-system, 'Segoe UI', Helvetica, Arial, sans-serif"
     size_attributes = f'width="{WIDTH}" height="{height}" viewBox="0 0 {WIDTH} {height}"'
