@@ -45,7 +45,7 @@ jobs:
       # Members outlive the operator, so an init process must reap them. Tests create namespaces.
       options: --init --privileged
     steps:
-      - run: echo "::warning::The Kubernetes scenarios did not run. They need LAB_RUNNER; see Contributing.md."
+      - run: echo "::warning::The Kubernetes scenarios did not run. They need LAB_RUNNER; see CONTRIBUTING.md."
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false

@@ -5,7 +5,7 @@ import Testing
 @Suite struct ManualTests {
     private func pages() throws -> [SourceFile] {
         try SourceTree.files(in: "Sources/Docs.docc", endingIn: ".md")
-            + [SourceFile(reading: "README.md")]
+            + ["README.md", ".github/CONTRIBUTING.md"].map(SourceFile.init(reading:))
     }
 
     @Test func `every relative link names a file and one of its headings`() throws {
