@@ -41,7 +41,8 @@ leaderElection:
 watchNamespaces: []
 
 rbac:
-  # Let the built-in role view read EtcdClusters and EtcdBackups, and edit and admin write them.
+  # Let the built-in role view read EtcdClusters, EtcdBackups and EtcdUsers, and edit and admin
+  # write them. An EtcdUser can open all keys of its namespace's clusters.
   aggregateClusterRoles: true
 
 crds:
