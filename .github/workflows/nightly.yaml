@@ -20,7 +20,8 @@ jobs:
   lab:
     if: vars.LAB_RUNNER != ''
     runs-on: ${{ vars.LAB_RUNNER }}
-    timeout-minutes: 1380
+    # Each part has its own limit. This one exceeds their sum, so that every part gets its turn.
+    timeout-minutes: 5760
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
@@ -36,7 +37,7 @@ jobs:
     outputs:
       names: ${{ steps.list.outputs.names }}
     steps:
-      - run: echo "::warning::The Kubernetes scenarios and the VM tests did not run. They need LAB_RUNNER; see Contributing.md."
+      - run: echo "::warning::The Kubernetes scenarios and the VM tests did not run. They need LAB_RUNNER; see CONTRIBUTING.md."
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
@@ -54,7 +55,8 @@ jobs:
     container:
       image: swift:6.3.1-bookworm
       # Members outlive the operator, so an init process must reap them. Tests create namespaces.
-      options: --init --privileged
+      # The loop devices that power-loss creates appear only in the host's /dev.
+      options: --init --privileged ${{ matrix.part == 'power-loss' && '--volume /dev:/dev' || '' }}
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:

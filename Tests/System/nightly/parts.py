@@ -1,0 +1,204 @@
+"""The parts of the nightly run: their commands, the files that they depend on, and time limits."""
+
+from dataclasses import dataclass
+
+
+@dataclass(frozen=True)
+class Step:
+    """A bash script that runs at the top of the repository."""
+
+    name: str
+    script: str
+    # In minutes. It only has to catch a hang.
+    limit: float
+
+
+SETUP = Step("setup", ".ci/setup clients", 20)
+# Setup keeps the release that it first unpacked.
+ETCD = Step("current-etcd", ".ci/upstream-etcd .build/etcd-current", 10)
+TEST = (
+    "swift test -c release --disable-testable-imports --disable-xctest --no-parallel "
+    '-debug-info-format "${DEBUG_INFO:-none}"'
+)
+# Builds the programs and tests, and runs nothing.
+BUILD = Step("build", f"{TEST} --skip . 2>&1 | sed -u '/No matching test cases/d'", 120)
+
+
+@dataclass(frozen=True)
+class Part(Step):
+    """The script gets FIRST_SEED, which is fresh, MINUTES, and SEEDS_PER_WORLD if that is given."""
+
+    # Files and directories, separated by spaces. `!` excludes one, and the longest match counts.
+    inputs: str
+    # Each of these runs once, before the first part that needs it.
+    needs: tuple[Step, ...] = (SETUP, BUILD)
+    # Whether it uses .ci/kube-lab, Tests/System/vm-lab or buildah.
+    lab: bool = False
+    # The options that set its length, by precedence. They extend the limit.
+    budgets: tuple[str, ...] = ()
+
+
+WITH_ETCD = (SETUP, ETCD, BUILD)
+
+SWIFT = "Package.swift .ci/setup Sources/C Sources/Libraries"
+MEMBER = f"{SWIFT} Sources/Store Sources/Programs/etcd-member"
+PROGRAMS = (
+    f"{SWIFT} .ci/build Sources !Sources/Docs.docc !Sources/Simulation !Sources/Programs/simulate"
+)
+SIMULATOR = f"{SWIFT} Sources/Store Sources/Simulation Sources/Programs/simulate"
+OPERATOR_SIMULATOR = f"{SIMULATOR} Sources/Control Sources/Backups Sources/Host Sources/Local"
+TEST_KIT = "Tests/TestKit Sources/Simulation/SeededRandom Manifests/samples Manifests/crds"
+MOCKS = "Tests/BackupTests/Testdata/stores"
+BENCHMARKING = "Tests/Benchmarks/benchmarking"
+END_TO_END = f"{PROGRAMS} {TEST_KIT} {MOCKS} Tests/EndToEndTests"
+CHARTS = (
+    "Charts Manifests/crds Manifests/kubernetes Manifests/monitoring "
+    ".ci/packaging/generate-manifests .ci/version"
+)
+IMAGE = ".ci/image .ci/packaging/components .ci/packaging/copy-executable.c Manifests/debian"
+PACKAGE = (
+    f"{PROGRAMS} {IMAGE} .ci/package .ci/packaging/generate-man .ci/version LICENSE "
+    "Manifests/monitoring Manifests/samples Manifests/systemd"
+)
+HOSTS = f"{PACKAGE} Tests/System/vm-lab Tests/System/record-writes"
+LAB = f"{PROGRAMS} {CHARTS} {IMAGE} .ci/kubernetes .ci/kube-lab .ci/kube-lab-services"
+SCENARIOS = f"{LAB} {TEST_KIT} {MOCKS} Tests/KubernetesTests"
+# A page is no input if .ci/run makes the same checks of it.
+MANUAL = "Sources/Docs.docc"
+
+# Compares `validate` with an API server's judgment. The few specs that differ have odd values.
+CRD = """
+/usr/bin/python3 -m venv .build/crd-venv
+.build/crd-venv/bin/pip install --quiet --disable-pip-version-check cel-expr-python==0.1.4 \\
+    openapi-schema-validator==0.9.0 PyYAML==6.0.5
+.build/crd-venv/bin/python Tests/ClusterAPITests/Testdata/crd/check.py . 10000 "$FIRST_SEED"
+"""
+
+# Checks the mocks of Azure Blob Storage and Google Cloud Storage with the providers' SDKs.
+STORE_MOCKS = f"""
+/usr/bin/python3 -m venv .build/store-mocks-venv
+.build/store-mocks-venv/bin/pip install --quiet --disable-pip-version-check \\
+    azure-identity==1.27.1 azure-storage-blob==12.31.1 cryptography==51.0.1 google-auth==2.63.7 \\
+    google-cloud-storage==3.18.2
+.build/store-mocks-venv/bin/python -B {MOCKS}/check_mocks.py
+"""
+
+# Some fuzz tests are in suites with other names. Each round runs all of them with one new seed.
+FUZZ = f"""
+suites=$(grep -rlF --include='*.swift' Fuzz.run Tests | xargs basename -s .swift | paste -sd '|')
+for ((seed = FIRST_SEED; SECONDS < MINUTES * 60; seed++)); do
+    echo "== SEED=$seed FUZZ_SECONDS=10"
+    SEED=$seed FUZZ_SECONDS=10 {TEST} --skip-build --filter "FuzzTests|$suites"
+done
+"""
+FUZZED = "Backup GRPC Keyspace Member Operator Raft Server Storage YAML"
+
+
+def targets(names: str) -> str:
+    return " ".join(f"Tests/{name}Tests" for name in names.split())
+
+
+def simulation(world: str, inputs: str) -> Part:
+    script = f"""
+length=(--minutes "$MINUTES")
+if [[ $SEEDS_PER_WORLD ]]; then length=(--seeds "$SEEDS_PER_WORLD"); fi
+.build/release/simulate --world {world} --first "$FIRST_SEED" "${{length[@]}}" --jobs "$(nproc)"
+"""
+    return Part(f"simulate-{world}", script, 60, inputs, budgets=("seeds", "minutes"))
+
+
+def system(
+    name: str, limit: int, inputs: str, needs: tuple[Step, ...] = (SETUP, BUILD), lab: bool = False
+) -> Part:
+    script = f"Tests/System/test-{name}"
+    return Part(name, script, limit, f"{script} {inputs}", needs, lab)
+
+
+PARTS = (
+    Part("crd", CRD, 60, f"{PROGRAMS} {TEST_KIT} Tests/ClusterAPITests/Testdata/crd"),
+    Part("store-mocks", STORE_MOCKS, 30, MOCKS, (SETUP,)),
+    simulation("operators", OPERATOR_SIMULATOR),
+    simulation("kubernetes", f"{OPERATOR_SIMULATOR} Sources/Kubernetes"),
+    simulation("sites", OPERATOR_SIMULATOR),
+    simulation("members", SIMULATOR),
+    Part(
+        "fuzz", FUZZ, 60,
+        f"{PROGRAMS} {TEST_KIT} Sources/Simulation Tests/RaftProto {targets(FUZZED)}",
+        budgets=("minutes",),
+    ),
+    Part(
+        "backup-memory", "Tests/Benchmarks/measure backups --only folder --runs 1 --memory 64", 60,
+        f"{PROGRAMS} {BENCHMARKING} Tests/Benchmarks/measure", WITH_ETCD,
+    ),
+    Part(
+        "durability", f"DURABILITY_ROUNDS=200 {TEST} --skip-build --filter DurabilityTests", 120,
+        END_TO_END,
+    ),
+    system("power-loss", 120, f"{MEMBER} {BENCHMARKING} Tests/System/power_loss"),
+    Part(
+        "end-to-end",
+        "NIGHTLY=1 EVERY_ENGINE=1 PAST_REVISIONS=100 REQUIRE_ETCD=1 "
+        f"{TEST} --skip-build --filter EndToEndTests",
+        200, f"{END_TO_END} Manifests/systemd Manifests/kubernetes/samples", WITH_ETCD,
+    ),
+    # Only debug builds check exclusive access at run time.
+    Part(
+        "debug", 'for target in GRPC Server Conformance; do REQUIRE_ETCD=1 .ci/dev "$target"; done',
+        180,
+        f"{MEMBER} {TEST_KIT} .ci/dev Sources/Control Sources/Simulation "
+        f"{targets('GRPC Server Conformance')}",
+        (SETUP, ETCD),
+    ),
+    system(
+        "monitoring", 60,
+        f"{PROGRAMS} {CHARTS} Tests/System/monitoring "
+        f"{MANUAL}/Monitoring.md {MANUAL}/Troubleshooting.md",
+    ),
+    system("status-page", 30, PROGRAMS),
+    system("terraform", 30, "Manifests/terraform", (SETUP,)),
+    system(
+        "release", 120,
+        f"{PACKAGE} {CHARTS} .ci/release .ci/packaging .github !.github/CONTRIBUTING.md "
+        f"Manifests/Dockerfile Tests/System/release-stubs Tests/System/test-kind "
+        f"{MANUAL}/Verify.md",
+    ),
+    Part(
+        "soak", 'Tests/Soak/soak --minutes 45 --seed "$FIRST_SEED"', 90,
+        f"{PROGRAMS} {BENCHMARKING} {MOCKS} Tests/Soak",
+    ),
+    system(
+        "applications", 180,
+        f"{PROGRAMS} {BENCHMARKING} Tests/Soak Tests/System/applications "
+        f"Tests/System/application-tools {MANUAL}/Recipes.md",
+        WITH_ETCD,
+    ),
+    Part(
+        "tutorial", ".ci/kubernetes tutorial", 60,
+        f"{LAB} Tests/System/follow-tutorial {MANUAL}/Tutorial.md", lab=True,
+    ),
+    Part("kubernetes", ".ci/kubernetes all", 300, SCENARIOS, lab=True),
+    Part(
+        "migration", ".ci/kubernetes migration", 180, f"{SCENARIOS} {MANUAL}/Migrate.md", WITH_ETCD,
+        lab=True,
+    ),
+    Part(
+        "upgrade", "Tests/System/test-upgrade\n.ci/kubernetes upgrade", 180,
+        f"{SCENARIOS} Tests/System/test-upgrade Tests/System/previous-release", lab=True,
+    ),
+    Part(
+        "image",
+        ".ci/packaging/build-image --local-base etcd-operator:e2e .build/image.tar\n"
+        "IMAGE_ARCHIVE=.build/image.tar .ci/kubernetes core",
+        180,
+        f"{SCENARIOS} .ci/packaging/build-image .dockerignore LICENSE Manifests/Dockerfile",
+        lab=True,
+    ),
+    system("package", 120, f"{HOSTS} {MANUAL}/Install.md", lab=True),
+    system("ansible", 120, f"{HOSTS} Manifests/ansible", lab=True),
+    system("vagrant", 120, f"{HOSTS} Manifests/vagrant", lab=True),
+    system(
+        "external", 60,
+        f"{PROGRAMS} .ci/kube-lab Manifests/samples Manifests/systemd {MANUAL}/External.md",
+        WITH_ETCD, lab=True,
+    ),
+)
