@@ -19,6 +19,27 @@ ALLOWED = {
     "unstable": ["pass", "fail"],
     "omit": [],
 }
+NO_VERDICT = ("undecided", "slow")
+
+
+@dataclass(frozen=True)
+class Retry:
+    """A failure that says nothing about the member."""
+
+    outcome: str
+    reason: str
+    symptom: str
+    attempts: int
+    unless: str = ""
+    stop: bool = False
+
+    def check(self) -> None:
+        if self.outcome not in NO_VERDICT:
+            raise ValueError(f"the outcome of a retry must be one of {', '.join(NO_VERDICT)}")
+        if not self.symptom or self.attempts < 1:
+            raise ValueError("a retry needs a symptom and at least one attempt")
+        re.compile(self.symptom)
+        re.compile(self.unless)
 
 
 @dataclass(frozen=True)
@@ -30,6 +51,7 @@ class Expectation:
     symptom: str = ""
     cases: str = ""
     timeout: int = 900
+    retries: tuple[Retry, ...] = ()
 
     @property
     def id(self) -> str:
@@ -50,9 +72,13 @@ def parse(text: str) -> tuple[str, list[Expectation]]:
     """Returns the release of etcd that the list is for, and its tests."""
     try:
         document = tomllib.loads(text)
+        retries = {name: Retry(**fields) for name, fields in document.get("retry", {}).items()}
+        for retry in retries.values():
+            retry.check()
         tests = []
         for group in document["group"]:
             names = {suite: group.pop(suite, "").split() for suite in SUITES}
+            group["retries"] = tuple(retries[name] for name in group.get("retries", []))
             tests += [Expectation(s, name, **group) for s in SUITES for name in names[s]]
         for test in tests:
             test.check()

@@ -1,9 +1,12 @@
 """The first process in a test's namespaces: prepares them, and runs its arguments."""
 
+import json
 import os
+import re
 import subprocess
 import sys
 import threading
+import time
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
 
@@ -34,6 +37,17 @@ def unroutable() -> int:
     return count
 
 
+def run_test(command: list[str], stop_at: list[str], log: Path) -> int:
+    """Kills the test once its log matches one of the regular expressions."""
+    with subprocess.Popen(command) as test:
+        while stop_at and test.poll() is None:
+            time.sleep(1)
+            text = log.read_text(errors="replace")
+            if any(re.search(pattern, text) for pattern in stop_at):
+                test.kill()
+        return test.wait()
+
+
 def main() -> int:
     if os.getpid() != 1 or Path("/proc/net/route").read_text().splitlines()[1:]:
         sys.exit(
@@ -49,7 +63,8 @@ def main() -> int:
         for port in FAILPOINT_PORTS:
             server = HTTPServer(("127.0.0.1", port), NoFailpoints)
             threading.Thread(target=server.serve_forever, daemon=True).start()
-    status = subprocess.run(sys.argv[1:], check=False).returncode
+    stop_at = json.loads(os.environ.get("STOP_AT", "[]"))
+    status = run_test(sys.argv[1:], stop_at, Path("/proc/self/fd/1"))
     if count := unroutable():
         print(f"\n{NO_ROUTE} {count}")
     return status

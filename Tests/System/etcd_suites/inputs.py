@@ -25,6 +25,14 @@ def check_files(directory: Path, member: Path, suites: Iterable[str]) -> None:
     require("curl", "curl")
 
 
+def check_socket_path(work: Path, tests: Iterable[str]) -> None:
+    """The path of a Unix socket has at most 107 bytes."""
+    test = "TestEtcdAdvertiseClientUnix"
+    socket = work / f"tests/12345678/{test}1234567890/002/etcd-client.sock"
+    if test in tests and (excess := len(bytes(socket)) - 107) > 0:
+        raise Failed(f"{test} cannot create its socket; shorten TMPDIR by {excess} bytes")
+
+
 def check_release(directory: Path, release: str) -> None:
     """The test binaries do not report their release, but the tools that go with them do."""
     for tool in TOOLS:

@@ -1,5 +1,6 @@
 """Runs test binaries in namespaces, where they find etcd-member under the name of etcd."""
 
+import json
 import os
 import re
 import shlex
@@ -79,6 +80,7 @@ class Sandbox:
         flags = ["-test.v", f"-test.run={only}", f"-test.timeout={test.timeout}s"]
         # EXPECT_DEBUG copies the output of the members and tools into the log.
         environment = {"EXPECT_DEBUG": "true", "RESULTS_DIR": str(logs)}
+        environment["STOP_AT"] = json.dumps([retry.symptom for retry in test.retries if retry.stop])
         if test.name.startswith("TestRobustnessExploratory/"):
             environment["LIST_NO_FAILPOINTS"] = "true"
         log = logs / "test.log"

@@ -1,12 +1,14 @@
 """Checks how Tests/System/etcd-suites judges results. Needs none of etcd's binaries."""
 
+import tempfile
 import unittest
+from pathlib import Path
 
 from benchmarking import Failed
 
-from . import expectations, verdicts
+from . import expectations, inputs, verdicts
 from .expectations import Expectation
-from .init import NO_ROUTE
+from .init import NO_ROUTE, run_test
 
 PASSED = "=== RUN   TestA\n--- PASS: TestA (0.10s)\nPASS\n"
 SKIPPED = "--- SKIP: TestA (0.00s)\nPASS\n"
@@ -17,6 +19,12 @@ FAILED = """no such page
         --- FAIL: TestA/tls/vars (0.50s)
 FAIL
 """
+BLOCKED = """network.go:75: Blackholing traffic
+main_test.go:142: failed triggering failpoint, err: context deadline exceeded
+"""
+LOW_RATE = "traffic.go:179: Requiring minimal 100.000000 qps before failpoint injection\n"
+TIMEOUT = "main_test.go:118: linearization: Timeout\n"
+ILLEGAL = "main_test.go:118: linearization: Failure: illegal\n"
 
 
 def surprise(expect: str, log: str, status: int, symptom: str = "", cases: str = "") -> str | None:
@@ -84,6 +92,7 @@ class List(unittest.TestCase):
             ('expect = "pass"\ne2e = "TestA TestA"', "listed 2 times"),
             ('expect = "pass"\nsympton = "s"\ne2e = "TestA"', "sympton"),
             ('expect = "pass"\ncases = "("\ne2e = "TestA"', "unterminated"),
+            ('expect = "pass"\nretries = ["later"]\ne2e = "TestA"', "'later' is missing"),
         ):
             with self.subTest(group), self.assertRaisesRegex(Failed, message):
                 parse(group)
@@ -94,14 +103,57 @@ class List(unittest.TestCase):
         outside = {"TestEtcdPeerLocalAddr", "TestCtlV3MemberAddAsLearnerWithOneMemberDown"}
         self.assertLessEqual(outside, omitted)
 
-    def test_a_block_without_effect_does_not_cover_a_violation(self) -> None:
+    def test_a_long_temporary_directory_is_refused_for_the_test_with_a_socket(self) -> None:
+        test = "TestEtcdAdvertiseClientUnix"
+        inputs.check_socket_path(Path("/var/tmp/measure-12345678"), [test])
+        inputs.check_socket_path(Path("/" + "x" * 40), ["TestA"])
+        with self.assertRaisesRegex(Failed, "shorten TMPDIR"):
+            inputs.check_socket_path(Path("/" + "x" * 40), [test])
+
+
+class Retries(unittest.TestCase):
+    def judge(self, name: str, *logs: str) -> tuple[str, int]:
+        """The outcome and number of attempts of a listed test. Its last log repeats."""
         _, tests = expectations.parse(expectations.LIST.read_text())
-        test = next(test for test in tests if test.name.endswith("/Issue20221"))
-        blocked = (
-            "network.go:75: Blackholing traffic\n"
-            "main_test.go:142: failed triggering failpoint, err: context deadline exceeded\n"
-        )
-        for verdict, known in (("Timeout", True), ("illegal", False)):
-            log = f"{blocked}main_test.go:118: linearization: {verdict}\n"
-            result = verdicts.read(test.name, log, 1)
-            self.assertEqual(verdicts.surprise(test, result) is None, known)
+        test = next(test for test in tests if test.name.endswith(name))
+        attempts = []
+
+        def attempt(number: int) -> verdicts.Result:
+            attempts.append(number)
+            log = logs[min(number, len(logs)) - 1]
+            return verdicts.read(test.name, log.replace("TestA", test.name), int(log != PASSED))
+
+        result = verdicts.repeat(test, attempt)
+        if retry := verdicts.retry_for(test, result):
+            return retry.outcome, len(attempts)
+        return "surprise" if verdicts.surprise(test, result) else result.outcome, len(attempts)
+
+    def test_an_undecided_scenario_is_repeated_until_it_has_a_verdict(self) -> None:
+        self.assertEqual(self.judge("Issue20221", PASSED), ("pass", 1))
+        self.assertEqual(self.judge("Issue20221", BLOCKED, LOW_RATE, PASSED), ("pass", 3))
+        self.assertEqual(self.judge("Issue20221", BLOCKED, ILLEGAL, PASSED), ("surprise", 2))
+
+    def test_a_scenario_without_a_verdict_does_not_pass(self) -> None:
+        self.assertEqual(self.judge("Issue20221", BLOCKED + TIMEOUT), ("undecided", 10))
+        for log in (LOW_RATE, TIMEOUT):
+            self.assertEqual(self.judge("Issue13766", log), ("slow", 3))
+
+    def test_no_retry_covers_a_violation(self) -> None:
+        for violation in (ILLEGAL, "main_test.go:118: watch: Failure\n", f"{NO_ROUTE} 1\n"):
+            for log in (BLOCKED, LOW_RATE):
+                self.assertEqual(self.judge("Issue20221", log + violation), ("surprise", 1))
+        for error in ("main_test.go:183: hash mismatch\n", "Error Trace:\n", "panic: x\n"):
+            self.assertEqual(self.judge("Issue20221", LOW_RATE + error), ("surprise", 1))
+
+    def test_only_a_listed_test_that_missed_a_time_limit_is_slow(self) -> None:
+        late = "ctl_v3_lock_test.go:48: timed out locking\n"
+        self.assertEqual(self.judge("TestCtlV3Lock", late), ("slow", 3))
+        self.assertEqual(self.judge("TestCtlV3Lock", "should block\n"), ("surprise", 1))
+        self.assertEqual(self.judge("TestCtlV3Elect", late), ("surprise", 1))
+
+    def test_a_test_is_stopped_only_once_its_log_matches(self) -> None:
+        log = Path(self.enterContext(tempfile.TemporaryDirectory())) / "log"
+        log.touch()
+        script = 'echo blocked >"$0"; exec sleep "$1"'
+        self.assertEqual(run_test(["sh", "-c", script, str(log), "1.5"], ["other"], log), 0)
+        self.assertEqual(run_test(["sh", "-c", script, str(log), "60"], ["block"], log), -9)

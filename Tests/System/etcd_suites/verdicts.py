@@ -1,12 +1,13 @@
 """Compares what a test binary prints with the expectations."""
 
 import re
-from collections.abc import Iterable
+from collections import Counter
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 
 from benchmarking import Failed
 
-from .expectations import ALLOWED, LIST, Expectation
+from .expectations import ALLOWED, LIST, Expectation, Retry
 from .init import NO_ROUTE
 
 # The output of a server can precede this on its line.
@@ -48,6 +49,30 @@ def surprise(test: Expectation, result: Result) -> str | None:
         if others := [case for case in result.failed_cases if not re.search(test.cases, case)]:
             return f"other cases failed than the known ones: {', '.join(others)}"
     return None
+
+
+def retry_for(test: Expectation, result: Result) -> Retry | None:
+    """The listed reason why this result is no verdict, if there is one."""
+    if result.outcome != "fail" or NO_ROUTE in result.log:
+        return None
+    for retry in test.retries:
+        excluded = retry.unless and re.search(retry.unless, result.log)
+        if re.search(retry.symptom, result.log) and not excluded:
+            return retry
+    return None
+
+
+def repeat(test: Expectation, attempt: Callable[[int], Result]) -> Result:
+    """Runs the test until it has a verdict, or has used up the attempts of one of its retries."""
+    used: Counter[Retry] = Counter()
+    while True:
+        result = attempt(used.total() + 1)
+        retry = retry_for(test, result)
+        if retry is None:
+            return result
+        used[retry] += 1
+        if used[retry] == retry.attempts:
+            return result
 
 
 def check_vetted(suite: str, found: Iterable[str], listed: Iterable[Expectation]) -> None:
