@@ -181,6 +181,18 @@ import Testing
         #expect(text.contains("d=\"M450,33 600,0h0\""))
     }
 
+    @Test func `a plot begins again after a restore`() {
+        var recorded = StatusHistory()
+        let revisions: [Int64] = [1, 2, 1_000_000_003, 1_000_000_004]
+        for (index, revision) in revisions.enumerated() {
+            let sampled = cluster { status in
+                (status.revision, status.incarnation) = (revision, 1 + index / 2)
+            }
+            recorded.record(Overview(of: [sampled], at: Timestamp(seconds: 985 + 5 * Int64(index))))
+        }
+        #expect(html(recorded).contains("d=\"M0,100 600,0h0\""))
+    }
+
     @Test func `an old overview is not reported as healthy`() {
         let later = Timestamp(seconds: 1100)
         let text = Page(history(of: [cluster()]), query: "", at: later).html.source

@@ -5,6 +5,7 @@ package import ClusterAPI
 package struct StatusHistory: Sendable {
     struct Sample: Sendable {
         let time: Timestamp
+        let incarnation: Int
         /// Nil while no member serves.
         let revision: Int64?
         let size: Int64?
@@ -38,7 +39,16 @@ package struct StatusHistory: Sendable {
                 sample.time < now && now.seconds - sample.time.seconds <= Self.maxSeconds
             }
             let status = cluster.status
-            kept.append(Sample(time: now, revision: status.revision, size: status.dbSize))
+            // A restore or recovery raises the revision by a billion, which would flatten the plot.
+            if kept.last?.incarnation != status.incarnation { kept = [] }
+            kept.append(
+                Sample(
+                    time: now,
+                    incarnation: status.incarnation,
+                    revision: status.revision,
+                    size: status.dbSize
+                )
+            )
             current[cluster.name] = Array(kept.suffix(Self.maxSamples))
         }
         let names = Set(overview.clusters.map { $0.name.description })
