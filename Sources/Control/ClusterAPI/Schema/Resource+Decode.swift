@@ -141,7 +141,12 @@ private struct ResourceReader<Kind: Resource> {
         if let near = Suggestion.nearest(to: name, among: siblings) {
             return "unknown field; did you mean \"\(near)\"?"
         }
-        if let elsewhere = schema.paths.first(where: { $0.names.last == name }) {
+        // A namesake deep inside another section is unrelated.
+        let namesake = schema.paths.first { other in
+            other.names.last == name
+                && (other.names.count <= 3 || other.names.starts(with: path.names.prefix(2)))
+        }
+        if let elsewhere = namesake {
             return "unknown field; did you mean \(elsewhere)?"
         }
         return "unknown field; expected one of \(siblings.joined(separator: ", "))"
