@@ -33,12 +33,15 @@ let system: Target.Dependency = .product(name: "SystemPackage", package: "swift-
 /// The executables.
 let programs: [Target] = [
     .target(name: "BuildCommit", plugins: ["RecordCommit"]),
-    .executableTarget(name: "etcd-member", dependencies: ["Server", "MemberCommands"]),
+    .executableTarget(
+        name: "etcd-member",
+        dependencies: ["Essentials", "MemberCommands", "Server"]
+    ),
     .executableTarget(
         name: "etcd-operator",
         dependencies: [
             "Adapters", "Agent", "AgentProtocol", "Backup", "BackupJobs", "BuildCommit",
-            "ClusterAPI", "Controller", "DiskIO", "KubectlPlugin", "KubernetesAPI",
+            "ClusterAPI", "Controller", "DiskIO", "Essentials", "KubectlPlugin", "KubernetesAPI",
             "KubernetesRuntime", "Libc", "Machine", "MachineOperator", "MachinePorts",
             "OperatorMetrics", "Planning", "Rules", "Verbs", "YAML", logging, arguments,
         ]

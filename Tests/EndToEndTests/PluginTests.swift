@@ -19,12 +19,17 @@ import Testing
                 [{"env": [{"name": "MEMBER_IMAGE", "value": "operator:2"}]}]}}]}' ;;
         *"get etcdclusters.etcd-operator.dev --all-namespaces --selector=wave=1 "*)
             echo '{"items": [{"metadata": {"name": "db", "namespace": "shop"}}]}' ;;
+        *" get etcdclusters.etcd-operator.dev -o json")
+            echo '{"items": [{"metadata": {"name": "db", "namespace": "shop"},
+                "spec": {"backup": {"store": {"pvc": {"claimName": "backups"}}}}}]}' ;;
         *" get pods --selector"*) echo '{"items": [{"metadata": {"name": "leaky-0"}}]}' ;;
         *" logs leaky-0 "*) cat "$0.pod" ;;
         *" --output=json") echo forbidden >&2; exit 1 ;;
         *" exec "*missing*) exit 3 ;;
         *" exec "*" backup export "*) head -c 5000 /dev/zero ;;
-        *" exec "*--print-request*)
+        *" exec "*--revision=7*--force*) ;;
+        *" exec "*--revision=7*) exit 4 ;;
+        *" exec "*--from-file=-*--print-request*)
             cat >>"$0.log"; echo '{"id": "r", "from": {"file": "/var/lib/etcd/piped"}}' ;;
         *" create --filename=- "*) cat >>"$0.log"; echo '{"metadata": {"name": "db-x"}}' ;;
         *" get etcdbackups.etcd-operator.dev/db-x "*)
@@ -118,6 +123,24 @@ import Testing
 
             (text, calls) = try await run("backup log db --prefix --since 1h -n shop -- -key", 0)
             #expect(calls.hasSuffix("--prefix --since=1h --namespace=shop -- -key\n"))
+        }
+    }
+
+    @Test func `a restore that the work Pod refuses needs --force`() async throws {
+        try await withPlugin { _, run in
+            let (_, refused) = try await run("restore db -n shop --revision 7", 4)
+            #expect(refused.contains("--print-request") && !refused.contains(" patch "))
+            let (_, forced) = try await run("restore db -n shop --revision 7 --force", 0)
+            #expect(forced.contains(" patch "))
+        }
+    }
+
+    @Test func `the only cluster needs no name`() async throws {
+        try await withPlugin { _, run in
+            for verb in ["backup list", "usage"] {
+                let (_, calls) = try await run("\(verb) -n shop", 0)
+                #expect(calls.contains("exec db-work -- etcd-operator \(verb) db "))
+            }
         }
     }
 

@@ -27,7 +27,7 @@ extension EndToEndTests {
                 try await standby.awaitData(of: source)
                 #expect(standby.members().isEmpty)
 
-                let restore = try await source.operatorCommand("restore", "quickstart")
+                let restore = try await source.operatorCommand("restore", "quickstart", "--force")
                 try #require(restore.status == 0, "\(restore.errors)")
                 try await eventually("the source is restored", within: .seconds(60)) {
                     let phase = try source.field("restore", "phase") as? String

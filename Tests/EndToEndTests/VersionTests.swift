@@ -7,6 +7,8 @@ import Testing
         let release = try await Program.run(program, ["--version"]).output
         let output = try await Program.run(program, ["version"]).output
         #expect(output.hasPrefix("etcd-operator \(release)resources     etcd-operator.dev/"))
+        let member = try await Program.run("\(builtPrograms())/etcd-member", ["--version"]).output
+        #expect(member.hasSuffix("\nRelease: \(release)"))
 
         let words = try #require(output.split(separator: "\n").last).split(separator: " ")
         try #require(words.count == 2 && words[0] == "commit", "\(output)")

@@ -296,7 +296,7 @@ import Testing
     }
 
     @Test func `the version begins with etcd's line`() {
-        let text = Usage.version(AnnouncedVersion(level: "3.6"))
+        let text = Usage.version(AnnouncedVersion(level: "3.6"), release: "1.2.3")
         #expect(text.hasPrefix("etcd Version: 3.6."))
     }
 

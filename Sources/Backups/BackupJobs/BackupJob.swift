@@ -74,6 +74,20 @@ package struct BackupJob: Sendable {
         }
     }
 
+    /// Like `run`, but waits for any other backup to finish first.
+    package func runWhenFree(_ order: BackupOptions) async throws(OperatorError) -> Backup {
+        while true {
+            do throws(OperatorError) {
+                return try await run(order)
+            } catch {
+                guard error.code == .locked else { throw error }
+                report("waiting for another backup to finish")
+                await host.sleep(.seconds(1), nil)
+                if Task.isCancelled { throw error }
+            }
+        }
+    }
+
     private func take(
         _ order: BackupOptions,
         of record: ClusterRecord,

@@ -145,16 +145,7 @@ package struct PrefixRestore {
         var (reader, skipped) = (reader(), Outcome())
         guard try nextGroup(&reader, &skipped) != nil else { return nil }
         let job = try BackupJob(of: cluster, memberBinary: memberBinary, report: tell)
-        while true {
-            do throws(OperatorError) {
-                return try await job.run(BackupJob.BackupOptions()).name
-            } catch {
-                guard error.code == .locked else { throw error }
-                tell("waiting for another backup to finish")
-                await host.sleep(.seconds(1), nil)
-                if Task.isCancelled { throw error }
-            }
-        }
+        return try await job.runWhenFree(BackupJob.BackupOptions()).name
     }
 
     /// Applies all changes in batches. Skips keys that were modified after the comparison.

@@ -1,4 +1,5 @@
 import ArgumentParser
+import Essentials
 import Verbs
 
 package enum Plugin {
@@ -32,14 +33,33 @@ private struct PluginCommand: ParsableCommand {
               4  refused as unsafe, or a precondition does not hold
             """,
         version: Release.current,
-        subcommands: [
-            PlanCommand<NamedCluster>.self, DescribeCommand<NamedCluster>.self,
-            JournalCommand<Kubectl>.self, LogsCommand<KubernetesLogs>.self,
-            ExecCommand<Kubectl>.self, CredentialsCommand<Kubectl>.self,
-            RolloutCommand<KubernetesRestart, Kubectl>.self, ReplaceCommand<Kubectl>.self,
-            MoveLeaderCommand<Kubectl>.self, TopCommand<Kubectl>.self,
-            UsageCommand<NamedCluster>.self, BackupCommand<KubernetesBackups>.self,
-            RestoreCommand<KubernetesRestore>.self, PluginAdopt.self, PluginReport.self,
+        groupedSubcommands: [
+            CommandGroup(
+                name: "Connect",
+                subcommands: [CredentialsCommand<Kubectl>.self, ExecCommand<Kubectl>.self]
+            ),
+            CommandGroup(
+                name: "Inspect",
+                subcommands: [
+                    DescribeCommand<NamedCluster>.self, PlanCommand<NamedCluster>.self,
+                    JournalCommand<Kubectl>.self, LogsCommand<KubernetesLogs>.self,
+                    TopCommand<Kubectl>.self, UsageCommand<NamedCluster>.self, PluginReport.self,
+                ]
+            ),
+            CommandGroup(
+                name: "Operate",
+                subcommands: [
+                    RolloutCommand<KubernetesRestart, Kubectl>.self,
+                    MoveLeaderCommand<Kubectl>.self, PluginAdopt.self,
+                ]
+            ),
+            CommandGroup(
+                name: "Recover",
+                subcommands: [
+                    BackupCommand<KubernetesBackups>.self, RestoreCommand<KubernetesRestore>.self,
+                    ReplaceCommand<Kubectl>.self,
+                ]
+            ),
         ]
     )
 }

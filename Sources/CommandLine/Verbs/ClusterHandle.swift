@@ -6,7 +6,7 @@ package import Planning
 package protocol ClusterSource: Backend {
     associatedtype Cluster: ClusterHandle
 
-    /// - Parameter words: `NAME`, `KIND NAME` or `KIND/NAME`.
+    /// - Parameter words: `NAME`, `KIND NAME` or `KIND/NAME`; none for the only cluster.
     func cluster(_ words: [String]) throws -> Cluster
 
     /// Also accepts a member's name, or no name if the namespace has one cluster. A cluster has

@@ -1,3 +1,4 @@
+import Essentials
 import MemberCommands
 import Server
 
@@ -9,6 +10,7 @@ enum EtcdMember {
             arguments: Array(CommandLine.arguments.dropFirst()),
             environment: Environment.variables,
             workingDirectory: Environment.workingDirectory,
+            release: Release.current,
             commands: Command.summaries,
             runCommand: Command.run(_:workingDirectory:)
         )

@@ -1,4 +1,5 @@
 import ArgumentParser
+import Essentials
 import KubectlPlugin
 import Machine
 import Verbs
@@ -43,20 +44,48 @@ struct EtcdOperator: AsyncParsableCommand {
               source <(etcd-operator --generate-completion-script bash)
             """,
         version: Release.current,
-        subcommands: [
-            Run.self, Validate.self, Apply.self, Wait.self,
-            Get.self, DescribeCommand<LocalDescriptions>.self, PlanCommand<LocalPlans>.self,
-            Diff.self, Events.self,
-            JournalCommand<LocalJournal>.self, LogsCommand<LocalLogs>.self, Metrics.self,
-            TopCommand<LocalClusters>.self, UsageCommand<BackupScope>.self, Endpoints.self,
-            ExecCommand<LocalClusters>.self, Scale.self,
-            CredentialsCommand<LocalClusters>.self,
-            RolloutCommand<SpecFileEdit, LocalClusters>.self, ReplaceCommand<LocalClusters>.self,
-            MoveLeaderCommand<LocalClusters>.self,
-            Down.self, Up.self, Delete.self, BackupCommand<BackupScope>.self,
-            RestoreCommand<LocalRestore>.self,
-            ChaosCommands.self, Explain.self, Convert.self, Crd.self, ControllerCommand.self,
-            AgentCommand.self, Version.self,
+        groupedSubcommands: [
+            CommandGroup(
+                name: "Start",
+                subcommands: [Run.self, Validate.self, Apply.self, Wait.self]
+            ),
+            CommandGroup(
+                name: "Connect",
+                subcommands: [
+                    Endpoints.self, CredentialsCommand<LocalClusters>.self,
+                    ExecCommand<LocalClusters>.self,
+                ]
+            ),
+            CommandGroup(
+                name: "Inspect",
+                subcommands: [
+                    Get.self, DescribeCommand<LocalDescriptions>.self, PlanCommand<LocalPlans>.self,
+                    Diff.self, Events.self, JournalCommand<LocalJournal>.self,
+                    LogsCommand<LocalLogs>.self, Metrics.self, TopCommand<LocalClusters>.self,
+                    UsageCommand<OptionalBackupScope>.self,
+                ]
+            ),
+            CommandGroup(
+                name: "Operate",
+                subcommands: [
+                    Scale.self, RolloutCommand<SpecFileEdit, LocalClusters>.self,
+                    MoveLeaderCommand<LocalClusters>.self, Down.self, Up.self, Delete.self,
+                ]
+            ),
+            CommandGroup(
+                name: "Recover",
+                subcommands: [
+                    BackupCommand<BackupScope>.self, RestoreCommand<LocalRestore>.self,
+                    ReplaceCommand<LocalClusters>.self, ChaosCommands.self,
+                ]
+            ),
+            CommandGroup(
+                name: "Other",
+                subcommands: [
+                    Explain.self, Convert.self, Crd.self, ControllerCommand.self, AgentCommand.self,
+                    Version.self,
+                ]
+            ),
         ]
     )
 

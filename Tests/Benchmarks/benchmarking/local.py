@@ -136,7 +136,7 @@ class Operator:
     def time_restore(self, *arguments: str) -> Figures:
         """Runs the `restore` command, and waits for its result."""
         old, begin = self.status()["incarnation"], time.monotonic()
-        self.run("restore", CLUSTER, *arguments)
+        self.run("restore", CLUSTER, "--force", *arguments)
 
         def is_new() -> bool:
             return bool(self.status()["incarnation"] > old)

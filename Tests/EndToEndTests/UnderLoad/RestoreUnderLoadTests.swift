@@ -143,7 +143,7 @@ extension EndToEndTests {
                 _ = try await loaded.cluster.etcdctl("put", "answer", "before")
                 let backup = try await loaded.backUp()
                 let first = try loaded.revisionOfBackup()
-                try await loaded.restore("--to", backup, "--id", "back")
+                try await loaded.restore("--force", "--to", backup, "--id", "back")
                 // Taken by itself: it knows that the restore is done.
                 try await eventually("a backup of the new life", within: .seconds(60)) {
                     try loaded.revisionOfBackup() > Self.life
@@ -254,21 +254,9 @@ extension EndToEndTests {
 extension LoadedCluster {
     /// Takes a backup and gives its name. One that the operator takes by itself comes first.
     func backUp() async throws -> String {
-        var name: String?
-        try await eventually("no other backup is on its way", within: .seconds(60)) {
-            let outcome = try await self.cluster.operatorCommand(
-                "backup",
-                "create",
-                "quickstart",
-                "-o",
-                "name"
-            )
-            if outcome.errors.contains("another backup is in progress") { return false }
-            #expect(outcome.status == 0, "\(outcome.errors)")
-            name = outcome.output.split(separator: "/").last.map { $0.filter { $0 != "\n" } }
-            return true
-        }
-        return try #require(name)
+        let outcome = try await cluster.operatorCommand("backup", "create", "quickstart", "-o=name")
+        #expect(outcome.status == 0, "\(outcome.errors)")
+        return try #require(outcome.output.split(separator: "/").last).filter { $0 != "\n" }
     }
 
     /// Saves what there is now, and gives the options of the restore that goes back to it.

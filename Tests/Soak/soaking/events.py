@@ -236,7 +236,7 @@ class Events:
 
     def restore(self, fork: Fork, *arguments: str) -> str:
         name = f"soak-{self.count}"
-        self.primary.run("restore", CLUSTER, "--id", name, *arguments)
+        self.primary.run("restore", CLUSTER, "--force", "--id", name, *arguments)
         self.expect_restore(name, replace(fork, cause=f"restore {name}"))
         return " ".join([name, *arguments])
 

@@ -15,24 +15,21 @@ extension KubectlBackend {
 
 extension Kubectl: KubectlBackend, ClusterSource {
     func cluster(_ words: [String]) throws -> KubernetesCluster {
-        try KubernetesCluster(words, self)
+        guard words.isEmpty else { return try KubernetesCluster(words, self) }
+        let all = try object(["get", KubernetesCluster.kind])["items"].items
+        if all.count == 1 { return KubernetesCluster(object: all[0], self) }
+        throw CommandFailure(
+            .usage,
+            "the namespace has \(all.isEmpty ? "no" : "several") clusters",
+            remedy: all.isEmpty ? "" : "specify one of \(all.map(\.name).joined(separator: ", "))"
+        )
     }
 
     func clusterOrMember(_ words: [String]) throws -> (cluster: KubernetesCluster, member: String?)
     {
-        if words.isEmpty {
-            let all = try object(["get", KubernetesCluster.kind])["items"].items
-            if all.count == 1 { return (KubernetesCluster(object: all[0], self), nil) }
-            throw CommandFailure(
-                .usage,
-                "the namespace has \(all.isEmpty ? "no" : "several") clusters",
-                remedy: all.isEmpty
-                    ? "" : "specify one of \(all.map(\.name).joined(separator: ", "))"
-            )
-        }
         guard words.count == 1, let names = MemberName(words[0]),
             !words[0].contains("/") || ResourceKind(names.cluster) != .etcdCluster
-        else { return (try KubernetesCluster(words, self), nil) }
+        else { return (try cluster(words), nil) }
         let namesake = words[0].contains("/") ? .null : try get(KubernetesCluster.kind, words[0])
         if !namesake.isNull { return (KubernetesCluster(object: namesake, self), nil) }
         return (try KubernetesCluster([names.cluster], self), names.member)
@@ -47,15 +44,15 @@ extension Kubectl: JournalSource {
         warns: Bool,
         _ show: (ClusterName, [JournalEntry]) -> Bool
     ) throws {
-        let served = try words.isEmpty ? clusterOrMember([]).cluster : cluster(words)
+        let served = try cluster(words)
         _ = show(served.name, try served.journal())
     }
 }
 
-/// For the verbs whose local backend can select clusters in more ways than by name.
-struct NamedCluster: KubectlBackend, PlanSource, DescriptionSource, UsageSource {
-    @Argument(help: clusterHelp)
-    var words: [String]
+/// For the verbs whose only argument is the cluster, so that it can be omitted.
+struct NamedCluster: KubectlBackend, PlanSource, DescriptionSource, UsageSource, BackupLister {
+    @Argument(help: optionalClusterHelp)
+    var words: [String] = []
 
     @OptionGroup var kubectl: Kubectl
 
@@ -73,6 +70,15 @@ struct NamedCluster: KubectlBackend, PlanSource, DescriptionSource, UsageSource 
         let served = try kubectl.cluster(words)
         let (cluster, events) = (try served.resource(), try served.events())
         show([ClusterDescription(cluster, events: events, operatorState: nil)])
+    }
+
+    func list(includingDeleted: Bool, _ output: OutputOptions) throws {
+        let served = try kubectl.cluster(words)
+        try served.checkHasStore()
+        var arguments = ["--output=\(output.format.rawValue)"]
+        if includingDeleted { arguments.append("--deleted") }
+        if output.noHeaders { arguments.append("--no-headers") }
+        try WorkPodShell(cluster: served).run(["backup", "list"], arguments)
     }
 
     func showUsage(_ options: UsageOptions) async throws {

@@ -6,6 +6,7 @@ import Verbs
 /// Runs the backup commands in a cluster's work Pod.
 struct KubernetesBackups: KubectlBackend, BackupSource, BackupVerifier {
     typealias Creator = KubernetesBackupCreator
+    typealias Lister = NamedCluster
     typealias Verifier = KubernetesBackups
 
     static var jobs: [any ParsableCommand.Type] { [] }
@@ -19,13 +20,6 @@ struct KubernetesBackups: KubectlBackend, BackupSource, BackupVerifier {
         let served = try kubectl.cluster([cluster])
         try served.checkHasStore()
         return WorkPodShell(cluster: served)
-    }
-
-    func list(includingDeleted: Bool, _ output: OutputOptions) throws {
-        var arguments = ["--output=\(output.format.rawValue)"]
-        if includingDeleted { arguments.append("--deleted") }
-        if output.noHeaders { arguments.append("--no-headers") }
-        try shell().run(["backup", "list"], arguments)
     }
 
     func describe(_ backup: String) throws { try shell().run(["backup", "describe"], [backup]) }

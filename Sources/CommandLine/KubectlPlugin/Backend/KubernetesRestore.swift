@@ -93,7 +93,8 @@ private struct RestoreRun {
             (wanted.backup, wanted.url) = (nil, url)
             return Object(wanted.tree)
         }
-        let code = try shell.start(["restore"], ["--plan"] + options.forwarded).finish().code
+        let arguments = ["--print-request"] + options.forwarded
+        let code = try shell.start(["restore"], arguments).finish().code
         if code == 0 { return Object(wanted.tree) }
         guard CommandFailure.Code(rawValue: code) ?? .failed == .failed else {
             throw refusal(code, shell)
@@ -210,6 +211,7 @@ extension RestoreOptions {
         words += prefixes.dropFirst().map { "--also-prefix=\($0)" }
         if let id { words.append("--id=\(id)") }
         if revokeLeases { words.append("--revoke-leases") }
+        if force { words.append("--force") }
         if undo { words.append("--undo") }
         if allowOldUsers { words.append("--allow-old-users") }
         return words

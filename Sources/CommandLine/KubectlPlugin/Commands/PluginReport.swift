@@ -2,6 +2,7 @@ import Adapters
 import ArgumentParser
 import ClusterAPI
 import DiskIO
+import Essentials
 import KubernetesAPI
 import Libc
 import Verbs

@@ -5,7 +5,7 @@ package let clusterHelp = ArgumentHelp(
     valueName: "cluster"
 )
 
-let optionalClusterHelp = ArgumentHelp(
+package let optionalClusterHelp = ArgumentHelp(
     "The cluster: NAME, etcdcluster NAME, or etcdcluster/NAME.",
     discussion: "May be omitted if the namespace has only one cluster.",
     valueName: "cluster"

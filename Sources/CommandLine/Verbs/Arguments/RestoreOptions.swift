@@ -72,6 +72,9 @@ package struct RestoreOptions: ParsableArguments {
     )
     package var allowOldUsers = false
 
+    @Flag(help: "Restore even if the cluster has the same keys and users already.")
+    package var force = false
+
     @Option(help: "A unique ID for this restore. Default: generated from the current time.")
     package var id: String?
 
@@ -123,9 +126,9 @@ package struct RestoreOptions: ParsableArguments {
         guard !prefix.isEmpty else {
             throw ValidationError("--only-prefix must not be empty; omit it to restore all keys")
         }
-        guard fromFile == nil, fromUrl == nil, !undo, id == nil else {
+        guard fromFile == nil, fromUrl == nil, !undo, id == nil, !force else {
             throw ValidationError(
-                "--only-prefix cannot be used with --from-file, --from-url, --undo or --id"
+                "--only-prefix cannot be used with --from-file, --from-url, --undo, --id or --force"
             )
         }
         // With spec.backup.continuous, latest is only moments old and includes the damage to be

@@ -5,12 +5,12 @@ package import ArgumentParser
 /// `moment` is a point in time as the user typed it. All methods except `verify` also accept `now`.
 package protocol BackupSource: Backend {
     associatedtype Creator: BackupCreator
+    associatedtype Lister: BackupLister
     associatedtype Verifier: BackupVerifier
 
     /// The hidden subcommands that the operator runs as jobs.
     static var jobs: [any ParsableCommand.Type] { get }
 
-    func list(includingDeleted: Bool, _ output: OutputOptions) throws
     func describe(_ backup: String) throws
     func delete(_ backup: String, undo: Bool) throws
     func show(_ key: String, at moment: String) async throws
@@ -36,6 +36,10 @@ package protocol BackupSource: Backend {
 
 package protocol BackupCreator: Backend {
     func create(takingOver: Bool) async throws
+}
+
+package protocol BackupLister: Backend {
+    func list(includingDeleted: Bool, _ output: OutputOptions) throws
 }
 
 package protocol BackupVerifier: Backend {
@@ -68,7 +72,7 @@ package struct BackupCommand<Source: BackupSource>: ParsableCommand {
               etcd-operator backup export quickstart latest quickstart.db
             """,
             subcommands: [
-                BackupCreate<Source.Creator>.self, BackupList<Source>.self,
+                BackupCreate<Source.Creator>.self, BackupList<Source.Lister>.self,
                 BackupDescribe<Source>.self, BackupVerify<Source.Verifier>.self,
                 BackupExport<Source>.self, BackupCat<Source>.self, BackupDiff<Source>.self,
                 BackupLog<Source>.self, BackupServe<Source>.self, BackupDelete<Source>.self,
@@ -87,7 +91,8 @@ struct BackupCreate<Source: BackupCreator>: AsyncParsableCommand {
             """
             Takes a snapshot from a follower, compares its hash with another member's, and writes \
             it to the backup store. The backup counts only after it has been read back and \
-            verified. Older backups are then pruned according to spec.backup.retention.
+            verified. Older backups are then pruned according to spec.backup.retention. If \
+            another backup is in progress, waits for it first.
 
             [kubectl]
             Creates an EtcdBackup and waits until the backup is taken. A timeout does not cancel it.
@@ -117,7 +122,7 @@ struct BackupCreate<Source: BackupCreator>: AsyncParsableCommand {
     func run() async throws { try await source.create(takingOver: takeOver) }
 }
 
-struct BackupList<Source: BackupSource>: AsyncParsableCommand {
+struct BackupList<Source: BackupLister>: AsyncParsableCommand {
     static var configuration: CommandConfiguration {
         Source.kind.command(
             "list",

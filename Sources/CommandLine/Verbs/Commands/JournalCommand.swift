@@ -24,7 +24,8 @@ package struct JournalCommand<Source: JournalSource>: AsyncParsableCommand {
             """
             Prints one line for each step, oldest first, with its result (`done`, `begun` or the \
             error) and its reason. -o wide adds the state before and after the step. Repeated \
-            identical failures share one line.
+            identical failures share one line. Long cells are wrapped to the terminal width, \
+            except with --no-headers.
 
             [local]
             Does not need a running operator.
@@ -74,6 +75,13 @@ package struct JournalCommand<Source: JournalSource>: AsyncParsableCommand {
             if source.isWatching { return Terminal.standardOutput.write(stream.text(of: lines)) }
             if lines.isEmpty, output.format.isTable {
                 return Terminal.standardError.write("No journal entries for \(name.argument)\n")
+            }
+            if output.format.isTable, !output.noHeaders, let width = Terminal.standardOutput.columns
+            {
+                let isWide = output.format == .wide
+                var table = Table(JournalLine.headings(wide: isWide))
+                for line in lines { table.add(line.cells(wide: isWide)) }
+                return Terminal.standardOutput.write(table.text(fitting: width))
             }
             return Terminal.standardOutput.write(output.text(of: lines, asList: true))
         }

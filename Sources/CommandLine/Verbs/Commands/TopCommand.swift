@@ -13,7 +13,9 @@ package struct TopCommand<Source: ClusterSource>: AsyncParsableCommand {
             """
             Lists clients by user and address, summed over the members. Rates cover the last \
             5 to 10 seconds. TIME/S is the duration of a client's requests per second, and \
-            PREFIX is where it works most. In a terminal, the table refreshes every 2 seconds.
+            PREFIX is where it works most. In a terminal, the table refreshes every 2 seconds. \
+            The operator is a client too: it checks health, and watches all keys for \
+            spec.backup.continuous.
 
             Needs the embedded engine, and the root role if the cluster uses authentication.
 
@@ -26,8 +28,8 @@ package struct TopCommand<Source: ClusterSource>: AsyncParsableCommand {
         )
     }
 
-    @Argument(help: clusterHelp, completion: Source.clusterNames)
-    var words: [String]
+    @Argument(help: optionalClusterHelp, completion: Source.clusterNames)
+    var words: [String] = []
 
     @Option(help: "The column to sort by. Default: each client's largest share of any column.")
     var sortBy: ClientRow.Column?

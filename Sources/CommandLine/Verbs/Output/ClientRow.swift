@@ -64,6 +64,15 @@ struct ClientRow: Printable {
 
     private var hottestPrefix: String { prefixes.max { $0.value < $1.value }?.key ?? "" }
 
+    /// By etcd's conventions, a range of all keys starts at 0, and a health check reads `health`.
+    private var shownPrefix: String {
+        switch hottestPrefix {
+        case #"\x00"#: "(all)"
+        case "health": "(health-check)"
+        default: hottestPrefix
+        }
+    }
+
     static func headings(wide: Bool) -> [String] {
         [
             "USER", "FROM", "REQ/S", "ERR/S", "LOGINS/S", "IN/S", "OUT/S", "TIME/S", "WATCHES",
@@ -80,7 +89,7 @@ struct ClientRow: Printable {
             Quantity(bytes: whole($0)).rounded.replacing(" ", with: "")
         }
         let time = "\(Int((self[.time] * 1_000).rounded()))ms"
-        let rest = [time, "\(whole(.watches))", "\(whole(.leases))", hottestPrefix]
+        let rest = [time, "\(whole(.watches))", "\(whole(.leases))", shownPrefix]
         return [user, pod ?? address] + rates + sizes + rest + (wide ? [address] : [])
     }
 

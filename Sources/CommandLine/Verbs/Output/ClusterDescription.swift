@@ -19,7 +19,7 @@ package struct ClusterDescription {
 
     package var text: String {
         [
-            heading, conditions, warnings, members, plan, backups, restores, dataLoss, spec,
+            heading, warnings, conditions, members, plan, backups, restores, dataLoss, spec,
             recentEvents,
         ]
         .filter { !$0.isEmpty }.joined(separator: "\n")
@@ -35,6 +35,7 @@ package struct ClusterDescription {
         return [
             layout.pair("Name", cluster.metadata.name),
             layout.pair("Namespace", cluster.metadata.namespace),
+            attention,
             layout.pair("UID", cluster.metadata.uid),
             layout.pair("Labels", list(cluster.metadata.labels)),
             layout.pair("Annotations", list(cluster.metadata.annotations)),
@@ -56,6 +57,14 @@ package struct ClusterDescription {
         ].joined()
     }
 
+    /// The conditions that report a problem, without repeating a message.
+    private var attention: String {
+        var shown: Set<String> = []
+        return (cluster.status?.conditions ?? [])
+            .filter { $0.needsAttention && shown.insert($0.message).inserted }
+            .map { layout.pair("Attention", "\($0.reason): \($0.message)") }.joined()
+    }
+
     private var tls: String {
         guard let tls = cluster.status?.tls else { return "" }
         let until: String = tls.expiresAt.map { ", valid until \($0)" } ?? ""
@@ -72,7 +81,10 @@ package struct ClusterDescription {
 
     private var conditions: String {
         guard let conditions = cluster.status?.conditions, !conditions.isEmpty else { return "" }
-        return layout.section("Conditions", Table(conditions))
+        let problems = conditions.filter(\.needsAttention)
+        let ready = conditions.filter { $0.type == .ready }
+        let rest = conditions.filter { !$0.needsAttention && $0.type != .ready }
+        return layout.section("Conditions", Table(problems + ready + rest))
     }
 
     private var warnings: String {
@@ -184,25 +196,8 @@ package struct ClusterDescription {
         if let url = shown.spec.restore?.url {
             shown.spec.restore?.url = url.withoutURLSecrets
         }
-        // On Kubernetes, where no local operator watches, these fields hold unused defaults.
-        let fields = shown.tree["spec"]?.fields.filter {
-            $0.key != "network" || operatorState != nil
-        }
-        let all = fields ?? []
-        let kept = isExternal ? Self.applyingToExternal(all, below: ["spec"]) : all
-        return layout.section("Spec", FieldTree(.map(kept)).yaml)
-    }
-
-    private static func applyingToExternal(
-        _ fields: [FieldTree.Field],
-        below parent: [String]
-    ) -> [FieldTree.Field] {
-        fields.compactMap { field in
-            let names = parent + [field.key]
-            if EtcdCluster.appliesToExternal(FieldPath(names)) { return field }
-            let kept = applyingToExternal(field.value.fields, below: names)
-            return kept.isEmpty ? nil : FieldTree.Field(field.key, FieldTree(.map(kept)))
-        }
+        let fields = shown.brief["spec"]?.fields ?? []
+        return layout.section("Spec", fields.isEmpty ? "defaults\n" : FieldTree(.map(fields)).yaml)
     }
 
     private var recentEvents: String {

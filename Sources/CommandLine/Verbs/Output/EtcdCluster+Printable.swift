@@ -4,26 +4,26 @@ import Planning
 extension EtcdCluster: Printable {
     package static func headings(wide: Bool) -> [String] {
         let basic = [
-            "NAME", "READY", "STATUS", "LEADER", "REVISION", "DB SIZE", "VERSION",
+            "NAME", "READY", "STATUS", "LEADER", "REVISION", "DB SIZE", "VERSION", "ENGINE",
         ]
-        return wide ? basic + ["ENGINE", "CLUSTER ID", "ENDPOINTS"] : basic
+        return wide ? basic + ["CLUSTER ID", "ENDPOINTS"] : basic
     }
 
     package func cells(wide: Bool) -> [String] {
+        let engine =
+            switch spec.engine {
+            case .embedded: "embedded"
+            case .etcd(_, let binary, let image): wide ? image ?? binary : "etcd"
+            }
         let basic = [
             metadata.name, readiness, standing,
             status?.leader ?? "", status?.revision.map { "\($0)" } ?? "",
             status?.dbSize.map { Quantity(bytes: $0).rounded.replacing(" ", with: "") } ?? "",
-            status?.version ?? "",
+            status?.version ?? "", spec.isExternal ? "external" : engine,
         ]
         guard wide else { return basic }
-        let engine =
-            switch spec.engine {
-            case .embedded: "embedded"
-            case .etcd(_, let binary, let image): image ?? binary
-            }
         let endpoints = status?.endpoints.joined(separator: ",") ?? ""
-        return basic + [spec.isExternal ? "external" : engine, status?.clusterID ?? "", endpoints]
+        return basic + [status?.clusterID ?? "", endpoints]
     }
 
     package var namespace: String { metadata.namespace }

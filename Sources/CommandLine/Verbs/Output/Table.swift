@@ -41,6 +41,27 @@ package struct Table {
         }.joined()
     }
 
+    /// Like `text`, but wraps the widest columns to fit `width`, as far as their words allow.
+    package func text(fitting width: Int) -> String {
+        var fitted = self
+        let least = widths.indices.map { column in
+            rows.flatMap { $0[column].split(separator: " ") }.map(\.count).max() ?? 0
+        }
+        while fitted.widths.reduce(0, +) + Table.gap * (widths.count - 1) > width {
+            let shrinkable = widths.indices.filter { fitted.widths[$0] > least[$0] }
+            guard let widest = shrinkable.max(by: { fitted.widths[$0] < fitted.widths[$1] })
+            else { break }
+            fitted.widths[widest] -= 1
+        }
+        let limits = fitted.widths
+        fitted.rows = rows.flatMap { row -> [[String]] in
+            let cells = zip(row, limits).map { wrapped($0, to: $1) }
+            let height = cells.map(\.count).max() ?? 0
+            return (0..<height).map { line in cells.map { line < $0.count ? $0[line] : "" } }
+        }
+        return fitted.text
+    }
+
     /// Removes and returns the rows added since the last call, for streaming output. Columns never
     /// shrink, so later rows line up with earlier ones.
     package mutating func take() -> String {

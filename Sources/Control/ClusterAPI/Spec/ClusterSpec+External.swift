@@ -122,7 +122,7 @@ extension EtcdCluster {
     ].map(FieldPath.init(parsing:))
 
     /// Whether a field has any effect on an external etcd.
-    package static func appliesToExternal(_ path: FieldPath) -> Bool {
+    private static func appliesToExternal(_ path: FieldPath) -> Bool {
         !podPathsForMembers.contains(path)
             && pathsForExternal.contains { path.names.starts(with: $0.names) }
     }

@@ -43,3 +43,17 @@ package struct Condition: Hashable, Sendable, Codable {
     package let lastTransitionTime: Timestamp
     package let observedGeneration: Int64
 }
+
+extension Condition {
+    /// Whether it reports a problem. A new or stopped cluster is not `Ready` or `Available` either,
+    /// so those do not count.
+    package var needsAttention: Bool {
+        switch type {
+        case .stalled, .degraded, .specMissing: status == .true
+        case .dataConsistent, .backupHealthy, .restoreDrillPassed, .authenticationEnforced,
+            .certificatesValid:
+            status == .false
+        case .ready, .available, .quorumHealthy, .progressing, .reconciling: false
+        }
+    }
+}

@@ -234,7 +234,7 @@ extension EtcdCluster {
         PrinterColumn("Revision", "integer", "status.revision"),
         PrinterColumn("DB Size", "string", "status.dbSizeText"),
         PrinterColumn("Version", "string", "status.version"),
-        PrinterColumn("Engine", "string", "spec.engine.type", isWide: true),
+        PrinterColumn("Engine", "string", "spec.engine.type"),
         PrinterColumn("Cluster ID", "string", "status.clusterID", isWide: true),
         PrinterColumn("Service", "string", "status.serviceURL", isWide: true),
         PrinterColumn("Age", "date", "metadata.creationTimestamp"),

@@ -7,6 +7,7 @@ import Verbs
 
 extension BackupScope: BackupSource {
     typealias Creator = LocalBackupCreator
+    typealias Lister = OptionalBackupScope
     typealias Verifier = LocalBackupVerifier
 
     static var jobs: [any ParsableCommand.Type] {

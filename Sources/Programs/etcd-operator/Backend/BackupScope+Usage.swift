@@ -5,7 +5,7 @@ import DiskIO
 import FoundationEssentials
 import Verbs
 
-extension BackupScope: UsageSource {
+extension BackupScope {
     func showUsage(_ options: UsageOptions) async throws {
         let snapshot = try snapshot(options.at)
         let file = try await produce { folder, line in

@@ -7,11 +7,8 @@ import MachineOperator
 import Planning
 import Verbs
 
-/// The arguments that select the cluster for a `backup` command.
-struct BackupScope: LocalBackend {
-    @Argument(help: clusterNameHelp, completion: .clusterNames)
-    var cluster: String
-
+/// Where a `backup` command finds the cluster's spec.
+struct BackupLocation: ParsableArguments {
     @OptionGroup var namespace: NamespaceOptions
 
     @Option(
@@ -25,9 +22,20 @@ struct BackupScope: LocalBackend {
     var filename: String?
 
     @OptionGroup var state: StateOptions
+}
+
+/// The arguments that select the cluster for a `backup` command.
+struct BackupScope: LocalBackend {
+    @Argument(help: clusterNameHelp, completion: .clusterNames)
+    var cluster: String
+
+    @OptionGroup var location: BackupLocation
+
+    var filename: String? { location.filename }
+    var state: StateOptions { location.state }
 
     var name: ClusterName {
-        get throws { try namespace.name(in: [cluster]) }
+        get throws { try location.namespace.name(in: [cluster]) }
     }
 
     /// The cluster as declared.

@@ -44,7 +44,8 @@ struct LocalBackupCreator: LocalBackend, BackupCreator {
         order.isAutomatic = automatic
         order.request = request
         order.seizes = takingOver
-        let backup = try await job.run(order)
+        // The operator retries its own jobs.
+        let backup = try await scheduled ? job.run(order) : job.runWhenFree(order)
         // Without a response, the status shows the backup after the next periodic reconcile.
         if !scheduled { _ = directory.requestReport(afterReconciling: name) }
         line.end()

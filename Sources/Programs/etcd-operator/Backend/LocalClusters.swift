@@ -22,7 +22,8 @@ struct LocalClusters: LocalBackend, ClusterSource {
     @OptionGroup var state: StateOptions
 
     func cluster(_ words: [String]) throws -> LocalCluster {
-        try LocalCluster(namespace.name(in: words), in: try state.open())
+        let directory = try state.open()
+        return try LocalCluster(directory.cluster(named: words, namespace), in: directory)
     }
 
     func clusterOrMember(_ words: [String]) throws -> (cluster: LocalCluster, member: String?) {

@@ -63,6 +63,7 @@ private struct RestoreRun {
         }
         // Check that the source exists before editing the spec file.
         let found = try find(goal, directory)
+        if let found, !options.force { try await checkIsPast(found, in: directory) }
         let wanted = found?.wanted ?? goal.wanted
         var snapshot: RestorePreflight.LocalSnapshot?
         if let path = wanted.file {
@@ -81,6 +82,20 @@ private struct RestoreRun {
             }
         }
         try schedule(wanted, from: source(of: wanted), found, snapshot, directory) {}
+    }
+
+    /// Refuses a restore that would stop the cluster and change no key. A plan only warns.
+    private func checkIsPast(_ found: PastSnapshot, in directory: ClusterDirectory) async throws {
+        guard try await found.isPresent(in: directory) else { return }
+        let refusal = CommandFailure(
+            .unsafe,
+            "the restore would change nothing: \(directory.name.argument) is at revision "
+                + "\(found.point.revision) already",
+            remedy: "choose an earlier point with --time, --revision or --to, or pass --force to "
+                + "stop and rebuild the cluster anyway"
+        )
+        guard options.plan else { throw refusal }
+        Terminal.standardError.write("warning: \(refusal)\n")
     }
 
     /// The descriptor behind `-`, `/dev/stdin` or a shell's `<(...)`, which only this process has.

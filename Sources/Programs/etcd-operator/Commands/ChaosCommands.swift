@@ -54,18 +54,21 @@ struct ChaosRun: AsyncParsableCommand {
 
             EXAMPLES
               # Kill the leader five times
-              etcd-operator chaos run --scenario kill-leader --cluster quickstart --rounds 5
+              etcd-operator chaos run quickstart --scenario kill-leader --rounds 5
 
               # Test recovery from quorum loss
-              etcd-operator chaos run --scenario lose-majority --cluster quickstart --allow-downtime
+              etcd-operator chaos run quickstart --scenario lose-majority --allow-downtime
             """
     )
+
+    @Argument(help: clusterHelp, completion: .clusterNames)
+    var words: [String] = []
 
     @Option(help: "The fault to inject; see `chaos scenarios`.")
     var scenario: ChaosScenario
 
-    @Option(help: "The target cluster.", completion: .clusterNames)
-    var cluster: String
+    @Option(help: "The cluster, in place of the argument.", completion: .clusterNames)
+    var cluster: String?
 
     @Option(help: "The number of times to inject the fault, waiting for healing each time.")
     var rounds = 1
@@ -81,6 +84,9 @@ struct ChaosRun: AsyncParsableCommand {
     @OptionGroup var state: StateOptions
 
     func validate() throws {
+        if words.isEmpty == (cluster == nil) {
+            throw ValidationError("expected either NAME or --cluster")
+        }
         if rounds < 1 { throw ValidationError("--rounds must be at least 1") }
         _ = try limit
     }
@@ -89,7 +95,7 @@ struct ChaosRun: AsyncParsableCommand {
 
     func run() async throws {
         let directory = try state.open()
-        let name = try namespace.name(in: [cluster])
+        let name = try namespace.name(in: cluster.map { [$0] } ?? words)
         _ = try directory.resource(name)
         guard OperatorPresence(directory).processID != nil else {
             throw CommandFailure(

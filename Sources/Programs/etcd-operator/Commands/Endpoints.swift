@@ -15,19 +15,19 @@ struct Endpoints: ParsableCommand {
             """
     )
 
-    @Argument(help: clusterHelp, completion: .clusterNames)
-    var words: [String]
+    @Argument(help: optionalClusterHelp, completion: .clusterNames)
+    var words: [String] = []
 
     @OptionGroup var namespace: NamespaceOptions
     @OptionGroup var state: StateOptions
 
     func validate() throws {
-        _ = try ResourceKind.name(in: words)
+        if !words.isEmpty { _ = try ResourceKind.name(in: words) }
     }
 
     func run() throws {
-        let name = try namespace.name(in: words)
-        let cluster = try state.open().resource(name)
+        let directory = try state.open()
+        let cluster = try directory.resource(directory.cluster(named: words, namespace))
         let endpoints = try cluster.publishedEndpoints()
         Terminal.standardOutput.write(endpoints.joined(separator: ",") + "\n")
     }

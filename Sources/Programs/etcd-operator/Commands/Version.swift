@@ -1,6 +1,7 @@
 import ArgumentParser
 import BuildCommit
 import ClusterAPI
+import Essentials
 import Verbs
 
 struct Version: ParsableCommand {

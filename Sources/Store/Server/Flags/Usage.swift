@@ -27,7 +27,8 @@ package enum Usage {
     }
 
     /// The first line is etcd's own, because tools read it.
-    package static func version(_ announced: AnnouncedVersion) -> String {
+    package static func version(_ announced: AnnouncedVersion, release: String) -> String {
         "etcd Version: \(announced.client)\nImplementation: etcd-member (etcd-operator)\n"
+            + "Release: \(release)\n"
     }
 }

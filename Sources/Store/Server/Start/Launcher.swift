@@ -16,6 +16,7 @@ package enum Launcher {
         arguments: [String],
         environment: [String: String],
         workingDirectory: String,
+        release: String,
         commands: [String],
         runCommand: (_ arguments: [String], _ workingDirectory: String) throws(Fatal) -> ExitCode?
     ) -> Never {
@@ -31,7 +32,7 @@ package enum Launcher {
             }
             if flags.isGiven("version") {
                 let announced = AnnouncedVersion(level: flags.value("compatibility"))
-                StandardStream.output.write(Usage.version(announced))
+                StandardStream.output.write(Usage.version(announced, release: release))
                 exit(ExitCode.stopped.rawValue)
             }
         } catch {

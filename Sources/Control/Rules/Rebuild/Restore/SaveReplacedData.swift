@@ -26,7 +26,7 @@ extension ClusterView {
             let why = "\(failure.message); the old directories stay in the trash"
             return [.act(.skipReplacedData(restore: unsaved.restore), because: why, savePhase)]
         }
-        let why = "restore \(unsaved.restore) has no safety backup yet"
+        let why = "it becomes the safety backup for `restore --undo`"
         return [.act(.saveReplacedData(restore: unsaved.restore), because: why, savePhase)]
     }
 

@@ -1,0 +1,130 @@
+import Foundation
+import TestKit
+import Testing
+
+extension EndToEndTests {
+    /// What a new user types before reading the manual.
+    @Suite(.enabled(if: Etcdctl.isThere, Etcdctl.missing), .timeLimit(.minutes(5)))
+    struct FirstStepsTests {
+        private let program = "\(builtPrograms())/etcd-operator"
+
+        /// Starts one member that backs up to `store`, and returns once its backups are healthy.
+        private func start(store: String) async throws -> RunningCluster {
+            let network = "{ basePort: \(RunningCluster.nextPort()) }"
+            let backup = "backup: { store: { file: { path: \(store) } } }"
+            let cluster = try await RunningCluster.start(
+                spec: try LoadedCluster.spec(.ours, 1, network, backup)
+            )
+            try await backUp(cluster)
+            return cluster
+        }
+
+        private func backUp(_ cluster: RunningCluster) async throws {
+            let created = try await cluster.operatorCommand("backup", "create", "quickstart")
+            try #require(created.status == 0, "\(created.errors)")
+            try await eventually("nothing needs attention") {
+                try await !cluster.operatorCommand("describe").output.contains("Attention:")
+            }
+        }
+
+        @Test func `a restore to the present is refused unless it is forced`() async throws {
+            let store = try TemporaryDirectory("etcd-operator-store")
+            defer { store.remove() }
+            let cluster = try await start(store: store.path)
+            let spec = try readFile(cluster.spec)
+            let refused = try await cluster.operatorCommand("restore", "quickstart")
+            #expect(refused.status == 4 && refused.errors.contains("--force"), "\(refused.errors)")
+            #expect(try readFile(cluster.spec) == spec)
+            let plan = try await cluster.operatorCommand("restore", "quickstart", "--plan")
+            #expect(plan.status == 0 && plan.errors.contains("would change nothing"))
+
+            // The status shows neither change yet, and a new role raises no revision.
+            for change in [["put", "key", "value"], ["role", "add", "reader"]] {
+                #expect(try await cluster.etcdctl(change).status == 0)
+                let due = try await cluster.operatorCommand("restore", "quickstart", "--dry-run")
+                #expect(due.status == 0, "\(change): \(due.errors)")
+                try await backUp(cluster)
+            }
+
+            let forced = try await cluster.operatorCommand("restore", "quickstart", "--force")
+            try #require(forced.status == 0, "\(forced.errors)")
+            let rollout = try await cluster.operatorCommand("rollout", "status", "quickstart")
+            #expect(rollout.status == 0, "\(rollout.errors)")
+            #expect(try cluster.status()["incarnation"] as? Int == 2)
+
+            let journal = try await Program.run(
+                program,
+                ["journal", "--state-dir", cluster.stateDirectory],
+                environment: ["COLUMNS": "120"]
+            )
+            #expect(journal.output.contains("restore"))
+            for line in journal.output.split(separator: "\n") { #expect(line.count <= 120) }
+            await cluster.stop()
+        }
+
+        @Test func `concurrent backups wait for each other`() async throws {
+            let store = try TemporaryDirectory("etcd-operator-store")
+            defer { store.remove() }
+            let cluster = try await start(store: store.path)
+            let words = ["backup", "create", "quickstart", "--state-dir", cluster.stateDirectory]
+            for backup in try (0..<4).map({ _ in try Program(program, words) }) {
+                let status = try await backup.waitForExit()
+                #expect(status == 0, "\(backup.errors)")
+            }
+            await cluster.stop()
+        }
+
+        @Test func `the only cluster needs no name, and the output leaves out noise`() async throws
+        {
+            let store = try TemporaryDirectory("etcd-operator-store")
+            defer { store.remove() }
+            let cluster = try await start(store: store.path)
+            _ = try await cluster.etcdctl("put", "/shop/key", "value")
+            func run(_ line: String) async throws -> Program.Outcome {
+                let words = line.components(separatedBy: " ")
+                return try await Program.run(
+                    program,
+                    words + ["--state-dir", cluster.stateDirectory]
+                )
+            }
+            for (line, expected) in [
+                ("endpoints", "http://"), ("top", "USER"), ("usage", "/shop/"),
+                ("backup list", "full-"), ("get", "embedded"),
+            ] {
+                let outcome = try await run(line)
+                #expect(outcome.output.contains(expected), "\(line): \(outcome.errors)")
+            }
+            try await eventually("top names the operator's health checks", within: .seconds(60)) {
+                try await run("top").output.contains("(health-check)")
+            }
+            // The cluster is found, and the downtime refused.
+            for name in ["quickstart", "--cluster quickstart"] {
+                let chaos = try await run("chaos run --scenario kill-all \(name)")
+                #expect(chaos.status == 4, "\(chaos.errors)")
+            }
+            #expect(try await run("chaos run --scenario kill-all").status == 2)
+
+            let healthy = try await run("describe").output
+            #expect(healthy.contains("MESSAGE\n  Ready "), "\(healthy)")
+            #expect(healthy.contains("replicas: 1") && !healthy.contains("snapshotCount"))
+            let spec = String(decoding: try readFile(cluster.spec), as: UTF8.self)
+            try Data("\(spec)\n  nonsense: 1\n".utf8).write(to: URL(fileURLWithPath: cluster.spec))
+            try await eventually("the problem follows the name") {
+                let lines = try await run("describe").output.split(separator: "\n")
+                return lines.dropFirst(2).first?.hasPrefix("Attention:    SpecRejected") == true
+            }
+            await cluster.stop()
+        }
+
+        @Test func `an unknown kind of store lists the known ones`() async throws {
+            let folder = try TemporaryDirectory("etcd-operator-spec")
+            defer { folder.remove() }
+            let file = "\(folder.path)/spec.yaml"
+            let fields = "backup: { store: { directory: { path: /backups } } }"
+            try Data(try LoadedCluster.spec(.ours, 1, "{}", fields).utf8)
+                .write(to: URL(fileURLWithPath: file))
+            let outcome = try await Program.run(program, ["validate", file])
+            #expect(outcome.errors.contains("expected one of file, "), "\(outcome.errors)")
+        }
+    }
+}
