@@ -18,6 +18,25 @@ extension ByteBuffer {
         writeShort { $0.append(number << 3 | 2, UInt64(length)) }
     }
 
+    /// Writes a length-delimited field whose content comes in two parts, in a single write.
+    mutating func writeField(_ number: UInt8, _ first: Span<UInt8>, _ second: Span<UInt8>) {
+        let length = first.count + second.count
+        _ = unsafe writeWithUnsafeMutableBytes(minimumWritableBytes: length + 11) { target in
+            unsafe target[0] = number << 3 | 2
+            var (end, rest) = (1, length)
+            while rest >= 0x80 {
+                unsafe target[end] = UInt8(truncatingIfNeeded: rest) | 0x80
+                (end, rest) = (end + 1, rest >> 7)
+            }
+            unsafe target[end] = UInt8(rest)
+            let content = unsafe UnsafeMutableRawBufferPointer(rebasing: target[(end + 1)...])
+            let tail = unsafe UnsafeMutableRawBufferPointer(rebasing: content[first.count...])
+            unsafe first.withUnsafeBytes { unsafe content.copyMemory(from: $0) }
+            unsafe second.withUnsafeBytes { unsafe tail.copyMemory(from: $0) }
+            return end + 1 + length
+        }
+    }
+
     /// Writes field 1 of a response.
     mutating func writeHeader(_ header: ResponseHeader) {
         writeShort { fields in

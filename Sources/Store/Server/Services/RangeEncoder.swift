@@ -114,9 +114,7 @@ private struct RangeMessage {
             let estimate = (length + Self.recordOverhead) * expectedRecords
             begin(reserving: min(estimate, Self.mostEstimatedBytes))
         }
-        bytes.writeField(2, length: length)
-        bytes.writeSpan(first)
-        bytes.writeSpan(second)
+        bytes.writeField(2, first, second)
     }
 
     mutating func finish(count: Int64, hasMore: Bool) {
