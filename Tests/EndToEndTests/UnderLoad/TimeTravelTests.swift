@@ -85,7 +85,12 @@ extension EndToEndTests {
                 #expect((status["message"] as? String)?.contains("(observed at ") == true)
                 loaded.ledger.forget(reached + 1..<2 * Self.life)
 
-                // A key's log continues through the restores.
+                // A key's log continues through the restores. A write that precedes the new
+                // timeline's first backup may be saved by that backup alone.
+                try await eventually("the timeline has a backup", within: .seconds(60)) {
+                    let backup = try loaded.status()["backup"] as? [String: Any]
+                    return backup?["revision"] as? Int64 ?? 0 >= 2 * Self.life
+                }
                 let latest = try await loaded.put("answer", "last")
                 try await eventually("it is saved", within: .seconds(60)) {
                     try loaded.savedRevision() >= latest
