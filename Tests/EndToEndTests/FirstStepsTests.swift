@@ -37,6 +37,14 @@ extension EndToEndTests {
             #expect(try readFile(cluster.spec) == spec)
             let plan = try await cluster.operatorCommand("restore", "quickstart", "--plan")
             #expect(plan.status == 0 && plan.errors.contains("would change nothing"))
+            let list = try await cluster.operatorCommand("backup", "list", "-o", "name").output
+            let name = try #require(list.split(separator: "\n").last?.split(separator: "/").last)
+            let named = ["restore", "quickstart", "--to=\(name)", "--dry-run"]
+            let drill = try await Program.run(
+                program,
+                named + ["--state-dir", cluster.stateDirectory]
+            )
+            #expect(drill.status == 0 && drill.errors.contains("would change nothing"))
 
             // The status shows neither change yet, and a new role raises no revision.
             for change in [["put", "key", "value"], ["role", "add", "reader"]] {

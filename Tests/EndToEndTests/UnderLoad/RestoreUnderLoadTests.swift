@@ -143,7 +143,7 @@ extension EndToEndTests {
                 _ = try await loaded.cluster.etcdctl("put", "answer", "before")
                 let backup = try await loaded.backUp()
                 let first = try loaded.revisionOfBackup()
-                try await loaded.restore("--force", "--to", backup, "--id", "back")
+                try await loaded.restore("--to", backup, "--id", "back")
                 // Taken by itself: it knows that the restore is done.
                 try await eventually("a backup of the new life", within: .seconds(60)) {
                     try loaded.revisionOfBackup() > Self.life

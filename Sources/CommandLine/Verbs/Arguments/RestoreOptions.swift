@@ -146,6 +146,12 @@ package struct RestoreOptions: ParsableArguments {
         return named.time == nil && named.revision == nil ? to : named.timeline ?? "latest"
     }
 
+    /// Whether --to names a backup or timeline, without a time or revision.
+    package var namesBackup: Bool {
+        to != "latest" && goal.wanted.time == nil && goal.wanted.revision == nil
+            && goal.distance == nil
+    }
+
     /// The restore point selected by --to, --time and --revision.
     package var goal: PointInTime {
         var goal = PointInTime(argument: to)

@@ -22,8 +22,8 @@ package struct RestoreCommand<Target: RestoreTarget>: AsyncParsableCommand {
             the saved data. spec.healing.leases decides whether leases and their keys are deleted.
 
             If a healthy cluster is at the chosen point already, the restore is refused unless you \
-            pass --force. With spec.backup.continuous, latest is only seconds old, so use --time \
-            or --revision to undo a mistake.
+            name a backup or pass --force. With spec.backup.continuous, latest is only seconds \
+            old, so use --time or --revision to undo a mistake.
 
             [local]
             Edits the cluster's spec file. If no operator is running, the restore begins when one \

@@ -84,18 +84,23 @@ private struct RestoreRun {
         try schedule(wanted, from: source(of: wanted), found, snapshot, directory) {}
     }
 
-    /// Refuses a restore that would stop the cluster and change no key. A plan only warns.
+    /// Refuses a restore that would stop the cluster and change no key. A plan only warns, and so
+    /// does the restore of a named backup, with which scripts rehearse a recovery.
     private func checkIsPast(_ found: PastSnapshot, in directory: ClusterDirectory) async throws {
         guard try await found.isPresent(in: directory) else { return }
-        let refusal = CommandFailure(
-            .unsafe,
+        let problem =
             "the restore would change nothing: \(directory.name.argument) is at revision "
-                + "\(found.point.revision) already",
+            + "\(found.point.revision) already"
+        if options.plan || options.namesBackup {
+            Terminal.standardError.write("warning: \(problem)\n")
+            return
+        }
+        throw CommandFailure(
+            .unsafe,
+            problem,
             remedy: "choose an earlier point with --time, --revision or --to, or pass --force to "
                 + "stop and rebuild the cluster anyway"
         )
-        guard options.plan else { throw refusal }
-        Terminal.standardError.write("warning: \(refusal)\n")
     }
 
     /// The descriptor behind `-`, `/dev/stdin` or a shell's `<(...)`, which only this process has.
