@@ -3220,7 +3220,6 @@ spec:
     - name: Engine
       type: string
       jsonPath: .spec.engine.type
-      priority: 1
     - name: Cluster ID
       type: string
       jsonPath: .status.clusterID

@@ -3371,7 +3371,6 @@ spec:
     - name: Engine
       type: string
       jsonPath: .spec.engine.type
-      priority: 1
     - name: Cluster ID
       type: string
       jsonPath: .status.clusterID
