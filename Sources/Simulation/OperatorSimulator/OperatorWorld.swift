@@ -208,7 +208,8 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
             backupWork: SimulatedBackups(world: self, cluster: cluster, parent: Int32(next.number)),
             userRequests: site == nil ? nil : members,
             certificates: SimulatedCertificates(self),
-            planner: { [unowned self] seen in decide(seen) },
+            // A killed operator's reconcile runs on without effect, so its plan is not checked.
+            planner: { [unowned self] seen in next.isDead ? Rules.plan(seen) : decide(seen) },
             clocks: clocks,
             newUID: { [unowned self] in
                 String(firstUID &+ UInt64(stage.now), radix: 16)
