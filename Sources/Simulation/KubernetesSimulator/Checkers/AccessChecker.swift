@@ -28,6 +28,8 @@ final class AccessChecker {
     private var seeds: [UInt64: AuthState] = [:]
     /// The oldest versions that the last seeds may have.
     private var dueVersions: [String: Version] = [:]
+    /// The users whose account a rebuild created.
+    private var createdByRebuild: Set<String> = []
     private var wasEnabled = false
     /// All states so far, for the snapshots of restores.
     private(set) var history: [AuthState] = []
@@ -71,13 +73,24 @@ final class AccessChecker {
         guarded = []
         for (name, all) in versions.sorted(by: { $0.key < $1.key }) {
             let due = all.firstIndex { $0.seenAt != nil && $0.seenAt == dueVersions[name]?.seenAt }
-            check(name, ofRebuilt: state, all[(due ?? 0)...].map(\.user))
+            if !awaitsSweep(name) {
+                check(name, ofRebuilt: state, all[(due ?? 0)...].map(\.user))
+            }
             let (before, after) = (data.prefixes(of: name), state.prefixes(of: name))
+            if before.isEmpty, !after.isEmpty { createdByRebuild.insert(name) }
             if before != after {
                 world.stage.count(after.isEmpty ? .deletedUserLeftOut : .declaredUserWritten)
             }
             passwords[name] = state.password(of: name)
         }
+    }
+
+    /// A known limit: the ledger learns of a user only from a serving cluster. If one rebuild
+    /// creates the account and it is deleted before then, the next rebuild keeps it. `difference`
+    /// checks that the operator deletes it afterwards.
+    private func awaitsSweep(_ name: String) -> Bool {
+        createdByRebuild.contains(name) && versions[name]?.last?.user == nil
+            && world.record?.ledger?.names.contains(name) != true
     }
 
     private func check(
