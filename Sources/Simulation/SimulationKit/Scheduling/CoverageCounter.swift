@@ -107,7 +107,7 @@ package enum CoverageCounter: String, CaseIterable, Sendable {
     /// Reconciles of a paused cluster.
     case passPaused
     case passHibernated
-    /// Reconciles that warned of a history that nobody compacts.
+    /// Reconciles that warned `CompactionDisabled`.
     case passUncompacted
     /// A `down` command was confirmed.
     case keptDown
