@@ -12,7 +12,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-from monitoring import SOURCE, documents, run
+from monitoring import SOURCE, CommandFailed, documents, run
 
 
 class Failed(Exception):
@@ -69,6 +69,13 @@ class Lab:
             "spec": spec,
         }
         (self.specs / f"{name}.yaml").write_text(json.dumps(resource))
+
+    def lacks(self, condition: str, cluster: str) -> Exception | None:
+        try:
+            run("etcd-operator", "wait", cluster, f"--for=condition={condition}", "--timeout=0s")
+        except CommandFailed as error:
+            return error
+        return None
 
     def members(self, cluster: str) -> Any:
         return json.loads(run("etcd-operator", "get", "ec", cluster, "-o", "json"))["status"][

@@ -51,21 +51,11 @@ def declare_clusters(lab: Lab) -> None:
 
 
 def check_healthy(lab: Lab) -> None:
-    def not_ready() -> Exception | None:
-        try:
-            run("etcd-operator", "wait", "--all", "--for=condition=Ready", "--timeout=0s")
-            run(
-                "etcd-operator",
-                "wait",
-                "secure",
-                "--for=condition=RestoreDrillPassed",
-                "--timeout=0s",
-            )
-        except CommandFailed as error:
-            return error
-        return None
-
-    eventually("the clusters are ready, and a drill has passed", not_ready, 180)
+    eventually(
+        "the clusters are ready, and a drill has passed",
+        lambda: lab.lacks("Ready", "--all") or lab.lacks("RestoreDrillPassed", "secure"),
+        180,
+    )
     run("etcd-operator", "down", "stopped")
     lab.start_prometheus()
 
@@ -79,6 +69,30 @@ def check_healthy(lab: Lab) -> None:
     # An empty result proves nothing until the rules have seen the samples.
     time.sleep(10)
     eventually("healthy and stopped clusters raise no alert", active)
+
+
+def rotate_under_a_client(lab: Lab) -> None:
+    """Starts a CA rotation that will cut off a client, because that keeps its old certificate."""
+    tls = {"mode": "Auto", "caGracePeriod": "2m", "waitForClients": False}
+    lab.declare("rotated", replicas=1, tls=tls)
+    eventually("the cluster to rotate is ready", lambda: lab.lacks("Ready", "rotated"))
+    files = lab.work / "rotated"
+    run("etcd-operator", "credentials", "rotated", "--output-dir", files)
+    lab.start(
+        "watcher",
+        *("etcdctl", "watch", "key", f"--endpoints={lab.members('rotated')[0]['clientURL']}"),
+        *(f"--cacert={files}/ca.crt", f"--cert={files}/tls.crt", f"--key={files}/tls.key"),
+    )
+    lab.declare("rotated", replicas=1, tls=tls | {"rotateCA": "now"})
+
+
+def back_up_from_outside(lab: Lab, cluster: str) -> None:
+    lab.declare(
+        "outside",
+        external={"endpoints": [member["clientURL"] for member in lab.members(cluster)]},
+        backup={"schedule": "@hourly", "store": {"file": {"path": str(lab.work / "outside")}}},
+    )
+    eventually("the external etcd is backed up", lambda: lab.lacks("BackupHealthy", "outside"))
 
 
 def inject_faults(lab: Lab) -> list[int]:
@@ -179,11 +193,15 @@ def main(lab: Lab) -> None:
     operator = lab.start("operator", "etcd-operator", "run", address, lab.specs)
     check_healthy(lab)
 
+    back_up_from_outside(lab, "frozen")
+    rotate_under_a_client(lab)
     frozen = inject_faults(lab)
     expect("firing", ("EtcdRecoveredFromDataLoss", "secure"), seconds=120)
     expect("firing", ("EtcdNoQuorum", "frozen"), seconds=120)
     expect("firing", ("EtcdQuotaExceeded", "full"), ("EtcdOperatorNoLeader", ""), seconds=180)
     expect("firing", ("EtcdMemberDown", "frozen"), seconds=180)
+    expect("firing", ("EtcdExternalUnreachable", "outside"), seconds=180)
+    expect("firing", ("EtcdClientsNeedRestart", "rotated"), seconds=180)
     expect(
         "pending|firing",
         ("EtcdQuotaNearlyFull", "full"),
@@ -196,7 +214,8 @@ def main(lab: Lab) -> None:
     )
     lab.list_members()
     check_rules()
-    check_dashboard(["frozen", "full", "lost", "secure", "stopped", "unsaved"], start)
+    clusters = ["frozen", "full", "lost", "outside", "rotated", "secure", "stopped", "unsaved"]
+    check_dashboard(clusters, start)
 
     for process in frozen:
         os.kill(process, signal.SIGCONT)
