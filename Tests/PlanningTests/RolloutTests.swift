@@ -16,6 +16,21 @@ import Testing
         #expect(cluster.seen.serving.count == 3)
     }
 
+    @Test func `the only member is rolled back for lack of clients, also before a scale-up`() throws
+    {
+        var cluster = DryRun(replicas: 1)
+        cluster.edit { $0.settings.snapshotCount = 77 }
+        for _ in 0..<10 where cluster.record.members[0].lastGood == nil { _ = cluster.turn() }
+        cluster.edit { $0.replicas = 3 }
+        let now = cluster.seen.now.monotonic
+        let seen = cluster.seen.with { $0.members[0].launch?.pod = ClusterSpec.Pod() }.with(0) {
+            ($0.receivesClients, $0.podFault) = (false, "container exporter failed")
+            $0.servingSince = now - .seconds(60)
+        }
+        try #require(seen.spec.replicas == 3)
+        #expect(plan(seen).steps.map(\.kind) == ["RollBackMember"])
+    }
+
     @Test func `rule 18: members are launched anew one at a time, the leader last`() {
         var cluster = DryRun()
         cluster.edit { $0.settings.snapshotCount = 77 }

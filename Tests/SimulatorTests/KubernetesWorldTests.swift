@@ -54,6 +54,7 @@ import Testing
             (8_100_019, "a lost image while a restore is refused"),
             (8_100_020, "a lost image during a recovery"),
             (8_100_027, "a lost image while a restore holds up a move"),
+            (1_798_843_244, "a bad sidecar on the only member of a cluster that must grow"),
             (15_514_899_671, "the loss of the node that has a new member's volume"),
         ]
     )

@@ -61,7 +61,8 @@ extension ClusterView {
             } else {
                 "on the storage paths in the spec"
             }
-        return "\(done) of \(counted(members.count, "member")) \(done == 1 ? "is" : "are") \(state)"
+        let verb = done == 1 || members.count == 1 ? "is" : "are"
+        return "\(done) of \(counted(members.count, "member")) \(verb) \(state)"
     }
 
     /// Why the rollout of the current spec has halted; nil if it has not.

@@ -165,9 +165,14 @@ struct DisruptionBudget {
 
     /// The others keep a quorum, or the spec asks for too few members for that. A brief outage
     /// harms clients less than a replacement, which changes their endpoints.
+    ///
+    /// No member joins while the only one is on probation, which cannot end without clients.
     private func mayRestartInPlace(_ member: MemberView) -> Bool {
         let isSmall = !VoterSet.toleratesFailure(max(cluster.spec.replicas, voters.count))
-        return voters.hasQuorum(without: member.id) || isSmall && voters.isFullyHealthy
+        let cannotGrow =
+            voters.count == 1 && member.update == .probation && !member.observed.receivesClients
+        return voters.hasQuorum(without: member.id)
+            || (isSmall || cannotGrow) && voters.isFullyHealthy
     }
 
     /// A member does not respond while it is defragmented.
