@@ -55,6 +55,7 @@ import Testing
             (8_100_020, "a lost image during a recovery"),
             (8_100_027, "a lost image while a restore holds up a move"),
             (1_798_843_244, "a bad sidecar on the only member of a cluster that must grow"),
+            (1_798_846_067, "the loss of the node that has the work Pod's unused volume"),
             (15_514_899_671, "the loss of the node that has a new member's volume"),
         ]
     )

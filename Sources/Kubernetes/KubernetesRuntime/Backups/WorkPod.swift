@@ -64,7 +64,7 @@ final class WorkPod: Sendable {
         let known = state
         let away = context.clocks.monotonicNow() - (known.awaySince ?? .zero)
         if known.awaySince != nil, away >= record.accepted.spec.healing.replaceAfter {
-            found.longAbsence = known.absence?.message
+            found.longAbsence = known.absence
         }
         found.renewalAge = known.renewalAge(of: record, at: context.clocks.monotonicNow())
         found.lacksMount = missing != nil

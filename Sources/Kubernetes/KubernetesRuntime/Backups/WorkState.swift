@@ -88,6 +88,7 @@ struct WorkState: Sendable {
         var cause = UnavailableReason("its agent is not responding", isTransient: false)
         if case .unreachable(let known) = evidence.volume(at: wall).state { cause = known }
         absence = UnavailableReason(prefix + cause.message, isTransient: cause.isTransient)
+        absence?.isTiedToVolume = cause.isTiedToVolume
     }
 }
 

@@ -69,12 +69,13 @@ extension ObjectState {
         if isMisconfigured(claim, of: pod.name) {
             return "spec.storage changed before the PVC was bound"
         }
-        if work.isNodeDown { return work.longAbsence }
-        // A new PVC does not help a Pod that never worked, lacks its image, or lacks memory.
+        guard let absence = work.longAbsence else { return nil }
+        if work.isNodeDown || absence.isTiedToVolume == true { return absence.message }
+        // Otherwise a new PVC does not help a Pod that never worked, or lacks its image or memory.
         let waiting = pod.container.waitingReason ?? ""
         let lacksImage = waiting.hasPrefix("Image") || waiting.hasPrefix("ErrImage")
         let lacksMemory = pod.container.lastExit?.isOutOfMemory == true
-        return claim.wasUsed && !lacksImage && !lacksMemory ? work.longAbsence : nil
+        return claim.wasUsed && !lacksImage && !lacksMemory ? absence.message : nil
     }
 
     /// A dead node never confirms a deletion, and the successor needs the name. Unlike a member,

@@ -38,7 +38,7 @@ package struct ObjectState: Sendable {
         var isNodeDown = false
         var isReachable = false
         /// Why the agent is unreachable, once that has lasted for `spec.healing.replaceAfter`.
-        var longAbsence: String?
+        var longAbsence: UnavailableReason?
         /// See `WorkState.renewalAge`.
         var renewalAge: Duration?
         var mayHoldSafetyBackup = true
