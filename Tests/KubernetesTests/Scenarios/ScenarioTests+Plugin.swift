@@ -13,10 +13,13 @@ extension ScenarioTests {
         try await ScenarioCluster.run("plugin", manifest: manifest, followsSecrets: true) {
             cluster in
             try await cluster.step("exec and credentials") {
-                try await cluster.plugin(
-                    "exec quickstart -- etcdctl put /hidden-key/a hidden-value"
-                )
-                try await cluster.plugin("top quickstart", prints: "/hidden-key/")
+                // `top` covers a few seconds, which the plugin can need on a busy machine.
+                try await pollKubernetes("`top` shows the write") {
+                    try await cluster.plugin(
+                        "exec quickstart -- etcdctl put /hidden-key/a hidden-value"
+                    )
+                    return try await cluster.plugin("top quickstart").contains("/hidden-key/")
+                }
                 try await cluster.plugin("exec quickstart-1 -- etcdctl user list", prints: "root")
                 let wrote = "gateway.key, root-password, tls.crt, tls.key"
                 try await cluster.plugin(
