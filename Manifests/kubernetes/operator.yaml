@@ -208,7 +208,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: operator
-          image: "etcd-operator:0.3.0"
+          image: "etcd-operator:0.4.0"
           imagePullPolicy: IfNotPresent
           args:
             - controller
@@ -218,7 +218,7 @@ spec:
             - --metrics-address=[$(POD_IP)]:9379
           env:
             - name: MEMBER_IMAGE
-              value: "etcd-operator:0.3.0"
+              value: "etcd-operator:0.4.0"
             - name: POD_NAME
               valueFrom:
                 fieldRef:
