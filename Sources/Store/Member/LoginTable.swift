@@ -36,9 +36,6 @@ package struct LoginTable: Hashable, Sendable {
 }
 
 extension Member {
-    /// Whether the member has applied every entry committed before it started.
-    package var hasCaughtUp: Bool { upkeep.publication == .done }
-
     package var loginTable: LoginTable {
         var table = LoginTable(
             clusterID: clusterID.rawValue,

@@ -3,20 +3,17 @@ import Logging
 import Raft
 
 struct BackgroundTasks {
-    enum Publication {
-        case needed
-        case inProgress
-        case done
-    }
-
     /// The member's name and client URLs are published through the log once after each start.
-    var publication = Publication.needed
+    var isPublished = false
+    /// When they are proposed next, unless they are published by then.
+    var publicationDue: Tick = 0
     var isUpdatingVersion = false
     /// When the members' versions are compared next.
     var versionCheckDue: Tick = 0
 
-    /// Makes a new leader compare the versions at once.
+    /// Makes the tasks run at once under a new leader.
     mutating func leaderChanged() {
+        publicationDue = 0
         versionCheckDue = 0
     }
 }
@@ -42,22 +39,21 @@ extension Member {
 
     /// Publishes this member's name and client URLs. The member serves once the entry is applied,
     /// which shows that it has caught up and can write.
+    ///
+    /// A proposal can be lost on its way to the leader, so it is repeated. Earlier ones still
+    /// count, because a commit may take longer than the interval.
     private func publish() {
-        guard upkeep.publication == .needed,
+        guard !upkeep.isPublished, now >= upkeep.publicationDue,
             membership.member(configuration.memberID) != nil
         else { return }
-        upkeep.publication = .inProgress
+        upkeep.publicationDue = now + configuration.electionTicks
         var request = InternalRaftRequest()
         request.clusterMemberAttrSet.memberID = configuration.memberID.rawValue
         request.clusterMemberAttrSet.memberAttributes.name = configuration.name
         request.clusterMemberAttrSet.memberAttributes.clientUrls = configuration.clientURLs
         propose(request) { [weak self] result in
-            guard let self else { return }
-            guard case .success = result else {
-                upkeep.publication = .needed
-                return
-            }
-            upkeep.publication = .done
+            guard let self, case .success = result, !upkeep.isPublished else { return }
+            upkeep.isPublished = true
             output.becameReady = true
         }
     }

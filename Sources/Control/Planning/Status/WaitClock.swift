@@ -12,8 +12,9 @@ package struct WaitClock: Sendable {
         init(_ seen: Observation) {
             record = seen.record
             texts = [seen.fetching, seen.backups?.underWay]
-            let joining = seen.members.filter(\.probe.isLearner).map(\.stalledSince)
-            moments = seen.members.map(\.loadingAt) + joining
+            // A learner reports no status while it receives its data.
+            let joining = seen.members.filter { $0.probe.isLearner || $0.received != nil }
+            moments = seen.members.map(\.loadingAt) + joining.map(\.stalledSince)
             staged = seen.staged?.point
         }
     }

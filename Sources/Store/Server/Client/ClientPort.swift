@@ -56,8 +56,7 @@ final class ClientPort {
     private func installMetrics(_ channel: any Channel) throws {
         let exchange = HTTPExchange(
             onHead: { head, _ in
-                let route = head.uri.dropFirst().prefix { $0 != "/" && $0 != "?" }
-                let isServed = ["metrics", "health", "livez", "readyz"].contains(String(route))
+                let isServed = ["metrics", "health", "livez", "readyz"].contains(head.route)
                 return isServed ? .readBody(limit: Self.maxBodyBytes) : .answer(.notFound)
             },
             onRequest: { head, _, reply in self.routes(head, reply) },

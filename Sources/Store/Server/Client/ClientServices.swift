@@ -32,15 +32,19 @@ extension ClientServices {
         applies.onLeaseEnded = { [weak accounting] in accounting?.leaseEnded($0) }
         loop.member.applyObserver = applies
         certificates = CertificateLedger()
-        let measured = MeasuredRouter(
+        let gate = ClientGate(
             LayeredRouter(over: GRPCServerConfiguration(settings, router: base), calls),
-            timesCalls: settings.hasExtensiveMetrics,
-            requests: RequestTimings(slow),
-            accounting: accounting,
             extensions: [
                 ClientAccounting.path: accounting.method,
                 CertificateLedger.path: certificates.method(calls),
-            ]
+            ],
+            loop: loop
+        )
+        let measured = MeasuredRouter(
+            gate,
+            timesCalls: settings.hasExtensiveMetrics,
+            requests: RequestTimings(slow),
+            accounting: accounting
         )
         let metrics = MetricsEndpoint(
             loop: loop,
@@ -51,7 +55,8 @@ extension ClientServices {
         )
         router = measured
         gatewaySlots = GatewaySlots(limit: settings.maxConcurrentStreams)
-        routes = HealthEndpoints(loop: loop, announced: settings.announced, metrics: metrics).answer
+        let health = HealthEndpoints(loop: loop, announced: settings.announced, metrics: metrics)
+        routes = gate.guarding(health.answer)
         identifiesByCertificate = { reply in
             reply(settings.trustsClientCommonName && loop.member.keyspace.auth.isEnabled)
         }

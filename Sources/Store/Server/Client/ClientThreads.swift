@@ -1,4 +1,5 @@
 import GRPC
+import Member
 import NIOCore
 import NIOHTTP1
 
@@ -29,10 +30,7 @@ final class ClientThreads: Sendable {
     /// Connects the loops to the member's services. Call it on the member's loop, before
     /// connections are accepted.
     func open(_ services: ClientServices, _ settings: Settings) {
-        let others = [
-            "/etcdserverpb.KV/RangeStream", ClientAccounting.path, CertificateLedger.path,
-        ]
-        let paths = GatewayRoute.methods + HealthService.paths + others
+        let paths = CallClass.methods.keys.sorted()
         let configuration = GRPCServerConfiguration(settings, router: services.router)
         let (slots, certificates) = (services.gatewaySlots, services.certificates)
         let services = NIOLoopBound(services, eventLoop: inbox.eventLoop)

@@ -6,8 +6,8 @@ import NIOHTTP1
 /// The health, version and metrics endpoints on the client port.
 ///
 /// `/health` returns etcd's JSON; `/livez` and `/readyz` return plain text as in etcd 3.6. A member
-/// is live when it can read its own state, and ready when it is a voter, its disk is not stalled,
-/// and a linearizable read succeeds.
+/// is live when it can read its own state, and ready when it is a voter that has caught up, its
+/// disk is not stalled, and a linearizable read succeeds.
 struct HealthEndpoints {
     let loop: MemberLoop
     let announced: AnnouncedVersion
@@ -74,9 +74,14 @@ struct HealthEndpoints {
 
     /// Calls back with the reason for a failure. A read needs no disk, so it would hide a stall.
     private func linearizableRead(_ done: @escaping (String?) -> Void) {
+        if let catchUpProblem { return done(catchUpProblem) }
         if let stall = loop.member.diskStall { return done(stall) }
         loop.member.read { done($0?.message) }
         loop.wake()
+    }
+
+    private var catchUpProblem: String? {
+        loop.member.hasCaughtUp ? nil : "the member has not caught up since it started"
     }
 
     // MARK: /livez and /readyz
@@ -100,13 +105,15 @@ struct HealthEndpoints {
     }
 
     /// Why a check that needs no quorum fails; nil when it passes.
-    private func localFailure(of check: Check) -> String? {
+    private func localFailure(of check: Check, in type: String) -> String? {
         switch check {
         case .dataCorruption:
             let isCorrupt = loop.member.keyspace.alarms.contains { $0.alarm == .corrupt }
             return isCorrupt ? "alarm activated: CORRUPT" : nil
         case .nonLearner: return loop.member.isLearner ? "not supported for learner" : nil
-        case .serializableRead, .linearizableRead: return nil
+        // A failed liveness probe would restart a member that only needs time, or a quorum.
+        case .serializableRead: return type == "livez" ? nil : catchUpProblem
+        case .linearizableRead: return nil
         }
     }
 
@@ -131,7 +138,7 @@ struct HealthEndpoints {
             reply(BufferedHTTPResponse(.ok, ["Content-Type": "text/plain"], body: Array(text.utf8)))
         }
         for check in wanted where check != .linearizableRead {
-            note(check, localFailure(of: check))
+            note(check, localFailure(of: check, in: type))
         }
         guard wanted.contains(.linearizableRead) else { return finish() }
         linearizableRead { error in

@@ -137,7 +137,7 @@ package enum FlagTable {
             "wait-cluster-ready-timeout",
             .duration,
             "5s",
-            "Maximum time to wait for the cluster to be ready before reporting readiness anyway."
+            "Maximum time to wait for the cluster to be ready before notifying systemd anyway."
         ),
         experimental("wait-cluster-ready-timeout", .duration, "5s"),
         Flag(

@@ -30,9 +30,6 @@ struct GatewayRoute: Sendable {
     /// The route of the part of a path after `/v3/`.
     static func named(_ name: String) -> GatewayRoute? { all[aliases[name] ?? name] }
 
-    /// The paths of all gRPC methods of etcd's own services.
-    static var methods: [String] { all.values.map(\.method).sorted() }
-
     private static let aliases = [
         "kv/lease/revoke": "lease/revoke", "kv/lease/timetolive": "lease/timetolive",
         "kv/lease/leases": "lease/leases",

@@ -10,8 +10,6 @@ final class MeasuredRouter: GRPCRouter {
     }
 
     private let base: any GRPCRouter
-    /// The methods that etcd does not have, by path.
-    private let extensions: [String: GRPCMethod]
     private let timesCalls: Bool
     private let requests: RequestTimings
     private let accounting: ClientAccounting
@@ -34,10 +32,8 @@ final class MeasuredRouter: GRPCRouter {
         _ base: any GRPCRouter,
         timesCalls: Bool,
         requests: RequestTimings,
-        accounting: ClientAccounting,
-        extensions: [String: GRPCMethod]
+        accounting: ClientAccounting
     ) {
-        self.extensions = extensions
         self.accounting = accounting
         self.base = base
         self.requests = requests
@@ -46,7 +42,7 @@ final class MeasuredRouter: GRPCRouter {
     }
 
     func method(_ path: String) -> GRPCMethod? {
-        guard let method = extensions[path] ?? base.method(path) else { return nil }
+        guard let method = base.method(path) else { return nil }
         let entry = entries[path] ?? register(path, method)
         return entry.metrics.measuring(method)
     }

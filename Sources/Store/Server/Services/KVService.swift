@@ -21,7 +21,7 @@ final class KVService {
 
     func method(_ name: Substring) -> GRPCMethod? {
         switch name {
-        case "Range": calls.unary(servedByLearners: { $0.serializable }, range)
+        case "Range": calls.unary(range)
         case "RangeStream" where member.configuration.serverVersion >= .firstWithRangeStream:
             calls.streaming { RangeStreamCall($0, self.calls).start() }
         case "Put": calls.unary(put)

@@ -27,7 +27,7 @@ final class LeaseService {
         switch name {
         case "LeaseGrant": calls.unary(requiring: .login, grant)
         case "LeaseRevoke": calls.unary(requiring: .login, revoke)
-        case "LeaseKeepAlive": calls.streaming(needsData: false, keepAlive)
+        case "LeaseKeepAlive": calls.streaming(keepAlive)
         case "LeaseTimeToLive": calls.unary(requiring: .login, timeToLive)
         case "LeaseLeases": calls.unary(requiring: .login, leases)
         default: nil

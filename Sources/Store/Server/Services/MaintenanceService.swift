@@ -18,7 +18,7 @@ struct MaintenanceService {
 
     func method(_ name: Substring) -> GRPCMethod? {
         switch name {
-        case "Status": calls.unary(requiring: .login, servedByLearners: { _ in true }, status)
+        case "Status": calls.unary(requiring: .login, status)
         case "Alarm": calls.unary(alarm)
         case "Hash": calls.unary(requiring: rootForWholeStore, hash)
         case "HashKV": calls.unary(requiring: rootForWholeStore, hashKV)
@@ -148,19 +148,18 @@ struct MaintenanceService {
         calls.loop.defragment { result in reply(result.map { DefragmentResponse() }) }
     }
 
-    /// Learners serve snapshots too.
     private func snapshot(_ stream: ServerStream) {
-        if stream.metadata["hasleader"] == "true" && member.leader == .none {
-            return stream.finish(ServiceCalls.status(.noLeader))
-        }
         // Capture weakly, to avoid a retain cycle if the call ends before its message arrives.
         stream.onMessage = { [weak stream] _ in
             guard let stream else { return }
             stream.onMessage = nil
             stream.onEnd = nil
-            self.calls.admit(stream, self.rootForWholeStore) { denial in
+            self.calls.authorize(stream, self.rootForWholeStore) { denial in
                 if let denial { return stream.finish(ServiceCalls.status(denial)) }
-                SnapshotStreamCall(stream, self.calls.loop).start()
+                let call = SnapshotStreamCall(stream, self.calls.loop) {
+                    self.calls.auth.denial(of: stream, self.rootForWholeStore)
+                }
+                call.start()
             }
         }
         stream.onEnd = { [weak stream] in

@@ -5,25 +5,14 @@ import Member
 import NIOCore
 
 extension ServiceCalls {
-    /// A bidirectional streaming method. Learners reject it. For clients that require a leader, a
-    /// member without one rejects it too, and later closes the stream if it loses the leader for
-    /// long.
-    ///
-    /// - Parameter needsData: The method reads the keyspace, so a member that is behind rejects it.
-    func streaming(needsData: Bool = true, _ body: @escaping (ServerStream) -> Void) -> GRPCMethod {
+    /// A bidirectional streaming method. If the client requires a leader, the stream ends once the
+    /// member has had none for long.
+    func streaming(_ body: @escaping (ServerStream) -> Void) -> GRPCMethod {
         .streaming { stream in
-            if self.member.isLearner {
-                return stream.finish(Self.learnerStatus(for: stream))
-            }
-            let needsLeader = stream.metadata["hasleader"] == "true"
-            if needsLeader, self.member.leader == .none {
-                return stream.finish(Self.status(.noLeader))
-            }
-            if needsData, self.member.isBehind { return Self.sendAway(stream) }
-            self.admit(stream, .nothing) { failure in
+            self.authorize(stream, .nothing) { failure in
                 if let failure { return stream.finish(Self.status(failure)) }
                 body(stream)
-                if needsLeader { self.leaderLoss.watch(stream) }
+                if stream.requiresLeader { self.leaderLoss.watch(stream) }
             }
         }
     }

@@ -6,7 +6,7 @@ import NIOCore
 import Raft
 import SwiftProtobuf
 
-/// Shared handling of unary calls: decoding, admission checks, conversion of errors to gRPC
+/// Shared handling of unary calls: decoding, authentication, conversion of errors to gRPC
 /// statuses, headers and encoding.
 final class ServiceCalls {
     let loop: MemberLoop
@@ -26,14 +26,11 @@ final class ServiceCalls {
 
     var member: Member { loop.member }
 
-    /// A unary method. Learners and members that are behind reject a request unless `isServed`
-    /// allows it.
     func unary<Request: SwiftProtobuf.Message, Response: SwiftProtobuf.Message>(
         requiring requirement: Authenticator.Requirement = .nothing,
-        servedByLearners isServed: @escaping (Request) -> Bool = { _ in false },
         _ body: @escaping (Request, @escaping Reply<Response>) -> Void
     ) -> GRPCMethod {
-        unary(requiring: requirement, servedByLearners: isServed) { request, _, reply in
+        unary(requiring: requirement) { request, _, reply in
             body(request, reply)
         }
     }
@@ -42,7 +39,6 @@ final class ServiceCalls {
     /// cancellation.
     func unary<Request: SwiftProtobuf.Message, Response: SwiftProtobuf.Message>(
         requiring requirement: Authenticator.Requirement = .nothing,
-        servedByLearners isServed: @escaping (Request) -> Bool = { _ in false },
         _ body: @escaping (Request, ServerCall, @escaping Reply<Response>) -> Void
     ) -> GRPCMethod {
         .unary { call in
@@ -54,18 +50,11 @@ final class ServiceCalls {
                 let text = "grpc: error unmarshalling request: \(error)"
                 return call.fail(GRPCStatus(.internalError, text))
             }
-            if self.member.isLearner && !isServed(request) {
-                return call.fail(Self.learnerStatus(for: call))
-            }
-            if !self.member.hasLeader && call.metadata["hasleader"] == "true" {
-                return call.fail(Self.status(.noLeader))
-            }
-            if self.member.isBehind && !isServed(request) { return Self.sendAway(call) }
             guard self.auth.isEnabled else {
                 body(request, call, { result in self.finish(call, result) })
                 return self.loop.wake()
             }
-            self.admit(call, requirement) { denial in
+            self.authorize(call, requirement) { denial in
                 if let denial { return call.fail(self.announcedStatus(denial)) }
                 body(request, call, { result in self.finish(call, result) })
                 self.loop.wake()
@@ -75,7 +64,7 @@ final class ServiceCalls {
 
     /// Waits until the call's token can be validated, then calls back with the reason to reject the
     /// call, or nil. Does not call back for a canceled call.
-    func admit(
+    func authorize(
         _ call: ServerCall,
         _ requirement: Authenticator.Requirement,
         _ done: @escaping (EtcdError?) -> Void
@@ -129,28 +118,6 @@ final class ServiceCalls {
             }
         case .failure(let error): call.fail(announcedStatus(error))
         }
-    }
-
-    /// The only error after which etcd's Go client repeats any request, even a write, at another
-    /// endpoint. So it must be sent only for a request that has had no effect.
-    static let tryElsewhere = GRPCStatus(.unavailable, "there is no connection available")
-
-    /// A learner's refusal, in the form after which this client tries another endpoint. Go clients
-    /// state their version. From 3.6 on they know the refusal by FailedPrecondition, which would
-    /// end a watch. Early 3.5 releases repeat only reads after it.
-    static func learnerStatus(for call: ServerCall) -> GRPCStatus {
-        let unavailable = status(EtcdError.notSupportedForLearner.before36)
-        guard call is UnaryCall, let version = call.metadata["client-api-version"] else {
-            return unavailable
-        }
-        if version == "3.5", call.path == "/etcdserverpb.KV/Range" { return unavailable }
-        return version == "3.4" || version == "3.5" ? tryElsewhere : status(.notSupportedForLearner)
-    }
-
-    /// A client that came through a load balancer needs a new connection to reach another member.
-    static func sendAway(_ call: ServerCall, with status: GRPCStatus = tryElsewhere) {
-        call.drainConnection()
-        call.abort(status)
     }
 
     /// The status that the announced etcd version sends for an error.

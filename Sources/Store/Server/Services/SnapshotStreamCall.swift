@@ -22,6 +22,8 @@ final class SnapshotStreamCall {
     private let stream: ServerStream
     private let loop: MemberLoop
     private let spool: SnapshotSpool
+    /// Why the client may not have the present data. Users can change while the call waits.
+    private let denial: () -> EtcdError?
     /// Whether only the auth data was requested, for the delta log. Upstream etcd ignores that and
     /// sends everything.
     private let isUsersOnly: Bool
@@ -47,7 +49,8 @@ final class SnapshotStreamCall {
     /// The next piece is read when fewer bytes than this are unsent.
     private static let unsentBytes = 2 * pieceBytes
 
-    init(_ stream: ServerStream, _ loop: MemberLoop) {
+    init(_ stream: ServerStream, _ loop: MemberLoop, denial: @escaping () -> EtcdError?) {
+        self.denial = denial
         self.stream = stream
         self.loop = loop
         spool = loop.spool
@@ -82,6 +85,10 @@ final class SnapshotStreamCall {
 
     private func writeFile() {
         guard !isOver else { return releaseSlot() }
+        if let error = denial() {
+            releaseSlot()
+            return fail(error)
+        }
         let view: any BackendView
         do throws(BackendError) {
             let whole = try loop.backend.backend.openView()

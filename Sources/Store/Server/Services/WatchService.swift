@@ -61,9 +61,9 @@ final class WatchService {
     private func sendAway() {
         reportResumeRevisions()
         for session in sessions.values {
-            let needsLeader = session.stream.metadata["hasleader"] == "true"
+            let needsLeader = session.stream.requiresLeader
             session.stream.drainConnection()
-            end(session, needsLeader ? ServiceCalls.status(.noLeader) : ServiceCalls.tryElsewhere)
+            end(session, needsLeader ? ServiceCalls.status(.noLeader) : ClientGate.tryElsewhere)
         }
     }
 

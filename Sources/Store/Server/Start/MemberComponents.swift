@@ -33,6 +33,8 @@ final class MemberComponents {
     let peerPort: PeerPort
     let monitor: CorruptionMonitor
     private let readyTime: TimeAmount
+    /// Nil once it has been notified.
+    private var initDaemon: SystemdNotifier?
 
     init(_ plan: Plan) throws(Fatal) {
         let settings = plan.settings
@@ -70,11 +72,7 @@ final class MemberComponents {
             )
         )
         let logger = plan.logger
-        let initDaemon = settings.initDaemon
-        loop.onReady = {
-            logger.info("ready to serve client requests")
-            initDaemon?.notifyReady(logger)
-        }
+        initDaemon = settings.initDaemon
         // Only `LineLogHandler` can write these lines; with another handler they go to stderr.
         let lines = logger.handler as? LineLogHandler ?? LineLogHandler(level: .info, asJSON: true)
         loop.onLoggedWrites = { lines.write($0) }
@@ -96,6 +94,10 @@ final class MemberComponents {
     }
 
     func start(_ remotes: [MemberInfo]) {
+        loop.onReady = { [weak self] in
+            self?.loop.logger.info("ready to serve client requests")
+            self?.notifyInitDaemon()
+        }
         loginFile.load(into: loop.member)
         loop.start()
         logins.run()
@@ -121,12 +123,15 @@ final class MemberComponents {
         clientThreads?.closeAll()
     }
 
-    /// Reports readiness after the timeout, even without a quorum. The init system may be waiting
+    /// Notifies the init system after the timeout, even without a quorum. It may be waiting
     /// for this member before it starts the others that would restore the quorum.
     private func reportReadyAfterTimeout() {
-        guard !loop.isStopped, let ready = loop.onReady else { return }
+        guard !loop.isStopped, loop.onReady != nil else { return }
         loop.logger.warning("timed out waiting for the ready notification")
-        loop.onReady = nil
-        ready()
+        notifyInitDaemon()
+    }
+
+    private func notifyInitDaemon() {
+        initDaemon.take()?.notifyReady(loop.logger)
     }
 }

@@ -69,7 +69,7 @@ final class CertificateLedger: Sendable {
     }
 
     func method(_ calls: ServiceCalls) -> GRPCMethod {
-        calls.unary(requiring: .root, servedByLearners: { _ in true }, report)
+        calls.unary(requiring: .root, report)
     }
 
     private func report(

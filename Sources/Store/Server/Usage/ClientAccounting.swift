@@ -152,7 +152,7 @@ final class ClientAccounting {
 
     // MARK: Reports
 
-    var method: GRPCMethod { calls.unary(requiring: .root, servedByLearners: { _ in true }, top) }
+    var method: GRPCMethod { calls.unary(requiring: .root, top) }
 
     private func top(_ request: TopRequest, _ reply: @escaping ServiceCalls.Reply<TopResponse>) {
         var response = TopResponse()

@@ -5,12 +5,10 @@ import NIOCore
 import SwiftProtobuf
 
 /// `grpc.health.v1.Health`. As in etcd, it knows only the empty service name, and a voter is
-/// serving even without a quorum; `/readyz` checks that. It is not serving while it is behind
-/// because of its disk.
+/// serving even without a quorum; `/readyz` checks that. It is not serving while the gate
+/// keeps ordinary calls out.
 struct HealthService {
     let calls: LayeredCalls
-
-    static let paths = ["/grpc.health.v1.Health/Check", "/grpc.health.v1.Health/Watch"]
 
     func method(_ name: Substring) -> GRPCMethod? {
         switch name {
@@ -32,7 +30,7 @@ struct HealthService {
     }
 
     private var status: GRPCHealthCheckResponse.ServingStatus {
-        calls.loop.member.isBehind ? .notServing : .serving
+        calls.loop.member.admission(of: .ordinary) == .serve ? .serving : .notServing
     }
 
     private func watch(_ request: GRPCHealthCheckRequest, _: InnerCalls, _ stream: ServerStream) {

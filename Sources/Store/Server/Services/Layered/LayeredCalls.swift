@@ -5,7 +5,7 @@ import Member
 import NIOCore
 import SwiftProtobuf
 
-/// Admits, decodes and encodes calls for the services of `LayeredRouter`. It checks no permissions;
+/// Decodes and encodes calls for the services of `LayeredRouter`. It checks no permissions;
 /// the inner calls made on the client's behalf do.
 final class LayeredCalls {
     typealias Reply<Response> = (Result<Response, GRPCStatus>) -> Void
@@ -24,7 +24,7 @@ final class LayeredCalls {
         _ body: @escaping (Request, InnerCalls, @escaping Reply<Response>) -> Void
     ) -> GRPCMethod {
         .unary { call in
-            guard let request = self.admit(call, call.request, as: Request.self) else { return }
+            guard let request = self.decode(call, call.request, as: Request.self) else { return }
             let reply: Reply<Response> = { result in
                 switch result.flatMap({ $0.encodedForCall() }) {
                 case .success(let bytes): call.respond(bytes)
@@ -44,8 +44,8 @@ final class LayeredCalls {
                 guard let stream else { return }
                 stream.onMessage = nil
                 stream.onEnd = nil
-                guard let request = self.admit(stream, bytes, as: Request.self) else { return }
-                if stream.metadata["hasleader"] == "true" { self.calls.leaderLoss.watch(stream) }
+                guard let request = self.decode(stream, bytes, as: Request.self) else { return }
+                if stream.requiresLeader { self.calls.leaderLoss.watch(stream) }
                 body(request, InnerCalls(for: stream, self.client, self.calls.loop), stream)
             }
             stream.onEnd = { [weak stream] in
@@ -56,21 +56,14 @@ final class LayeredCalls {
     }
 
     /// The decoded request; nil if the call was rejected.
-    private func admit<Request: SwiftProtobuf.Message>(
+    private func decode<Request: SwiftProtobuf.Message>(
         _ call: ServerCall,
         _ bytes: ByteBuffer,
         as type: Request.Type
     ) -> Request? {
-        let member = calls.member
-        if member.isLearner {
-            call.abort(ServiceCalls.learnerStatus(for: call))
-        } else if call.metadata["hasleader"] == "true", member.leader == .none {
-            call.abort(ServiceCalls.status(.noLeader))
-        } else {
-            switch Request.decodedForCall(bytes) {
-            case .success(let request): return request
-            case .failure(let status): call.abort(status)
-            }
+        switch Request.decodedForCall(bytes) {
+        case .success(let request): return request
+        case .failure(let status): call.abort(status)
         }
         return nil
     }
