@@ -5,6 +5,7 @@ extension WatchHub {
     package func create(_ request: Watch, on id: WatchStreamID, denial: String? = nil) {
         guard let stream = streams[id] else { return }
         guard preparedChanges == 0 else {
+            if denial == nil { stream.postponedRanges.append(request.range) }
             return postpone(on: stream) { $0.create(request, on: id, denial: denial) }
         }
         func refuse(_ reason: String) {
@@ -89,6 +90,7 @@ extension WatchHub {
         postponed = []
         for (stream, request) in requests {
             stream.hasPostponedRequests = false
+            stream.postponedRanges = []
             request(self)
         }
     }

@@ -10,7 +10,7 @@ package struct WatchStatistics: Sendable {
 
 extension WatchHub {
     package func watchedRanges(on id: WatchStreamID) -> [KeyRange] {
-        streams[id]?.watchers.values.map(\.keys.range) ?? []
+        streams[id].map { $0.watchers.values.map(\.keys.range) + $0.postponedRanges } ?? []
     }
 
     package func watchCount(on id: WatchStreamID) -> Int { streams[id]?.watchers.count ?? 0 }

@@ -49,6 +49,8 @@ final class WatchStream {
     private var nextID: Int64 = 0
     var queuedBytes = 0
     var hasPostponedRequests = false
+    /// The keys of the watches that those requests will create.
+    var postponedRanges: [KeyRange] = []
     /// The number of the last events that it was sent.
     var lastEventsNumber: UInt64?
     /// Watchers waiting for the stream to drain. May include canceled ones.

@@ -28,9 +28,11 @@ final class MemberLoop {
     var onChanges: (([[Change]]) -> Void)?
     /// Called with `Turn.earlyChanges`, after `onChanges`.
     var onEarlyChanges: (([Change]) -> Void)?
-    /// Called before `onChanges`, after a turn that changed users or roles.
+    /// Called before `onChanges`, after a turn that changed users or roles, or turned
+    /// authentication on or off.
     var onAuthChanged: (() -> Void)?
-    private var authRevision: UInt64 = 0
+    /// Turning authentication on does not raise its revision.
+    private var knownAuth = (revision: UInt64(0), isEnabled: false)
     var onLoggedWrites: (([LoggedWrite]) -> Void)?
     /// Called at each tick while the member is behind because of its disk.
     var onBehind: (() -> Void)?
@@ -320,8 +322,9 @@ final class MemberLoop {
         compactionTimings.noteTurn(since: start, member.keyspace)
         if let index = turn.lostUpTo { return fail(.lostEntries(upTo: index)) }
         if let (number, batch) = turn.log { write(batch, number: number) }
-        if authRevision != member.keyspace.auth.revision {
-            authRevision = member.keyspace.auth.revision
+        let auth = (member.keyspace.auth.revision, member.keyspace.auth.isEnabled)
+        if knownAuth != auth {
+            knownAuth = auth
             onAuthChanged?()
         }
         if !turn.changes.isEmpty { onChanges?(turn.changes) }

@@ -19,6 +19,10 @@ final class WatchService {
     private var sessions: [WatchStreamID: WatchSession] = [:]
     private var isCatchUpDue = false
 
+    /// Ends the watches from before authentication was turned on. After Unavailable, Go's client
+    /// resumes them, and first logs in if it has a password.
+    private static let loginNeeded = GRPCStatus(.unavailable, EtcdError.userEmpty.message)
+
     init(_ calls: ServiceCalls, maxRequestBytes: Int, progressNanoseconds: Int64) {
         self.calls = calls
         progressInterval = progressNanoseconds
@@ -78,12 +82,18 @@ final class WatchService {
         let auth = calls.member.keyspace.auth
         guard auth.isEnabled else { return }
         for session in sessions.values {
-            guard let user = session.stream.user, !user.isEmpty else { continue }
+            let ranges = hub.watchedRanges(on: session.id)
+            if ranges.isEmpty { continue }
+            let user = calls.auth.name(of: session.stream)
+            if user.isEmpty {
+                hub.reportResumeRevision(on: session.id)
+                send()
+                end(session, Self.loginNeeded)
+                continue
+            }
             let reader = AuthIdentity(name: user, revision: auth.revision)
             do throws(EtcdError) {
-                for range in hub.watchedRanges(on: session.id) {
-                    try auth.check(.read, range, by: reader)
-                }
+                for range in ranges { try auth.check(.read, range, by: reader) }
             } catch {
                 end(session, ServiceCalls.status(.permissionDenied))
             }
