@@ -62,8 +62,7 @@ final class ClientPort {
             onRequest: { head, _, reply in self.routes(head, reply) },
             onClosed: { _ in }
         )
-        try channel.pipeline.syncOperations.configureHTTPServerPipeline()
-        try channel.pipeline.syncOperations.addHandler(exchange)
+        try channel.serveHTTP(with: exchange)
     }
 
     private func installGRPC(_ channel: any Channel) throws {
@@ -76,8 +75,7 @@ final class ClientPort {
     private func installHTTP(_ channel: any Channel) throws {
         let exchange = http.exchange(on: channel, otherRoutes: routes)
         certificates.add(channel) { exchange.allowsKeepAlive = false }
-        try channel.pipeline.syncOperations.configureHTTPServerPipeline()
-        try channel.pipeline.syncOperations.addHandler(exchange)
+        try channel.serveHTTP(with: exchange)
     }
 
     /// Rejects new calls and lets open ones finish. Calls back when all connections have closed.

@@ -14,8 +14,7 @@ final class PeerPort {
         let id = ObjectIdentifier(channel)
         channels[id] = channel
         channel.closeFuture.assumeIsolated().whenComplete { _ in self.channels[id] = nil }
-        try channel.pipeline.syncOperations.configureHTTPServerPipeline()
-        try channel.pipeline.syncOperations.addHandler(endpoints.exchange())
+        try channel.serveHTTP(with: endpoints.exchange())
     }
 
     func closeAll() {

@@ -17,8 +17,7 @@ final class ConnectionGate {
             onRequest: { _, _, _ in },
             onClosed: { _ in }
         )
-        try channel.pipeline.syncOperations.configureHTTPServerPipeline()
-        try channel.pipeline.syncOperations.addHandler(exchange)
+        try channel.serveHTTP(with: exchange)
     }
 
     func acceptClient(_ channel: any Channel, role: ClientPort.Role) throws {
