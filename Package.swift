@@ -68,7 +68,7 @@ let commandLine: [Target] = [
         name: "Verbs",
         dependencies: [
             "Adapters", "ClusterAPI", "Controller", "DiskIO", "Encoding", "Essentials",
-            "EtcdClient", "EtcdProto", "Libc", "Planning", "YAML", arguments, nioPosix,
+            "EtcdClient", "EtcdProto", "Libc", "Planning", "YAML", arguments, nioCore, nioPosix,
         ]
     ),
 ]

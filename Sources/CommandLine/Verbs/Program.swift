@@ -1,6 +1,7 @@
 package import ArgumentParser
 import Controller
 import Libc
+import NIOCore
 import Synchronization
 
 /// A command whose standard output is only a log, so that losing it is no failure.
@@ -19,6 +20,8 @@ package struct Program {
     package func main() async {
         // If the parent ignored SIGCHLD, this process could not wait for its children.
         _ = signal(SIGCHLD, SIG_DFL)
+        // By default NIO starts a thread for each core, and these programs mostly wait.
+        NIOSingletons.groupLoopCountSuggestion = min(System.coreCount, 2)
         do {
             var words = CommandLine.arguments.dropFirst()
             if words.first == StatusLine.forcingWord {

@@ -1,7 +1,7 @@
 import CLinux
 
 /// Keeps free memory from accumulating in many arenas. Call it before starting threads.
-package func shareMallocArenas() { clinux_share_arenas() }
+package func shareMallocArenas() { clinux_limit_arenas(2) }
 
 /// Makes malloc unmap large buffers when they are freed. A long-lived process that seldom needs
 /// one, such as to copy a database, would otherwise keep that memory forever.

@@ -9,7 +9,7 @@ import TLS
 /// Asks the agent's own member whether it is a voter that serves. It has no password.
 struct ReadinessProbe {
     private static let timeout = TimeAmount.seconds(2)
-    /// NIO's shared group has a thread for each of the node's cores.
+    /// One thread is enough; NIO's shared group would start two.
     private static let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
 
     private let access: ClusterAccess

@@ -58,9 +58,9 @@ int clinux_skip_syncs(void);
 /// Lets this process, and those that it starts, have as many descriptors as the system allows it.
 int clinux_raise_descriptors(void);
 
-/// Makes all threads share two malloc arenas. By default there are eight for each core, and work
+/// Makes all threads share so many malloc arenas. By default there are eight for each core, and work
 /// that moves between threads leaves free memory in all of them.
-void clinux_share_arenas(void);
+void clinux_limit_arenas(int count);
 /// Makes free(3) return each large block to the system at once.
 void clinux_unmap_large_blocks(void);
 
@@ -70,6 +70,8 @@ void clinux_retain_free_memory(void);
 /// Returns the memory kept that way to the system. Of the free space at the top of each thread's
 /// arena, only the caller's is returned.
 void clinux_release_free_memory(void);
+/// Returns only the free space at the top of the caller's arena.
+void clinux_trim_own_arena(void);
 
 /// 0: somebody listens on the Unix socket of this path. -EAGAIN: somebody does, and takes no
 /// connections. -EACCES: this user may not ask. Else nobody does.

@@ -19,7 +19,7 @@ final class PasswordHasher {
     private var queue = FairQueue<Authenticator.QueueTenant, Job>()
     private var running = 0
 
-    private static let maxRunning = max(1, System.coreCount / 2)
+    private static let maxRunning = max(1, ThreadCounts.blocking / 2)
     private static let maxQueued = 4_096
 
     init(loop: MemberLoop, auth: Authenticator, cost: Int) {

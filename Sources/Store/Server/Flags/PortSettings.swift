@@ -50,7 +50,7 @@ struct PortSettings: Sendable {
             source = "AUTO_CLIENT_THREADS"
         }
         // The member's loop and its disk threads need about two cores.
-        if text == "auto" { return min(max(System.coreCount - 2, 0), 8) }
+        if text == "auto" { return ThreadCounts.clients }
         guard let count = Int(text), (0...64).contains(count) else {
             throw Fatal(
                 .configuration,

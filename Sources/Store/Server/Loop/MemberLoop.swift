@@ -47,7 +47,7 @@ final class MemberLoop {
     private var nextTick = NIODeadline.now()
     private var hasPostponedTick = false
     private var nextExtraHeartbeat = NIODeadline.now()
-    private var memory = MemoryRelease()
+    var memory = MemoryRelease()
     /// Ticks skipped since the last one.
     private var missedTicks = 0
     private(set) var lateHeartbeats = 0

@@ -5,20 +5,18 @@ import NIOPosix
 /// The threads that read the records of long ranges, and the queue for them. They are not those of
 /// hashes and snapshots, which run for seconds.
 final class RangeThreads {
-    private static let count = min(max(System.coreCount - 1, 1), 8)
-
     /// The bytes of a range that the member's loop reads itself. Handing off costs CPU time, so the
     /// threshold is lower when there are spare cores.
     static let bytesOnLoop = System.coreCount > 2 ? 128 << 10 : 1 << 20
 
     static let pool = {
-        let pool = NIOThreadPool(numberOfThreads: count)
+        let pool = NIOThreadPool(numberOfThreads: ThreadCounts.ranges)
         pool.start()
         return pool
     }()
 
     /// Two for each thread, so that none waits for the member's loop.
-    private var freeSlots = 2 * count
+    private var freeSlots = 2 * ThreadCounts.ranges
     /// The limits on connections bound it.
     private var queue = FairQueue<Authenticator.QueueTenant, () -> Void>()
 

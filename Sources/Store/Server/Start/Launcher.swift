@@ -20,6 +20,7 @@ package enum Launcher {
         commands: [String],
         runCommand: (_ arguments: [String], _ workingDirectory: String) throws(Fatal) -> ExitCode?
     ) -> Never {
+        ThreadCounts.limitProcess()
         let flags: FlagParser
         do throws(Fatal) {
             if let code = try runCommand(arguments, workingDirectory) {

@@ -90,6 +90,7 @@ final class MemberComponents {
         let services = ClientServices(calls, watches, settings)
         clientPort = ClientPort(services, settings, eventLoop: plan.eventLoop)
         clientThreads = plan.clientThreads
+        loop.memory.clientLoops = clientThreads?.group
         clientThreads?.open(services, settings)
     }
 
