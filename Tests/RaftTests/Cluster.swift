@@ -60,8 +60,10 @@ final class Cluster {
     enum Mode: CaseIterable {
         case synchronous
         case asynchronous
-        /// Asynchronous, and applying entries before they are on disk, as members do.
+        /// Asynchronous, and applying entries before they are on disk.
         case appliesUnstable
+        /// Exactly what members run. The other modes vary it by the seed.
+        case production
     }
 
     private(set) var violations: [String] = []
@@ -103,7 +105,7 @@ final class Cluster {
                 index: LogIndex(rawValue: base),
                 term: Term(rawValue: 1)
             )
-            var configuration = RaftNode.Configuration(
+            var configuration = RaftNode.Configuration.production(
                 id: NodeID(rawValue: raw),
                 log: MemoryLog(
                     snapshot: isMember ? start : Snapshot(),
@@ -111,17 +113,18 @@ final class Cluster {
                         ? HardState(term: start.term, commit: start.index) : HardState()
                 ),
                 applied: isMember ? start.index : .zero,
-                electionTicks: 10,
-                asyncStorageWrites: isAsync,
-                maxSizePerMessage: smallMessages ? 40 : 1 << 20,
                 seed: generator.next()
             )
-            configuration.maxCommittedSizePerReady = smallMessages ? 60 : 1 << 20
-            configuration.maxInflightMessages = inflight
-            configuration.checkQuorum = checkQuorum
-            configuration.preVote = preVote
-            configuration.appliesUnstable = mode == .appliesUnstable
-            configuration.stepDownOnRemoval = stepDown
+            if mode != .production {
+                configuration.asyncStorageWrites = isAsync
+                configuration.appliesUnstable = mode == .appliesUnstable
+                configuration.maxSizePerMessage = smallMessages ? 40 : 1 << 20
+                configuration.maxCommittedSizePerReady = smallMessages ? 60 : 1 << 20
+                configuration.maxInflightMessages = inflight
+                configuration.checkQuorum = checkQuorum
+                configuration.preVote = preVote
+                configuration.stepDownOnRemoval = stepDown
+            }
             replicas.append(try Replica(configuration))
         }
     }

@@ -28,7 +28,7 @@ import Testing
     @Test func `the disturbed cluster commits, reads and compacts`() throws {
         var (entries, reads, snapshots, early) = (0, 0, 0, 0)
         for seed in Seed.batch(4) {
-            let cluster = try Cluster(seed: seed, mode: .appliesUnstable, changesMembership: false)
+            let cluster = try Cluster(seed: seed, mode: .production, changesMembership: false)
             try cluster.disturb(steps: 4_000)
             entries += cluster.history.count
             early += cluster.appliedBeforeSync

@@ -141,26 +141,16 @@ package final class Member {
         _ configuration: MemberConfiguration,
         _ state: RecoveredState
     ) -> RaftNode.Configuration {
-        var raft = RaftNode.Configuration(
+        var raft = RaftNode.Configuration.production(
             id: configuration.memberID.node,
             log: state.log,
             applied: state.applied,
-            electionTicks: configuration.electionTicks,
-            heartbeatTicks: configuration.heartbeatTicks,
-            asyncStorageWrites: true,
-            maxSizePerMessage: 512 << 10,
-            maxCommittedSizePerReady: 4 << 20,
-            maxUncommittedSize: configuration.limits.pendingBytes,
-            // A follower whose sync is late acknowledges nothing, and serves from this window.
-            maxInflightMessages: 4096,
-            maxInflightBytes: 128 << 20,
-            checkQuorum: true,
-            preVote: configuration.preVote,
-            readOnly: .safe,
             seed: configuration.seed
         )
-        raft.appliesUnstable = true
-        raft.countsReadRequester = true
+        raft.electionTicks = configuration.electionTicks
+        raft.heartbeatTicks = configuration.heartbeatTicks
+        raft.maxUncommittedSize = configuration.limits.pendingBytes
+        raft.preVote = configuration.preVote
         return raft
     }
 }

@@ -93,6 +93,33 @@ extension RaftNode {
             self.seed = seed
         }
 
+        /// The configuration that `etcd-member` runs. Tests and simulators start from it too. The
+        /// initializer's defaults are the plain protocol, which etcd's conversation scripts expect.
+        package static func production(
+            id: NodeID,
+            log: MemoryLog,
+            applied: LogIndex,
+            seed: UInt64
+        ) -> Configuration {
+            var configuration = Configuration(
+                id: id,
+                log: log,
+                applied: applied,
+                asyncStorageWrites: true,
+                maxSizePerMessage: 512 << 10,
+                maxCommittedSizePerReady: 4 << 20,
+                // A follower whose sync is late acknowledges nothing, and serves from this window.
+                maxInflightMessages: 4096,
+                maxInflightBytes: 128 << 20,
+                checkQuorum: true,
+                preVote: true,
+                seed: seed
+            )
+            configuration.appliesUnstable = true
+            configuration.countsReadRequester = true
+            return configuration
+        }
+
         func check() throws(ConfigurationError) {
             if id == .none || id >= .localApplyThread { throw .noID }
             if heartbeatTicks <= 0 || electionTicks <= heartbeatTicks {

@@ -64,22 +64,23 @@ final class CoreWorld {
 
     private func configuration(_ machine: CoreMachine, run: Int) -> RaftNode.Configuration {
         let core = options.core
-        var configuration = RaftNode.Configuration(
+        var configuration = RaftNode.Configuration.production(
             id: machine.id,
             log: machine.store,
             applied: machine.store.snapshot.index,
-            asyncStorageWrites: core.asyncStorage,
-            maxSizePerMessage: core.maxSizePerMessage,
-            maxCommittedSizePerReady: core.maxApplyingSize,
-            maxInflightMessages: core.maxInflightMessages,
-            checkQuorum: core.checkQuorum,
-            preVote: core.preVote,
-            readOnly: core.leaseBasedReads ? .leaseBased : .safe,
-            disableProposalForwarding: !core.forwardsProposals,
-            stepDownOnRemoval: core.stepsDownOnRemoval,
             seed: stage.seed.value ^ machine.id.rawValue << 32 ^ UInt64(run)
         )
+        // Each seed varies these. Any other setting is always the member's.
+        configuration.asyncStorageWrites = core.asyncStorage
         configuration.appliesUnstable = core.asyncStorage && core.appliesUnstable
+        configuration.maxSizePerMessage = core.maxSizePerMessage
+        configuration.maxCommittedSizePerReady = core.maxApplyingSize
+        configuration.maxInflightMessages = core.maxInflightMessages
+        configuration.checkQuorum = core.checkQuorum
+        configuration.preVote = core.preVote
+        configuration.readOnly = core.leaseBasedReads ? .leaseBased : .safe
+        configuration.disableProposalForwarding = !core.forwardsProposals
+        configuration.stepDownOnRemoval = core.stepsDownOnRemoval
         return configuration
     }
 }
