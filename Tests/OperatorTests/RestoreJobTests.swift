@@ -370,8 +370,13 @@ import Testing
     @Test func `a storage version that the engine cannot open is refused`() async throws {
         let newest = DatabaseTraits(storageVersion: EtcdVersion(3, 8))
         let refusal = try await restore(newest)
-        #expect(refusal.contains("storage version 3.8") && refusal.contains("etcd 3.5"))
-        try newest.checkVersion(of: "a.db", engine: EtcdVersion(3, 8, 1))
+        #expect(refusal.contains("storage version 3.8") && refusal.contains("embedded, up to 3.7"))
+        #expect(refusal.contains("upstream etcd 3.8 (spec.engine.type: etcd)"))
+        let older = #expect(throws: OperatorError.self) {
+            try newest.checkVersion(of: "a.db", upstream: EtcdVersion(3, 6, 1))
+        }
+        #expect(older?.description.contains("(etcd 3.6)") == true)
+        try newest.checkVersion(of: "a.db", upstream: EtcdVersion(3, 8, 1))
         let common = try await restore(DatabaseTraits(storageVersion: EtcdVersion(3, 7)))
         #expect(common == "backup full-1")
     }

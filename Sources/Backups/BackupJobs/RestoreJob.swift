@@ -256,6 +256,9 @@ package struct RestoreJob: Sendable {
         }
         guard traits.needsRecentEngine else { return }
         // The first restored member runs the binary of any one of the present members.
+        if spec.isEmbedded || record.hasEmbeddedMembers {
+            try traits.checkVersion(of: prepared.source, upstream: nil)
+        }
         var binaries: [String] = []
         for member in record.members {
             guard let launch = member.lastGood ?? member.launch else { continue }
@@ -264,7 +267,7 @@ package struct RestoreJob: Sendable {
         if binaries.isEmpty { binaries = [programs.path(of: spec.engine)] }
         for binary in binaries {
             let engine = try await programs.version(of: binary)
-            try traits.checkVersion(of: prepared.source, engine: engine)
+            try traits.checkVersion(of: prepared.source, upstream: engine)
         }
     }
 

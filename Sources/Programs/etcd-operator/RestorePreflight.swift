@@ -79,7 +79,8 @@ struct RestorePreflight {
     /// Throws if the restore is certain to be refused, and warns if it may be.
     func check(against spec: ClusterSpec) throws {
         try traits?.checkAuthentication(of: source, spec, record)
-        if let engine { try traits?.checkVersion(of: source, engine: engine) }
+        let upstream = spec.isEmbedded || record?.hasEmbeddedMembers == true ? nil : engine
+        if engine != nil { try traits?.checkVersion(of: source, upstream: upstream) }
         if let shortfall = spec.quotaShortfall(forDatabaseOf: size) { Self.warn(shortfall) }
         let worstCase = traits ?? DatabaseTraits(isAuthEnabled: mayHaveAuth)
         let cause = traits == nil ? "if \(source) has" : "because \(source) has"
@@ -90,15 +91,15 @@ struct RestorePreflight {
             let effect = "the operator will refuse it unless spec.auth says what to do with it"
             Self.warn("\(cause) authentication enabled, \(effect)")
         }
-        guard let backup, let engine else { return }
+        guard let backup, engine != nil else { return }
         // Only a warning: during an upgrade, a member's version is ahead of the storage version.
         let newest = DatabaseTraits(storageVersion: EtcdVersion(backup.etcdVersion))
         do throws(OperatorError) {
-            try newest.checkVersion(of: source, engine: engine)
+            try newest.checkVersion(of: source, upstream: upstream)
         } catch {
             Self.warn(
                 "\(source) was taken from etcd \(backup.etcdVersion); the operator will refuse it "
-                    + "if etcd \(engine.line) cannot open its storage version"
+                    + "if the cluster's engine cannot open its storage version"
             )
         }
     }

@@ -58,15 +58,22 @@ package struct DatabaseTraits: Hashable, Sendable {
         )
     }
 
-    /// Throws if an engine of this version would not start on the data.
-    package func checkVersion(of source: String, engine: EtcdVersion) throws(OperatorError) {
-        guard let storageVersion, needsRecentEngine, isNewer(than: engine) else { return }
+    /// Throws if the engine would not start on the data.
+    ///
+    /// - Parameter upstream: The version of upstream etcd; nil for the embedded engine, which opens
+    ///   the same data whatever version it announces.
+    package func checkVersion(of source: String, upstream: EtcdVersion?) throws(OperatorError) {
+        guard let needed = storageVersion?.line, needsRecentEngine,
+            isNewer(than: upstream ?? Self.commonStorage)
+        else { return }
+        let engine =
+            upstream.map { "etcd \($0.line)" } ?? "embedded, up to \(Self.commonStorage.line)"
         throw OperatorError(
             .refused,
-            "\(source) has storage version \(storageVersion.line), which the cluster's engine "
-                + "(etcd \(engine.line)) cannot open",
-            remedy: "upgrade the cluster to etcd \(storageVersion.line) first, or restore an "
-                + "older backup"
+            "\(source) has storage version \(needed), which the cluster's engine (\(engine)) "
+                + "cannot open",
+            remedy: "restore it into a cluster that runs upstream etcd \(needed) "
+                + "(spec.engine.type: etcd), or restore an older backup"
         )
     }
 }
