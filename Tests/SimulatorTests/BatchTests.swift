@@ -85,7 +85,7 @@ import Testing
         }
         // A replaced leader rarely has the time to renew anything.
         let expected = run.summary.occasions.filter { kind, _ in
-            ["watch", "lease", "proposal"].contains { kind.hasPrefix($0) }
+            ["watch", "lease", "proposal", "call"].contains { kind.hasPrefix($0) }
                 && kind != "leaseRenewedInVain"
         }
         #expect(expected.count >= 14)

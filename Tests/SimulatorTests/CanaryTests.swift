@@ -160,6 +160,12 @@ import Testing
             first: 2,
             checkers: ["leases do not live for ever"]
         ),
+        Canary(
+            bug: "servesAtOnce",
+            world: "members",
+            seeds: 50,
+            checkers: ["members catch up before they serve"]
+        ),
     ]
 
     /// One for each of the operator's checkers. Where a mistake has several effects those checkers

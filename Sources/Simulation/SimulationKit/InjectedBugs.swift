@@ -48,6 +48,8 @@ package struct InjectedBugs: OptionSet, Hashable, Sendable {
 
     /// A member is repeatedly told that many ticks are overdue.
     package static let alwaysLate = InjectedBugs(rawValue: 1 << 20)
+    /// A member serves clients before it has caught up.
+    package static let servesAtOnce = InjectedBugs(rawValue: 1 << 21)
 
     package static let all: [(name: String, bug: InjectedBugs)] = [
         ("ignoresAppendTerm", .ignoresAppendTerm),
@@ -67,5 +69,6 @@ package struct InjectedBugs: OptionSet, Hashable, Sendable {
         ("forgetsLeases", .forgetsLeases),
         ("renewsAsFollower", .renewsAsFollower),
         ("alwaysLate", .alwaysLate),
+        ("servesAtOnce", .servesAtOnce),
     ]
 }

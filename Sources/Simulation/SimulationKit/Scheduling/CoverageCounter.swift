@@ -59,6 +59,8 @@ package enum CoverageCounter: String, CaseIterable, Sendable {
     case clientsSentAway
     /// A follower campaigned at once, because its leader refused a connection.
     case campaignedOnRefusal
+    /// A call was offered to a member that had not caught up since its start.
+    case callBeforeCatchUp
 
     // Counters of the operator world. A step's counter is named after the event that reports the
     // step.

@@ -38,6 +38,8 @@ package final class Machine {
     /// Whether the machine will never run again: its WAL is corrupt, or its member was removed.
     var isGone = false
     private var runCount = 0
+    /// The highest revision that a client had seen when the member started.
+    var revisionAtStart: Int64 = 0
     /// The WAL's contents when it was last opened.
     private(set) var found: WAL.Contents?
 

@@ -17,6 +17,10 @@ final class Workload {
     }
 
     func start() {
+        world.memberStarted = { [unowned self] index in
+            world.readUntilServed(on: index)
+            clients.first?.favourite = index
+        }
         for client in clients { client.rest() }
         for observer in observers { observer.start() }
         for holder in holders { holder.start() }
@@ -46,7 +50,7 @@ private final class Client {
     private let keys: Int
     private let thinking: Int
     private var generator: Generator
-    private var favourite = 0
+    var favourite = 0
     private var count = 0
     /// The last revision in which this client saw a key, and its value.
     private var known: [(revision: Int64, value: String)]

@@ -110,7 +110,7 @@ extension World {
         if !mustConverge(index, leader: leader) { return true }
         let member = machines[index].member
         return member?.appliedIndex == leading.committedIndex
-            && member?.leader == leading.memberID
+            && member?.leader == leading.memberID && member?.hasCaughtUp == true
     }
 
     /// Whether a watch on this machine must eventually see every event.

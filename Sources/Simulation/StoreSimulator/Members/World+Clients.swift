@@ -85,10 +85,14 @@ extension World {
         _ member: Member,
         _ index: Int
     ) {
-        if member.isLearner {
-            // A learner rejects client requests.
-            conclude(token, index, .failure(.notSupportedForLearner))
-        } else if request.isRead {
+        admit(.ordinary, on: index) { [unowned self] refusal in
+            if let refusal { return conclude(token, index, .failure(refusal)) }
+            if history.isOpen(token) { serve(request, token, member, index) }
+        }
+    }
+
+    private func serve(_ request: Operation.Request, _ token: Int, _ member: Member, _ index: Int) {
+        if request.isRead {
             read(request, token, member, index)
         } else {
             var command = request.raftRequest

@@ -47,13 +47,15 @@ extension World {
         request.header.id = nextLeaseRequest()
         stage.planArrival(at: index, in: 100) { [unowned self] in
             guard let member = machines[index].member, !machines[index].isReopening else { return }
-            if member.isLearner { return reply(.failure(.notSupportedForLearner)) }
-            member.propose(request, timeoutTicks: options.requestTimeoutTicks) { [unowned self] in
-                let result = $0
-                // Reply after the turn, once the checkers have seen the applied entries.
-                stage.plan(in: 0) { reply(result) }
+            admit(.ordinary, on: index) { [unowned self] refusal in
+                if let refusal { return reply(.failure(refusal)) }
+                let timeout = options.requestTimeoutTicks
+                member.propose(request, timeoutTicks: timeout) { [unowned self] result in
+                    // Reply after the turn, once the checkers have seen the applied entries.
+                    stage.plan(in: 0) { reply(result) }
+                }
+                wake(index)
             }
-            wake(index)
         }
     }
 
@@ -70,7 +72,11 @@ extension World {
             deadline: stage.now + 7_000_000,
             reply: reply
         )
-        stage.planArrival(at: index, in: 100) { [unowned self] in attempt(request, index) }
+        stage.planArrival(at: index, in: 100) { [unowned self] in
+            admit(kind == .renewal ? .leaseRenewal : .ordinary, on: index) { [unowned self] in
+                if $0 == nil { attempt(request, index) } else { reply(.failed) }
+            }
+        }
     }
 
     private func attempt(_ request: SimulatedLeaseRequest, _ index: Int) {

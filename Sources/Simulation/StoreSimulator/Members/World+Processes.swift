@@ -19,6 +19,7 @@ extension World {
         try machine.start(at: now)
         guard let member = machine.member else { return }
         reference.follow(member.keyspace.leaseRules)
+        machine.revisionAtStart = history.revisions.seen
         stage.count(.start)
         stage.note(.start, index, member.appliedIndex.rawValue) {
             "starts, applied index \(member.appliedIndex), last index \(machine.durable.lastIndex)"
@@ -34,6 +35,7 @@ extension World {
         planBackend(index)
         wake(index)
         for other in machines.indices where other != index { connect(index, other) }
+        memberStarted?(index)
     }
 
     package func startAll() throws {

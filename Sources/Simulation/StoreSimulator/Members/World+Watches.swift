@@ -144,9 +144,10 @@ extension World {
 
 // MARK: - The client's side
 extension World {
-    /// Connects a client with a member; nil when none runs there.
+    /// Connects a client with a member; nil when none serves there.
     func openWatchConnection(_ index: Int, _ client: WatchingClient) -> WatchConnection? {
-        guard let service = machines[index].watches, isRunning(index) else { return nil }
+        guard let service = machines[index].watches, admission(of: .ordinary, on: index) == .serve
+        else { return nil }
         let connection = WatchConnection(index, service.hub.openStream(), client)
         service.connections.append(connection)
         return connection

@@ -24,6 +24,8 @@ package final class World {
     /// The members that have learned of their removal.
     package internal(set) var removedMembers: [MemberID] = []
     package var drops: ((Message) -> Bool)?
+    /// Called when a member starts, to send clients to it.
+    var memberStarted: ((Int) -> Void)?
     /// Called when a process exits, to schedule its restart.
     var processEnded: ((Int) -> Void)?
     /// Called when a member learns of its removal, to remove its machine.
