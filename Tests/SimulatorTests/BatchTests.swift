@@ -1,4 +1,5 @@
 import Foundation
+import SimulationKit
 import TestKit
 import Testing
 
@@ -51,6 +52,11 @@ import Testing
         #expect(summary.seeds > 0 && summary.violations.isEmpty == false)
     }
 
+    @Test(arguments: [(2, 10, false), (3, 10, true), (10, 500, false), (11, 500, true)])
+    func `many undecided linearizability checks fail a batch`(count: Int, total: Int, fails: Bool) {
+        #expect(UndecidedChecks(count, of: total).areTooMany == fails)
+    }
+
     private func expectNothingOfOperators(_ arguments: [String]) async throws {
         let world = ["--world", "operators", "--jobs", "2", "--keep-going"]
         let run = try await SimulateProgram.run(arguments + world)
@@ -78,7 +84,8 @@ import Testing
         for violation in run.summary.violations {
             Issue.record("\(violation.checker): \(violation.text)\nreplay: \(violation.replay)")
         }
-        #expect(run.status == 0)
+        let undecided = try #require(run.summary.occasions["linearizabilityUndecided"])
+        #expect(run.status == 0, "\(undecided) linearizability checks were undecided")
         #expect(run.summary.seeds > 0)
         for (kind, count) in run.summary.faults where count == 0 && run.summary.seeds >= 160 {
             Issue.record("\(kind) never happened")

@@ -14,7 +14,8 @@ struct Simulate: ParsableCommand {
         discussion: """
             The seed determines the cluster, workload, network, disks, clocks and faults, so a \
             seed replays identically on every machine. Exits with 1 if a checker reports a \
-            violation. Ctrl-C stops early and prints the summary of the completed seeds.
+            violation, or over 2% of the linearizability checks reach no verdict. Ctrl-C stops \
+            early and prints the summary of the completed seeds.
 
             EXAMPLES:
               simulate --seeds 1000 --jobs 4           run seeds 1 to 1000
@@ -141,6 +142,10 @@ struct Simulate: ParsableCommand {
         }
         print(json ? summary.json : summary.text)
         if !summary.violated.isEmpty { throw ExitCode.failure }
+        if summary.undecided.areTooMany {
+            display.tell("FAILED: \(summary.undecided)")
+            throw ExitCode.failure
+        }
         if let signal = Interruption.signal { throw ExitCode(128 + signal) }
     }
 }

@@ -33,6 +33,11 @@ struct Summary {
         if report.violation != nil { violated.append(report) }
     }
 
+    var undecided: UndecidedChecks {
+        let total = occasions[.linearizabilityChecked]
+        return UndecidedChecks(occasions[.linearizabilityUndecided], of: total)
+    }
+
     mutating func end() {
         seconds = elapsed
     }

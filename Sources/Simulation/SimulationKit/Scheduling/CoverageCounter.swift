@@ -61,6 +61,9 @@ package enum CoverageCounter: String, CaseIterable, Sendable {
     case campaignedOnRefusal
     /// A call was offered to a member that had not caught up since its start.
     case callBeforeCatchUp
+    case linearizabilityChecked
+    /// The check gave up without a verdict.
+    case linearizabilityUndecided
 
     // Counters of the operator world. A step's counter is named after the event that reports the
     // step.

@@ -183,10 +183,13 @@ package final class MemberSimulation {
             by: .revisions,
             steps: Self.linearizabilitySteps
         )
+        world.stage.count(.linearizabilityChecked)
         switch verdict {
         case .linearizable: break
         case .violation(let violation): world.stage.report(violation)
-        case .undecided(let reason): phase("no verdict on linearizability: \(reason)")
+        case .undecided(let reason):
+            world.stage.count(.linearizabilityUndecided)
+            phase("no verdict on linearizability: \(reason)")
         }
     }
 }
