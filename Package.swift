@@ -417,8 +417,9 @@ let tests: [Target] = [
     .testTarget(
         name: "EndToEndTests",
         dependencies: [
-            "DiskIO", "EtcdClient", "EtcdProto", "Keyspace", "Member", "PKI", "TLS", "TestKit",
-            "etcd-member", "etcd-operator", "kubectl-etcd_operator", nioCore, nioPosix, protobuf,
+            "DiskIO", "EtcdClient", "EtcdProto", "GRPC", "Keyspace", "Member", "PKI", "TLS",
+            "TestKit", "etcd-member", "etcd-operator", "kubectl-etcd_operator", nioCore, nioPosix,
+            protobuf,
         ],
         exclude: ["Testdata"]
     ),

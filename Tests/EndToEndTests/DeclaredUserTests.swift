@@ -228,12 +228,12 @@ private struct Tenant {
 
 extension RunningCluster {
     @discardableResult
-    fileprivate func succeed(_ arguments: String...) async throws -> String {
+    func succeed(_ arguments: String...) async throws -> String {
         try await output(of: arguments + ["--state-dir", stateDirectory])
     }
 
     @discardableResult
-    fileprivate func asRoot(_ arguments: String...) async throws -> String {
+    func asRoot(_ arguments: String...) async throws -> String {
         try await output(of: ["exec", "--state-dir", stateDirectory, "--", "etcdctl"] + arguments)
     }
 

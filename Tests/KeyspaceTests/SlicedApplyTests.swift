@@ -26,7 +26,10 @@ import Testing
                 ($0.key, $0.rangeEnd) = (key, Data([0]))
                 ($0.startRevision, $0.prevKv) = (revision, previous)
             }
+            let before = hub.watchedRanges(on: stream).count
             hub.create(Watch(request), on: stream)
+            // Permissions are checked again by these ranges, so a postponed watch counts too.
+            #expect(hub.watchedRanges(on: stream).count == before + 1)
         }
 
         func collectEvents() {

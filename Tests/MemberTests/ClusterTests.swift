@@ -61,6 +61,8 @@ import Testing
     @Test func `a single member serves at once, without waiting for any tick`() throws {
         let world = try World(members: 1)
         try world.start(0)
+        // A server takes its first turn before it accepts clients.
+        world.run(milliseconds: 1)
         let write = world.put("k", "v", on: 0)
         let isServing = world.run(atMost: 50) { write.isSuccess && world.readyMembers == [0] }
         #expect(isServing)
@@ -211,6 +213,7 @@ import Testing
     @Test func `requests that come while there is no leader are served when there is one`() throws {
         let world = try World(members: 3, seed: 8)
         try world.startAll()
+        world.run(milliseconds: 1)
         #expect(world.leader == nil)
         let write = world.put("k", "v", on: 0)
         let read = world.get("k", on: 1)
@@ -222,7 +225,10 @@ import Testing
 
     @Test func `without a quorum requests time out as etcd's do`() throws {
         let world = try World(members: 3, seed: 9)
-        try world.start(0)
+        try world.startAll()
+        try #require(world.converges(within: 10_000))
+        for other in [1, 2] { world.crash(other) }
+        world.run(milliseconds: 3_000)
         let write = world.put("k", "v", on: 0)
         let read = world.get("k", on: 0)
         world.run(milliseconds: 2_900)

@@ -79,6 +79,20 @@ extension Orders {
         #expect(watcher.stall(after: 1) == nil, "an edit gets its own time")
     }
 
+    @Test func `a learner that does not respond is not stalled while its data grows`() {
+        var joining = Orders.voters(3, learner: true).with(3) { learner in
+            learner.probe = Probe(.unreachable)
+            learner.received = 1 << 20
+        }
+        joining.spec.replicas = 4
+        var watcher = Watcher(seen: joining)
+        for _ in 0..<120 {
+            let now = watcher.seen.now.monotonic
+            watcher.seen = watcher.seen.with(3) { $0.stalledSince = now }
+            #expect(watcher.stall(after: 30) == nil)
+        }
+    }
+
     @Test func `a replacement that waits for the hourly limit names the way past it`() {
         let seen = Orders.healthy().lost(1).with { record in
             record.allocateMember(in: Orders.slot(7, block: 3_986))

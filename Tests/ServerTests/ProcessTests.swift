@@ -252,17 +252,16 @@ extension RunningMembers {
             try await current.close()
         }
 
-        @Test func `who waits for the others in vain says that it serves`() async throws {
+        @Test func `a member that finds no quorum does not claim to be ready`() async throws {
             let others = "b=http://127.0.0.1:1,c=http://127.0.0.1:2"
             let member = try start([
                 "--initial-cluster=a=http://127.0.0.1:\(ports[1]),\(others)",
                 "--wait-cluster-ready-timeout=300ms",
             ])
             #expect(try await member.waits(for: "timed out waiting for the ready notification"))
-            #expect(try await member.waits(for: "ready to serve client requests"))
             let client = client()
-            let local = try await client.range(RangeRequest("k", serializable: true))
-            #expect(local.kvs.isEmpty)
+            #expect(try await client.status().leader == 0)
+            #expect(!member.output.contains("ready to serve client requests"))
             member.signal(SIGKILL)
             _ = member.wait()
             await client.close()

@@ -8,10 +8,10 @@ import SwiftProtobuf
 import TestKit
 import Testing
 
-/// Up to two member processes, of etcd-member or etcd, and gRPC connections to them.
+/// Up to three member processes, of etcd-member or etcd, and gRPC connections to them.
 final class AuthCluster {
     private let directory: ServerTests.TemporaryDirectory
-    private let ports = freePorts(5)
+    private let ports = freePorts(7)
     private var processes: [Int: Program] = [:]
     private var connections: [GRPCConnection] = []
 
@@ -42,7 +42,7 @@ final class AuthCluster {
     func clientPort(_ index: Int) -> Int { ports[2 * index] }
     func clientURL(_ index: Int) -> String { "http://127.0.0.1:\(clientPort(index))" }
     func peerURL(_ index: Int) -> String { "http://127.0.0.1:\(ports[2 * index + 1])" }
-    var secureURL: String { "https://127.0.0.1:\(ports[4])" }
+    var secureURL: String { "https://127.0.0.1:\(ports[6])" }
 
     /// Returns the file's path.
     func write(_ name: String, _ text: String) throws -> String {
@@ -77,9 +77,9 @@ final class AuthCluster {
         return process
     }
 
-    func stop(_ index: Int) async throws {
+    func stop(_ index: Int, signal: Int32 = SIGTERM) async throws {
         let process = try #require(processes[index])
-        process.signal(SIGTERM)
+        process.signal(signal)
         _ = try await process.waitForExit()
         processes[index] = nil
     }

@@ -75,6 +75,12 @@ final class WatchClient: Sendable {
         return response
     }
 
+    func expectLoginDemandWithoutEvents() async {
+        await #expect(throws: GRPCStatus(.unavailable, "etcdserver: user name is empty")) {
+            while try await self.next().events.isEmpty {}
+        }
+    }
+
     /// The status with which the stream ends; what comes before is left out.
     func end() async -> GRPCStatus {
         var messages = stream.messages

@@ -1,54 +1,85 @@
-import EtcdClient
 import EtcdProto
 import FoundationEssentials
 import GRPC
-import Member
-import Server
+import Glibc
+import NIOCore
+import SwiftProtobuf
+import TestKit
 import Testing
 
 extension RunningMembers {
     /// Watches of a member that is sent a snapshot.
     @Suite(.timeLimit(.minutes(3))) struct WatchSnapshotTests {
-        @Test func `a watch on a member that catches up by a snapshot is told all of it`()
-            async throws
+        @Test func `a watch gets every event that its member received in a snapshot`() async throws
         {
-            let machines = try Machines(2)
-            do {
-                try await machines.start(0, "m0", state: "new")
-                let first = machines.client(0)
-                for number in 0..<40 {
-                    _ = try await first.put(PutRequest("k\(number)", "v\(number)"))
-                }
-                // The log is cut off when it has several MiB that every member has.
-                let large = String(repeating: "x", count: 1_200_000)
-                for number in 0..<130 {
-                    _ = try await first.put(PutRequest("large\(number % 3)", large))
-                }
-                _ = try await first.memberAdd(peerURLs: [machines.peerURL(1)])
-                try await machines.start(1, "m0,m1", state: "existing")
-                try await WatchClient.with(port: machines.clientPort(1)) { watcher in
-                    try await watcher.create("k") {
-                        $0.rangeEnd = Data("l".utf8)
-                        $0.startRevision = 2
-                    }
-                    // It knows of nothing yet: the snapshot comes under the watch.
-                    let created = try await watcher.next()
-                    #expect(created.created && created.header.revision == 1)
-                    var events: [String] = []
-                    while events.count < 40 {
-                        events += try await watcher.next().events.map(\.text)
-                    }
-                    #expect(machines.log.contains("applying snapshot"))
-                    #expect(events == (0..<40).map { "put k\($0)=v\($0) @\($0 + 2)" })
-                    _ = try await first.put(PutRequest("k", "after"))
-                    #expect(try await watcher.next().events.map(\.text) == ["put k=after @172"])
-                }
-                #expect(machines.failures.all.isEmpty)
-            } catch {
-                await machines.shutdown()
-                throw error
+            try await watchAcrossSnapshot { client in
+                for number in 0..<40 { try #require(await client.put("k\(number)") == "OK") }
+                return client
+            } check: { watcher, client in
+                var events: [String] = []
+                while events.count < 40 { events += try await watcher.next().events.map(\.text) }
+                #expect(events == (0..<40).map { "put k\($0)= @\($0 + 32)" })
+                #expect(try await client.put("k") == "OK")
+                #expect(try await watcher.next().events.map(\.text) == ["put k= @102"])
             }
-            await machines.shutdown()
+        }
+
+        @Test func `an anonymous watch ends when a snapshot turns authentication on`() async throws
+        {
+            try await watchAcrossSnapshot { client in
+                try await client.enableAuth()
+                let root = try await client.logIn("root")
+                try #require(await root.put("k") == "OK")
+                return root
+            } check: { watcher, _ in
+                await watcher.expectLoginDemandWithoutEvents()
+            }
+        }
+
+        /// Watches the keys that start with `k` at a follower, which learns of `change` only from a
+        /// snapshot. `change` returns a client that may write.
+        private func watchAcrossSnapshot(
+            _ change: (AuthClient) async throws -> AuthClient,
+            check: (WatchClient, AuthClient) async throws -> Void
+        ) async throws {
+            try await AuthCluster.with { cluster in
+                let flags = [
+                    "--snapshot-count=10", "--snapshot-catchup-entries=1",
+                    "--election-timeout=1000",
+                ]
+                let processes = try (0..<3).map { try cluster.start($0, of: 3, flags) }
+                var leader = 0
+                for index in 0..<3 {
+                    let status: StatusResponse = try await cluster.connect(index)
+                        .call("Maintenance/Status", StatusRequest.self)
+                    if status.leader == status.header.memberID { leader = index }
+                }
+                let (watched, other) = ((leader + 1) % 3, (leader + 2) % 3)
+                var client = try await cluster.connect(other)
+                try await WatchClient.with(port: cluster.clientPort(watched)) { watcher in
+                    try await watcher.create("k") { $0.rangeEnd = Data("l".utf8) }
+                    try #require(await watcher.next().created)
+                    processes[watched].signal(SIGSTOP)
+                    // The first values fill its sockets. The others push the change out of the log.
+                    try await writeLargeValues(client)
+                    client = try await change(client)
+                    try await writeLargeValues(client)
+                    // Only the leader keeps its log for a slow follower.
+                    try await cluster.stop(leader, signal: SIGKILL)
+                    processes[watched].signal(SIGCONT)
+                    try await check(watcher, client)
+                    #expect(processes[watched].errors.contains("applying snapshot"))
+                }
+            }
+        }
+
+        private func writeLargeValues(_ client: AuthClient) async throws {
+            let put = PutRequest("large", String(repeating: "x", count: 1_200_000))
+            let bytes = ByteBuffer(bytes: try put.serializedBytes() as [UInt8])
+            let path = "/etcdserverpb.KV/Put"
+            for _ in 0..<30 {
+                _ = try await client.connection.unary(path, bytes, metadata: client.metadata)
+            }
         }
     }
 }
