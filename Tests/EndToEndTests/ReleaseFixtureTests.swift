@@ -149,7 +149,46 @@ extension EndToEndTests {
     @Suite(.enabled(if: Etcdctl.isThere, Etcdctl.missing)) struct ReleaseCaseTests {
         static let releases = ["10a1ba88"] + releasesWithOrigins
         /// They also build all members of a restore or standby at once.
-        static let releasesWithOrigins = ["55a1731c"]
+        static let releasesWithOrigins = ["55a1731c"] + releasesWithHeartbeats
+        /// They also back up an external etcd, and their clusters revoke leases by default.
+        static let releasesWithHeartbeats = ["65faf0b6"]
+
+        private static func promotedKeys(of release: String) -> String {
+            let leased = releasesWithHeartbeats.contains(release) ? "" : "leased\nyes\n"
+            return "greeting\ngrüß dich\nlast\nwrite\n" + leased
+        }
+
+        @Test(arguments: releasesWithHeartbeats)
+        func `backups of a stored external etcd continue in their timeline`(release: String)
+            async throws
+        {
+            let fixture = try await ReleaseFixture(release, case: "external")
+            defer { fixture.directory.remove() }
+            let uid = try #require(try fixture.record("external")["uid"] as? String)
+            let spec = "--filename=\(fixture.home)/specs/external.yaml"
+            let stored = try await fixture.run("backup", "cat", "external", "3", "last", spec)
+            #expect(stored == "write\n")
+
+            let original = try fixture.startOriginal(clientPort: 22560)
+            defer { original.signal(SIGKILL) }
+            let etcdctl = try #require(installed("etcdctl"))
+            let put = ["--endpoints=http://127.0.0.77:22560", "put", "added", "later"]
+            try await eventually("the external etcd takes a write", within: .seconds(60)) {
+                try await Program.run(etcdctl, put, environment: ["ETCDCTL_API": "3"]).status == 0
+            }
+            try await fixture.withOperator {
+                try await eventually("the write is saved", within: .seconds(60)) {
+                    let backup = try fixture.status("external")["backup"] as? [String: Any]
+                    let log = backup?["log"] as? [String: Any]
+                    let saved: Int = log?["revision"] as? Int ?? 0
+                    return saved >= 4
+                }
+                let point = "\(uid)-1@4"
+                let added = try await fixture.run("backup", "cat", "external", point, "added")
+                #expect(added == "later\n")
+                #expect(try fixture.record("external")["incarnation"] as? Int == 1)
+            }
+        }
 
         @Test(arguments: releasesWithOrigins)
         func `a stored standby with all members is promoted whole`(release: String) async throws {
@@ -160,12 +199,15 @@ extension EndToEndTests {
                     let standby = try fixture.status("copies")["standby"] as? [String: Any]
                     return standby?["revision"] as? Int == 7
                 }
-                try await fixture.run("wait", "etcdcluster/copies", "--for=condition=Ready")
+                // A standby is not ready once its source's heartbeats have stopped.
+                if !Self.releasesWithHeartbeats.contains(release) {
+                    try await fixture.run("wait", "etcdcluster/copies", "--for=condition=Ready")
+                }
                 try fixture.edit("copies.yaml", replacing: "plain,", with: "plain, promote: true,")
                 try await fixture.awaitRestored("copies", incarnation: 1)
                 #expect(try fixture.memberNames("copies") == ["copies-0", "copies-1", "copies-2"])
                 let keys = try await fixture.keys(of: "copies")
-                #expect(keys == "greeting\ngrüß dich\nlast\nwrite\nleased\nyes\n")
+                #expect(keys == Self.promotedKeys(of: release))
             }
         }
 
@@ -190,7 +232,8 @@ extension EndToEndTests {
             #expect(try fixture.record("standby")["isStandby"] as? Bool == true)
             // It has staged revision 5 of 7. With the snapshots zeroed, it cannot load one again.
             let source = "\(fixture.directory.path)/backups/default/plain"
-            let timelineName = try #require(fileNames(in: source).first)
+            let timelineNames = fileNames(in: source).filter { $0.hasSuffix("-1") }
+            let timelineName = try #require(timelineNames.first)
             for file in fileNames(in: "\(source)/\(timelineName)") where file.hasSuffix(".db.zst") {
                 let path = "\(source)/\(timelineName)/\(file)"
                 let size = try readFile(path).count
@@ -200,7 +243,7 @@ extension EndToEndTests {
             try await fixture.withOperator {
                 try await fixture.awaitRestored("standby", incarnation: 1)
                 let keys = try await fixture.keys(of: "standby")
-                #expect(keys == "greeting\ngrüß dich\nlast\nwrite\nleased\nyes\n")
+                #expect(keys == Self.promotedKeys(of: release))
                 let record = try fixture.record("standby")
                 #expect(!record.keys.contains("isStandby"))
             }
@@ -257,15 +300,7 @@ extension EndToEndTests {
             let fixture = try await ReleaseFixture(release, case: "adoption")
             defer { fixture.directory.remove() }
             let clusterID = try #require(try fixture.record("adoption")["clusterID"] as? String)
-            let (client, peer) = ("http://127.0.0.77:22380", "http://127.0.0.77:22381")
-            let original = try Program(
-                "\(builtPrograms())/etcd-member",
-                [
-                    "--name=original", "--data-dir=\(fixture.home)/original",
-                    "--listen-client-urls=\(client)", "--advertise-client-urls=\(client)",
-                    "--listen-peer-urls=\(peer)", "--initial-advertise-peer-urls=\(peer)",
-                ]
-            )
+            let original = try fixture.startOriginal(clientPort: 22380)
             defer { original.signal(SIGKILL) }
             try await fixture.withOperator {
                 try await eventually("only the managed member is left", within: .seconds(90)) {
@@ -351,6 +386,20 @@ private struct ReleaseFixture {
         let path = "\(home)/specs/\(spec)"
         let text = String(decoding: try readFile(path), as: UTF8.self).replacing(old, with: new)
         try Data(text.utf8).write(to: URL(fileURLWithPath: path), options: .atomic)
+    }
+
+    /// Starts the case's unmanaged member. Its peer port follows its client port.
+    func startOriginal(clientPort: Int) throws -> Program {
+        let client = "http://127.0.0.77:\(clientPort)"
+        let peer = "http://127.0.0.77:\(clientPort + 1)"
+        return try Program(
+            "\(builtPrograms())/etcd-member",
+            [
+                "--name=original", "--data-dir=\(home)/original",
+                "--listen-client-urls=\(client)", "--advertise-client-urls=\(client)",
+                "--listen-peer-urls=\(peer)", "--initial-advertise-peer-urls=\(peer)",
+            ]
+        )
     }
 
     /// The body of a cluster's `cluster.json`.

@@ -224,7 +224,7 @@ import Testing
     /// `Tests/FixtureTools/record-snapshot-stream` records the request's body. Members of both
     /// releases run side by side during an upgrade, so the same rows must also be sent as the same
     /// bytes.
-    @Test(arguments: ["10a1ba88", "55a1731c"])
+    @Test(arguments: ["10a1ba88", "55a1731c", "65faf0b6"])
     func `a release's stream loads, and is sent again unchanged`(release: String) async throws {
         let directory = try await unpackRelease(release, only: ["snapshot-stream"])
         defer { directory.remove() }

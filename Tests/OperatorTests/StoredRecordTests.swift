@@ -16,7 +16,7 @@ import Testing
     }
 
     /// `Tests/FixtureTools/make-fixture` describes the cases.
-    @Test(arguments: ["10a1ba88", "55a1731c"])
+    @Test(arguments: ["10a1ba88", "55a1731c"] + StoredBackupTests.releases)
     func `a release's state files are written back unchanged`(release: String) async throws {
         let directory = try await unpackRelease(release)
         defer { directory.remove() }
@@ -28,7 +28,10 @@ import Testing
             try checkRoundTrip(ClusterRecord.self, at: path)
         }
         let restores = ["preparing", "stopping", "building", "retiring"]
-        let newer: [String] = release == "10a1ba88" ? [] : ["copies", "restored"]
+        var newer: [String] = release == "10a1ba88" ? [] : ["copies", "restored"]
+        if StoredBackupTests.releases.contains(release) {
+            newer += StoredBackupTests.clusters + ["external"]
+        }
         for name in ["standby", "users", "two-stores", "adoption"] + restores + newer {
             try checkRoundTrip(ClusterRecord.self, at: cluster(name) + "/cluster.json")
         }
@@ -39,6 +42,24 @@ import Testing
         try checkRoundTrip(StandbyPoint.self, at: point)
         let credentials = cluster("users") + "/users/shop.credentials.json"
         try checkRoundTrip(UserCredentials.self, at: credentials)
+    }
+
+    @Test(arguments: StoredBackupTests.releases)
+    func `a release's record of an external etcd has its member and position`(release: String)
+        async throws
+    {
+        let file = "cases/external/state/clusters/default/external/cluster.json"
+        let directory = try await unpackRelease(release, only: [file])
+        defer { directory.remove() }
+        let stored = try readFile("\(directory.path)/\(file)")
+        let record = try StateFile.decode(ClusterRecord.self, from: stored)
+        #expect(record.isExternal)
+        #expect(record.members.count == 1)
+        #expect(record.members.first?.adopted?.clientURL == "http://127.0.0.77:22560")
+        let position = try #require(record.raftPosition)
+        #expect(position.term == 2)
+        #expect(position.index == 5)
+        #expect(position.revision == 2)
     }
 
     private func checkRoundTrip<Value: Codable>(_ type: Value.Type, at path: String) throws {
