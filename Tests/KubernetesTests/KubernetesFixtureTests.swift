@@ -16,7 +16,7 @@ import Testing
 @Suite struct KubernetesFixtureTests {
     static let releases = ["0306a36"] + releasesWithRecords
     /// Their archives also have a declared user, and each state that three records went through.
-    static let releasesWithRecords = ["10a1ba88", "55a1731c"]
+    static let releasesWithRecords = ["10a1ba88", "55a1731c", "65faf0b6"]
 
     @Test(arguments: releases)
     func `a stored record, journal and status load whole`(release: String) async throws {
