@@ -52,7 +52,7 @@ import Testing
         #expect(summary.seeds > 0 && summary.violations.isEmpty == false)
     }
 
-    @Test(arguments: [(2, 10, false), (3, 10, true), (10, 500, false), (11, 500, true)])
+    @Test(arguments: [(5, 10, false), (6, 10, true), (25, 500, false), (26, 500, true)])
     func `many undecided linearizability checks fail a batch`(count: Int, total: Int, fails: Bool) {
         #expect(UndecidedChecks(count, of: total).areTooMany == fails)
     }

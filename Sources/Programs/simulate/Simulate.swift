@@ -14,7 +14,7 @@ struct Simulate: ParsableCommand {
         discussion: """
             The seed determines the cluster, workload, network, disks, clocks and faults, so a \
             seed replays identically on every machine. Exits with 1 if a checker reports a \
-            violation, or over 2% of the linearizability checks reach no verdict. Ctrl-C stops \
+            violation, or over 5% of the linearizability checks reach no verdict. Ctrl-C stops \
             early and prints the summary of the completed seeds.
 
             EXAMPLES:

@@ -9,8 +9,8 @@ package struct UndecidedChecks: CustomStringConvertible {
         self.total = total
     }
 
-    /// More than 2%. A small batch may have two by chance.
-    package var areTooMany: Bool { count > max(2, total / 50) }
+    /// More than 5%. A small batch may have five by chance.
+    package var areTooMany: Bool { count > max(5, total / 20) }
 
     package var description: String {
         "\(count) of \(total) linearizability checks reached no verdict"

@@ -43,10 +43,6 @@ package final class MemberSimulation {
         return Report(world.stage, operations: world.history.answerCount)
     }
 
-    /// About a tenth of a second. A history that needs more has too many unknown outcomes to be
-    /// useful.
-    private static let linearizabilitySteps = 100_000
-
     private var isViolated: Bool { !world.stage.violations.isEmpty }
 
     private func phase(_ text: String) {
@@ -178,11 +174,7 @@ package final class MemberSimulation {
         world.history.abandonAll()
         if isViolated { return }
         let operations = world.finalOperations
-        let verdict = LinearizabilityChecker.verdict(
-            on: operations,
-            by: .revisions,
-            steps: Self.linearizabilitySteps
-        )
+        let verdict = LinearizabilityChecker.verdict(on: operations, by: .revisions)
         world.stage.count(.linearizabilityChecked)
         switch verdict {
         case .linearizable: break
