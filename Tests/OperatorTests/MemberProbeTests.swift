@@ -156,6 +156,14 @@ import Testing
         await members.close()
     }
 
+    @Test func `a member that is catching up is neither serving nor silent`() async throws {
+        let look = try await look {
+            $0.failures["Status"] = GRPCStatus(.unavailable, "there is no connection available")
+        }
+        #expect(look.probe.verdict == .unreachable && !look.probe.isWithinReach)
+        #expect(look.probe.message == "it has not caught up with the cluster yet")
+    }
+
     @Test func `a member that reads but commits no write is stalled`() async throws {
         let stalled = try await look {
             $0.failures["Alarm"] = GRPCStatus(.unavailable, "etcdserver: request timed out")

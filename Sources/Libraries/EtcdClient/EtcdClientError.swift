@@ -30,5 +30,8 @@ package struct EtcdClientError: Error, Sendable, Hashable, CustomStringConvertib
     /// The member is a learner, which serves only Status and serializable reads.
     package var isFromLearner: Bool { status.message.contains("not supported for learner") }
 
+    /// An `etcd-member` sent the client to other members.
+    package var isFromUnreadyMember: Bool { status.message == "there is no connection available" }
+
     package var description: String { "\(operation) at \(endpoint): \(status)" }
 }

@@ -113,6 +113,10 @@ struct MemberProbe {
     /// Builds a probe for a member whose Status request failed.
     private func status(after failure: EtcdClientError) async -> Probe {
         if failure.isFromLearner { return .learnerWithoutToken(because: "no voter is healthy") }
+        // Not `isWithinReach`: it is not silent, and may be voting.
+        if failure.isFromUnreadyMember {
+            return Probe(.unreachable, message: "it has not caught up with the cluster yet")
+        }
         let verdict = MemberProbe.verdict(failure, answered: failure.isLoginFailure)
         var probe = Probe(verdict, message: "\(failure.status)")
         probe.failedHandshake = failure.isHandshakeFailure
