@@ -9,9 +9,11 @@ extension EndToEndTests {
         private let program = "\(builtPrograms())/etcd-operator"
 
         /// Starts one member that backs up to `store`, and returns once its backups are healthy.
-        private func start(store: String) async throws -> RunningCluster {
+        private func start(store: String, isContinuous: Bool = false) async throws -> RunningCluster
+        {
             let network = "{ basePort: \(RunningCluster.nextPort()) }"
-            let backup = "backup: { store: { file: { path: \(store) } } }"
+            let log = "continuous: { enabled: \(isContinuous), flushInterval: 1s }"
+            let backup = "backup: { \(log), store: { file: { path: \(store) } } }"
             let cluster = try await RunningCluster.start(
                 spec: try LoadedCluster.spec(.ours, 1, network, backup)
             )
@@ -27,38 +29,36 @@ extension EndToEndTests {
             }
         }
 
-        @Test func `a restore to the present is refused unless it is forced`() async throws {
+        @Test func `a restore without a point asks a person and warns a script`() async throws {
             let store = try TemporaryDirectory("etcd-operator-store")
             defer { store.remove() }
-            let cluster = try await start(store: store.path)
-            let spec = try readFile(cluster.spec)
-            let refused = try await cluster.operatorCommand("restore", "quickstart")
-            #expect(refused.status == 4 && refused.errors.contains("--force"), "\(refused.errors)")
-            #expect(try readFile(cluster.spec) == spec)
-            let plan = try await cluster.operatorCommand("restore", "quickstart", "--plan")
-            #expect(plan.status == 0 && plan.errors.contains("would change nothing"))
-            let list = try await cluster.operatorCommand("backup", "list", "-o", "name").output
-            let name = try #require(list.split(separator: "\n").last?.split(separator: "/").last)
-            let named = ["restore", "quickstart", "--to=\(name)", "--dry-run"]
-            let drill = try await Program.run(
-                program,
-                named + ["--state-dir", cluster.stateDirectory]
-            )
-            #expect(drill.status == 0 && drill.errors.contains("would change nothing"))
-
-            // The status shows neither change yet, and a new role raises no revision.
-            for change in [["put", "key", "value"], ["role", "add", "reader"]] {
-                #expect(try await cluster.etcdctl(change).status == 0)
-                let due = try await cluster.operatorCommand("restore", "quickstart", "--dry-run")
-                #expect(due.status == 0, "\(change): \(due.errors)")
-                try await backUp(cluster)
+            let cluster = try await start(store: store.path, isContinuous: true)
+            let restore = "\(program) restore quickstart --state-dir \(cluster.stateDirectory)"
+            func atTerminal(_ flags: String, typing answer: String) async throws -> Program.Outcome
+            {
+                let line = "echo \(answer) | script -qec '\(restore) \(flags)' /dev/null"
+                return try await Program.run("/bin/sh", ["-c", line])
             }
+            let spec = try readFile(cluster.spec)
+            let declined = try await atTerminal("", typing: "")
+            #expect(declined.status == 4 && declined.output.contains("[y/N]"), "\(declined.output)")
+            #expect(try readFile(cluster.spec) == spec)
+            for (flags, warns) in [
+                ("--plan", true), ("--dry-run", true), ("--dry-run --force", false),
+                ("--dry-run --revision 1", false),
+            ] {
+                let preview = try await atTerminal(flags, typing: "")
+                #expect(preview.status == 0, "\(flags): \(preview.output)")
+                #expect(preview.output.contains("newest saved state") == warns, "\(flags)")
+            }
+            #expect(try await atTerminal("--id confirmed", typing: "y").status == 0)
+            try await cluster.succeed("rollout", "status", "quickstart")
 
-            let forced = try await cluster.operatorCommand("restore", "quickstart", "--force")
-            try #require(forced.status == 0, "\(forced.errors)")
+            let script = try await cluster.operatorCommand("restore", "quickstart")
+            #expect(script.status == 0 && script.errors.contains("--time"), "\(script.errors)")
             let rollout = try await cluster.operatorCommand("rollout", "status", "quickstart")
             #expect(rollout.status == 0, "\(rollout.errors)")
-            #expect(try cluster.status()["incarnation"] as? Int == 2)
+            #expect(try cluster.status()["incarnation"] as? Int == 3)
 
             let journal = try await Program.run(
                 program,

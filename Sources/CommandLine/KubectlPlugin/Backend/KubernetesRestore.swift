@@ -65,6 +65,11 @@ private struct RestoreRun {
         if !options.prefixes.isEmpty {
             return try shell.run(["restore"], options.forwarded, showsProgress: true)
         }
+        // For a plan, the work Pod warns.
+        if !options.plan, served.object["spec", "backup", "continuous", "enabled"].boolValue == true
+        {
+            try options.confirmUnlessPointIsNamed(isPreview: dryRun)
+        }
         if source == nil, !options.undo, !options.plan, options.goal.distance == nil {
             return try schedule(try checkedRequest(shell), of: served)
         }

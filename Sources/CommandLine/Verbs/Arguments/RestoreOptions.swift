@@ -2,6 +2,7 @@ import Adapters
 package import ArgumentParser
 package import ClusterAPI
 package import Controller
+import Libc
 
 package struct RestoreOptions: ParsableArguments {
     package init() {}
@@ -72,7 +73,7 @@ package struct RestoreOptions: ParsableArguments {
     )
     package var allowOldUsers = false
 
-    @Flag(help: "Restore even if the cluster has the same keys and users already.")
+    @Flag(help: "Restore the newest saved state without a question or a warning.")
     package var force = false
 
     @Option(help: "A unique ID for this restore. Default: generated from the current time.")
@@ -146,10 +147,22 @@ package struct RestoreOptions: ParsableArguments {
         return named.time == nil && named.revision == nil ? to : named.timeline ?? "latest"
     }
 
-    /// Whether --to names a backup or timeline, without a time or revision.
-    package var namesBackup: Bool {
-        to != "latest" && goal.wanted.time == nil && goal.wanted.revision == nil
-            && goal.distance == nil
+    /// Call for a cluster with continuous backup, whose newest state probably includes the mistake
+    /// to be undone. Asks a person at a terminal, and only warns a script.
+    package func confirmUnlessPointIsNamed(isPreview: Bool) throws {
+        guard to == "latest", time == nil, revision == nil, fromFile == nil, fromUrl == nil, !undo,
+            !force
+        else { return }
+        Terminal.standardError.write(
+            "warning: with continuous backup, the newest saved state includes recent changes; "
+                + "to undo one, name an earlier point with --time, --revision or --to\n"
+        )
+        guard !isPreview, isatty(0) == 1, isatty(2) == 1 else { return }
+        Terminal.standardError.write("Stop the cluster and restore the newest state? [y/N] ")
+        let answer = (readLine() ?? "").lowercased().filter { !$0.isWhitespace }
+        guard answer == "y" || answer == "yes" else {
+            throw CommandFailure(.unsafe, "the restore was not confirmed; nothing changed")
+        }
     }
 
     /// The restore point selected by --to, --time and --revision.

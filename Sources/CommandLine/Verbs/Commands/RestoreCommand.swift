@@ -21,9 +21,9 @@ package struct RestoreCommand<Target: RestoreTarget>: AsyncParsableCommand {
             old data. The revision is raised above any that clients have seen. --undo restores \
             the saved data. spec.healing.leases decides whether leases and their keys are deleted.
 
-            If a healthy cluster is at the chosen point already, the restore is refused unless you \
-            name a backup or pass --force. With spec.backup.continuous, latest is only seconds \
-            old, so use --time or --revision to undo a mistake.
+            With spec.backup.continuous, latest is only seconds old, so use --time or --revision \
+            to undo a mistake. If you name no point, the command asks first at a terminal, and \
+            warns in a script. --force skips both.
 
             [local]
             Edits the cluster's spec file. If no operator is running, the restore begins when one \

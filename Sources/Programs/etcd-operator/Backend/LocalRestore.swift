@@ -63,7 +63,10 @@ private struct RestoreRun {
         }
         // Check that the source exists before editing the spec file.
         let found = try find(goal, directory)
-        if let found, !options.force { try await checkIsPast(found, in: directory) }
+        // The plugin asks its user itself.
+        if !printRequest, found?.spec.continuous.isEnabled == true {
+            try options.confirmUnlessPointIsNamed(isPreview: options.plan || file.dryRun)
+        }
         let wanted = found?.wanted ?? goal.wanted
         var snapshot: RestorePreflight.LocalSnapshot?
         if let path = wanted.file {
@@ -82,25 +85,6 @@ private struct RestoreRun {
             }
         }
         try schedule(wanted, from: source(of: wanted), found, snapshot, directory) {}
-    }
-
-    /// Refuses a restore that would stop the cluster and change no key. A plan only warns, and so
-    /// does the restore of a named backup, with which scripts rehearse a recovery.
-    private func checkIsPast(_ found: PastSnapshot, in directory: ClusterDirectory) async throws {
-        guard try await found.isPresent(in: directory) else { return }
-        let problem =
-            "the restore would change nothing: \(directory.name.argument) is at revision "
-            + "\(found.point.revision) already"
-        if options.plan || options.namesBackup {
-            Terminal.standardError.write("warning: \(problem)\n")
-            return
-        }
-        throw CommandFailure(
-            .unsafe,
-            problem,
-            remedy: "choose an earlier point with --time, --revision or --to, or pass --force to "
-                + "stop and rebuild the cluster anyway"
-        )
     }
 
     /// The descriptor behind `-`, `/dev/stdin` or a shell's `<(...)`, which only this process has.
