@@ -54,6 +54,12 @@ import YAML
         ["adopt: {endpoint: VALUE}", "'https://a:2379'", "requires spec.tls.mode Provided"],
         ["adopt: {endpoint: VALUE}", "'a:2379,b:2379'", "only one member"],
         ["restore: {to: {time: VALUE}}", "'2026-11-22 10:15:00'", "add Z for UTC"],
+        ["restore: {id: a, to: VALUE}", "{revision: 2}", "requires a backup store"],
+        ["restore: {id: a, to: VALUE}", "{}", "either to or exactly one of"],
+        [
+            "restore: {id: a, to: {revision: 2}, from: VALUE}", "{file: /a}",
+            "not apply to from.file",
+        ],
         [s3, "'minio:9000'", "start it with https://"],
     ]
 

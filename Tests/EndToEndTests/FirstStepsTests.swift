@@ -70,6 +70,39 @@ extension EndToEndTests {
             await cluster.stop()
         }
 
+        @Test func `a deleted key returns by a spec edit that names only a point`() async throws {
+            let store = try TemporaryDirectory("etcd-operator-store")
+            defer { store.remove() }
+            let cluster = try await start(store: store.path, isContinuous: true)
+            try await cluster.asRoot("put", "greeting", "hello")
+            try await cluster.asRoot("del", "greeting")
+            try await eventually("the deletion is saved") {
+                let log = try await cluster.operatorCommand(
+                    "backup",
+                    "log",
+                    "quickstart",
+                    "greeting"
+                )
+                return log.output.contains("delete")
+            }
+            let spec = String(decoding: try readFile(cluster.spec), as: UTF8.self)
+            func restore(_ id: String, _ source: String) async throws -> String {
+                let edited = "\(spec)\n  restore: {id: \(id), \(source)}\n"
+                try Data(edited.utf8).write(to: URL(fileURLWithPath: cluster.spec))
+                var status: [String: Any] = [:]
+                try await eventually("restore \(id) is done", within: .seconds(60)) {
+                    status = try cluster.status()["restore"] as? [String: Any] ?? [:]
+                    return status["id"] as? String == id && status["phase"] as? String == "Done"
+                }
+                return status["message"] as? String ?? ""
+            }
+            #expect(try await restore("newest", "from: {backup: latest}").contains("restore.to"))
+            #expect(try await cluster.asRoot("get", "greeting") == "")
+            #expect(try await !restore("undo", "to: {revision: 2}").contains("restore.to"))
+            #expect(try await cluster.asRoot("get", "greeting") == "greeting\nhello\n")
+            await cluster.stop()
+        }
+
         @Test func `concurrent backups wait for each other`() async throws {
             let store = try TemporaryDirectory("etcd-operator-store")
             defer { store.remove() }

@@ -146,7 +146,7 @@ extension EtcdCluster {
             .label(maxLength: 63),
             "Name of a backup as shown by `etcd-operator backup list`, or latest for the most "
                 + "recent reachable backup plus all changes that spec.backup.continuous has saved "
-                + "since."
+                + "since. Defaults to latest if spec.restore.to is set."
         ),
         .text(
             "spec.restore.from.cluster",
@@ -198,6 +198,14 @@ extension EtcdCluster {
         ),
     ]
 
+    private static let restoreNeeds =
+        "needs an id, and either to or exactly one of from.backup, from.file and from.url"
+
+    /// CEL for whether a restore names a time or a revision.
+    private static func hasPoint(_ restore: String) -> String {
+        "(has(\(restore).to) && (has(\(restore).to.time) || has(\(restore).to.revision)))"
+    }
+
     static let restoreRules: [SpecRule<EtcdCluster>] = [
         .error(
             "spec.restore.id",
@@ -218,31 +226,32 @@ extension EtcdCluster {
             "spec.restore.from.backup",
             "spec.restore.from.file",
             "spec.restore.from.url",
+            "spec.restore.to.time",
+            "spec.restore.to.revision",
             cel: CELRule(
                 at: "spec.restore",
-                "has(self.id) && has(self.from) && [has(self.from.backup), has(self.from.file), "
-                    + "has(self.from.url)].filter(given, given).size() == 1",
-                says: "id and exactly one of from.backup, from.file and from.url are required"
+                "has(self.id) && (\(hasPoint("self")) || has(self.from) && [has(self.from.backup), "
+                    + "has(self.from.file), has(self.from.url)].filter(given, given).size() == 1)",
+                says: restoreNeeds
             )
         ) { subject in
             guard subject.has("spec.restore") else { return nil }
-            let sources = ["backup", "file", "url"].filter {
-                subject.has("spec.restore.from.\($0)")
-            }
-            return subject.has("spec.restore.id") && sources.count == 1
-                ? nil : "id and exactly one of from.backup, from.file and from.url are required"
+            let restore = subject.cluster.spec.restore
+            let sources = [restore?.backup, restore?.file, restore?.url].count { $0 != nil }
+            return subject.has("spec.restore.id") && sources == 1 ? nil : restoreNeeds
         },
         .error(
             "spec.restore.from.cluster",
             and: "spec.restore.from.backup",
             cel: CELRule(
                 at: "spec.restore",
-                "!has(self.from) || !has(self.from.cluster) || has(self.from.backup)",
-                says: "from.cluster requires from.backup"
+                "!has(self.from) || !has(self.from.cluster) || has(self.from.backup) || "
+                    + hasPoint("self"),
+                says: "from.cluster requires from.backup or to"
             )
         ) { subject in
-            subject.has("spec.restore.from.cluster") && !subject.has("spec.restore.from.backup")
-                ? "requires spec.restore.from.backup" : nil
+            subject.has("spec.restore.from.cluster") && subject.cluster.spec.restore?.backup == nil
+                ? "requires spec.restore.from.backup or spec.restore.to" : nil
         },
         .error(
             "spec.restore.from.timeline",
@@ -250,7 +259,7 @@ extension EtcdCluster {
             cel: CELRule(
                 at: "spec.restore",
                 "!has(self.from) || !has(self.from.timeline) || (has(self.from.backup) "
-                    + "&& self.from.backup == 'latest')",
+                    + "? self.from.backup == 'latest' : \(hasPoint("self")))",
                 says: "from.timeline requires from.backup: latest"
             )
         ) { subject in
@@ -263,13 +272,14 @@ extension EtcdCluster {
             and: "spec.backup.store",
             cel: CELRule(
                 at: "spec",
-                "!has(self.restore) || !has(self.restore.from) || !has(self.restore.from.backup) "
-                    + "|| has(self.restore.from.cluster) || (has(self.backup) "
-                    + "&& \(StoreSchema.isSet(in: "self.backup")))",
-                says: "restore.from.backup requires backup.store or restore.from.cluster"
+                "!has(self.restore) || !(\(hasPoint("self.restore")) || has(self.restore.from) "
+                    + "&& has(self.restore.from.backup)) "
+                    + "|| (has(self.restore.from) && has(self.restore.from.cluster)) "
+                    + "|| (has(self.backup) && \(StoreSchema.isSet(in: "self.backup")))",
+                says: "a restore from a backup requires backup.store or restore.from.cluster"
             )
         ) { subject in
-            subject.has("spec.restore.from.backup") && !subject.has("spec.restore.from.cluster")
+            subject.cluster.spec.restore?.backup != nil && !subject.has("spec.restore.from.cluster")
                 && !subject.cluster.spec.backup.store.isThere
                 ? "requires a backup store; set spec.backup.store to the store that holds the "
                     + "backup" : nil
@@ -284,18 +294,17 @@ extension EtcdCluster {
             "spec.restore.from.backup",
             cel: CELRule(
                 at: "spec.restore",
-                "!has(self.to) || (!has(self.to.time) && !has(self.to.revision)) "
-                    + "|| (has(self.to.time) != has(self.to.revision) && has(self.from) "
-                    + "&& has(self.from.backup))",
-                says: "to requires exactly one of time and revision, and from.backup: latest"
+                "!\(hasPoint("self")) || (has(self.to.time) != has(self.to.revision) "
+                    + "&& !(has(self.from) && (has(self.from.file) || has(self.from.url))))",
+                says: "to takes either time or revision, and neither from.file nor from.url"
             )
         ) { subject in
             let targets = ["time", "revision"].filter { subject.has("spec.restore.to.\($0)") }
             // Editing the spec for a different restore can leave an empty `to: {}` behind.
             if targets.isEmpty { return nil }
             if targets.count != 1 { return "set either time or revision, not both" }
-            return subject.has("spec.restore.from.backup")
-                ? nil : "requires spec.restore.from.backup; set it to latest"
+            return subject.cluster.spec.restore?.backup != nil
+                ? nil : "does not apply to from.file or from.url; remove one of them"
         },
         requiresStore(
             "continuous.enabled",

@@ -48,7 +48,7 @@ extension EtcdCluster {
         ]
     }
 
-    package mutating func inferDefaults(isSet: (_ path: String) -> Bool) {
+    mutating func inferRetentionPolicy(isSet: (_ path: String) -> Bool) {
         // Retention cannot tell `window: 30d` from an unset window. Policy Window keeps those 30
         // days, which include everything that the default policy keeps.
         for isSecondary in [false, true] {

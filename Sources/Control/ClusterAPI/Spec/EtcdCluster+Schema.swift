@@ -11,6 +11,16 @@ extension EtcdCluster {
         columns: columns
     )
 
+    package mutating func inferDefaults(isSet: (_ path: String) -> Bool) {
+        inferRetentionPolicy(isSet: isSet)
+        // Only a backup store can provide a point in time.
+        if ["time", "revision"].contains(where: { isSet("spec.restore.to.\($0)") }),
+            !["backup", "file", "url"].contains(where: { isSet("spec.restore.from.\($0)") })
+        {
+            spec.restore?.backup = "latest"
+        }
+    }
+
     private static let allGroups: [FieldGroup] = [
         groups, securityGroups, serviceGroups, backupGroups, StoreSchema(slot: .primary).groups,
         storeObjectGroups, secondStoreGroups, standbyGroups, externalGroups,

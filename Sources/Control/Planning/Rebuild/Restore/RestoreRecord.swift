@@ -212,6 +212,13 @@ extension Observation {
                 let failure: String = unsaved.lastFailure.map { ": \($0.message)" } ?? ""
                 step = "the replaced data is in the trash, and not saved yet\(failure)"
             }
+            if !isRunning, spec.backup.continuous.isEnabled, let asked = spec.restore,
+                asked.id == restore.id, asked.backup == "latest", asked.time == nil,
+                asked.revision == nil
+            {
+                let hint = "this is the newest saved state; a new id and restore.to go further back"
+                step = step.map { "\(hint); \($0)" } ?? hint
+            }
             return RestoreStatus(restore, isLast: place == 0, step: step)
         }
     }
