@@ -170,7 +170,7 @@ import YAML
 
     @Test func `columns and the scale subresource show fields that there are`() throws {
         for column in schema.columns where !column.path.hasPrefix("metadata") {
-            _ = try node(FieldPath(parsing: column.path))
+            _ = try node(FieldPath(parsing: String(column.path.prefix { $0 != "[" })))
         }
         let scale = try #require(version?["subresources"]?["scale"])
         #expect(scale.fields.count == 3)

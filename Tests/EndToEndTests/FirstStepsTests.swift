@@ -103,6 +103,25 @@ extension EndToEndTests {
             await cluster.stop()
         }
 
+        @Test func `get and rollout status show failing backups`() async throws {
+            let store = try TemporaryDirectory("etcd-operator-store")
+            defer { store.remove() }
+            let network = "{ basePort: \(RunningCluster.nextPort()) }"
+            let cluster = try await RunningCluster.start(
+                spec: try LoadedCluster.spec(.ours, 1, network, "")
+            )
+            let missing = "{ file: { path: \(store.path)/not/mounted } }"
+            let fields = "backup: { schedule: '@hourly', store: \(missing) }"
+            try Data(try LoadedCluster.spec(.ours, 1, network, fields).utf8)
+                .write(to: URL(fileURLWithPath: cluster.spec))
+            try await eventually("the last column says so", within: .seconds(60)) {
+                try await cluster.succeed("get").hasSuffix(" BackupFailing\n")
+            }
+            let rollout = try await cluster.operatorCommand("rollout", "status", "quickstart")
+            #expect(rollout.status == 0 && rollout.errors.contains("warning: BackupFailing: "))
+            await cluster.stop()
+        }
+
         @Test func `concurrent backups wait for each other`() async throws {
             let store = try TemporaryDirectory("etcd-operator-store")
             defer { store.remove() }

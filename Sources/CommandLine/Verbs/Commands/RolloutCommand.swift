@@ -116,7 +116,10 @@ struct RolloutStatus<Source: RolloutSource>: AsyncParsableCommand {
         var isDone = false
         try await source.followRollout(of: words, deadline: deadline) { name, progress in
             switch progress {
-            case .complete(let generation):
+            case .complete(let generation, let problems):
+                for problem in problems {
+                    Terminal.standardError.write("warning: \(problem.escapingControls())\n")
+                }
                 print("\(name) is rolled out: generation \(generation)")
                 isDone = true
                 return false

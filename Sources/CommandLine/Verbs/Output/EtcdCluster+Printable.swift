@@ -6,7 +6,7 @@ extension EtcdCluster: Printable {
         let basic = [
             "NAME", "READY", "STATUS", "LEADER", "REVISION", "DB SIZE", "VERSION", "ENGINE",
         ]
-        return wide ? basic + ["CLUSTER ID", "ENDPOINTS"] : basic
+        return basic + (wide ? ["CLUSTER ID", "ENDPOINTS", "BACKUP"] : ["BACKUP"])
     }
 
     package func cells(wide: Bool) -> [String] {
@@ -21,9 +21,10 @@ extension EtcdCluster: Printable {
             status?.dbSize.map { Quantity(bytes: $0).rounded.replacing(" ", with: "") } ?? "",
             status?.version ?? "", spec.isExternal ? "external" : engine,
         ]
-        guard wide else { return basic }
+        let backup = status?.condition(.backupHealthy)?.reason ?? ""
+        guard wide else { return basic + [backup] }
         let endpoints = status?.endpoints.joined(separator: ",") ?? ""
-        return basic + [status?.clusterID ?? "", endpoints]
+        return basic + [status?.clusterID ?? "", endpoints, backup]
     }
 
     package var namespace: String { metadata.namespace }

@@ -238,6 +238,8 @@ extension EtcdCluster {
         PrinterColumn("Cluster ID", "string", "status.clusterID", isWide: true),
         PrinterColumn("Service", "string", "status.serviceURL", isWide: true),
         PrinterColumn("Age", "date", "metadata.creationTimestamp"),
+        // After the age, so that scripts find the other columns in their places.
+        PrinterColumn("Backup", "string", #"status.conditions[?(@.type=="BackupHealthy")].reason"#),
     ]
 
     /// Lists the possible values in a description. A CRD `enum` would keep a newer operator from

@@ -2,7 +2,8 @@ package import ClusterAPI
 
 /// How far a cluster is from the spec that the operator accepted last.
 package enum RolloutProgress: Hashable, Sendable {
-    case complete(generation: Int64)
+    /// `problems` need attention although the spec is met, as failing backups do.
+    case complete(generation: Int64, problems: [String] = [])
     /// The spec will not be met until a user acts.
     case failed(String)
     case waiting(String)
@@ -37,7 +38,10 @@ package enum RolloutProgress: Hashable, Sendable {
         } else if !isCurrent || status.incarnation != record.incarnation {
             self = unobserved
         } else if ready?.status == .true {
-            self = .complete(generation: status.observedGeneration)
+            let problems = status.conditions.filter(\.needsAttention).map {
+                "\($0.reason): \($0.message)"
+            }
+            self = .complete(generation: status.observedGeneration, problems: problems)
         } else {
             self = .waiting(message)
         }

@@ -166,7 +166,10 @@ struct RunReport {
     private func headline(_ name: ClusterName, _ status: ClusterStatus) -> String {
         let doing = status.plan.flatMap { $0.waitingFor.map { "waiting for \($0)" } ?? $0.next }
         let revision = status.revision.map { "  revision \($0)" } ?? ""
-        let state = "\(status.phase), \(status.readyReplicas)/\(status.replicas) ready"
+        var state = "\(status.phase), \(status.readyReplicas)/\(status.replicas) ready"
+        if let backups = status.condition(.backupHealthy), backups.needsAttention {
+            state += ", \(terminal.paint(backups.reason, .yellow))"
+        }
         return "\(terminal.bold(shortName(name.description)))  \(state)\(revision)"
             + (doing.map { "  \(terminal.paint($0, .grey))" } ?? "")
     }
