@@ -52,7 +52,9 @@ import YAML
         ["replicas: VALUE", "2.5", "expected an integer"],
         ["settings: {electionTimeout: VALUE}", "'1000'", "needs a unit"],
         ["adopt: {endpoint: VALUE}", "'https://a:2379'", "requires spec.tls.mode Provided"],
-        ["adopt: {endpoint: VALUE}", "'a:2379,b:2379'", "only one member"],
+        ["adopt: {endpoint: VALUE}", "'a:2379,b:2379'", "give one URL"],
+        ["external: {endpoints: VALUE}", "['http://a']", #"found "http://a"; add the port"#],
+        ["external: {endpoints: VALUE}", "['http://u:pw@a:1']", "found a string (not shown)"],
         ["restore: {to: {time: VALUE}}", "'2026-11-22 10:15:00'", "add Z for UTC"],
         ["restore: {id: a, to: VALUE}", "{revision: 2}", "requires a backup store"],
         ["restore: {id: a, to: VALUE}", "{}", "either to or exactly one of"],
@@ -69,6 +71,13 @@ import YAML
         let decoded = try decode(row[0].replacing("VALUE", with: row[1]))
         let messages: String = decoded.errors.map { $0.message }.joined(separator: "\n")
         #expect(messages.contains(row[2]))
+    }
+
+    @Test(arguments: ["tls: {enabled: true}", "size: 3", "restore: {id: a, backup: latest}"])
+    func `an unknown field with a common name gets its siblings and no guess`(field: String) throws
+    {
+        let messages: String = try decode(field).errors.map { $0.message }.joined()
+        #expect(messages.contains("expected one of") && !messages.contains("did you mean"))
     }
 
     @Test func `a time zone that the schedule overrides gives a warning`() throws {

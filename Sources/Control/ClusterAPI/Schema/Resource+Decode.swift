@@ -141,15 +141,13 @@ private struct ResourceReader<Kind: Resource> {
         if let near = Suggestion.nearest(to: name, among: siblings) {
             return "unknown field; did you mean \"\(near)\"?"
         }
-        // A namesake deep inside another section is unrelated.
-        let namesake = schema.paths.first { other in
-            other.names.last == name
-                && (other.names.count <= 3 || other.names.starts(with: path.names.prefix(2)))
-        }
-        if let elsewhere = namesake {
-            return "unknown field; did you mean \(elsewhere)?"
-        }
-        return "unknown field; expected one of \(siblings.joined(separator: ", "))"
+        let message = "unknown field; expected one of \(siblings.joined(separator: ", "))"
+        // A name that several fields have, or one deep inside another section, is no clue.
+        let namesakes = Set(schema.paths.filter { $0.names.last == name })
+        guard namesakes.count == 1, let other = namesakes.first,
+            other.names.count <= 3 || other.names.starts(with: path.names.prefix(2))
+        else { return message }
+        return "\(message); did you mean \(other)?"
     }
 
     private mutating func read(_ field: SchemaField<Kind>) {

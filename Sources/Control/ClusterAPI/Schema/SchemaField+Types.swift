@@ -256,8 +256,7 @@ extension SchemaField {
         return uniqueTexts(path, type, place, atMost: count, summary) { value throws(ValueError) in
             guard case .string(let text) = value, let host = try? NetworkAddress(parsing: text)
             else {
-                let hint = "; it contains \(FieldTree(value).kindDescription)"
-                throw ValueError(expected: type.expectation, hint: hint)
+                throw ValueError(expected: "a host name or an IP address")
             }
             return host.text.hasSuffix(".") ? String(host.text.dropLast()) : host.text
         }
@@ -279,7 +278,13 @@ extension SchemaField {
             }
             var texts: [String] = []
             for item in items {
-                let text = try checked(item.value)
+                let text: String
+                do throws(ValueError) {
+                    text = try checked(item.value)
+                } catch var error {
+                    error.element = item.description(at: FieldPath(parsing: path))
+                    throw error
+                }
                 guard !texts.contains(text) else {
                     throw ValueError(
                         expected: type.expectation,

@@ -108,9 +108,10 @@ package struct SchemaField<Kind: Resource>: Sendable {
 
 extension SchemaField.Fault {
     init(_ error: ValueError, found tree: FieldTree, key: String? = nil) {
+        let found = error.element ?? tree.kindDescription
         self.init(
             key: key,
-            message: "expected \(error.expected), found \(tree.kindDescription)\(error.hint)",
+            message: "expected \(error.expected), found \(found)\(error.hint)",
             mark: tree.mark
         )
     }

@@ -25,7 +25,8 @@ extension TextRule {
     /// Advice for fixing a rejected string; empty if there is none.
     func hint(for text: String) -> String {
         switch self {
-        case .endpoint where text.contains(","): return "; specify only one member"
+        case .endpoint where text.contains(","): return "; give one URL, without commas"
+        case .endpoint where accepts("\(text):2379"): return "; add the port"
         case .webAddress, .url:
             let needsScheme = accepts("https://\(text)") && !text.contains("://")
             return needsScheme && !text.hasPrefix("/") ? "; start it with https:// or http://" : ""

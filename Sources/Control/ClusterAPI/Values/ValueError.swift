@@ -3,6 +3,8 @@ package struct ValueError: Error, Hashable, Sendable, CustomStringConvertible {
     package let expected: String
     /// A suffix for the message, such as `; did you mean "embedded"?`. May be empty.
     package var hint = ""
+    /// Describes the invalid element, if the value is a list.
+    var element: String?
 
     package var description: String { "expected \(expected)" }
 }
