@@ -74,6 +74,8 @@ extension EndToEndTests {
             let store = try TemporaryDirectory("etcd-operator-store")
             defer { store.remove() }
             let cluster = try await start(store: store.path, isContinuous: true)
+            let empty = try await cluster.operatorCommand("backup", "log", "quickstart", "greeting")
+            #expect(empty.errors.contains("begins with the first change"), "\(empty.errors)")
             try await cluster.asRoot("put", "greeting", "hello")
             try await cluster.asRoot("del", "greeting")
             try await eventually("the deletion is saved") {

@@ -31,6 +31,7 @@ package struct KeyLog {
     private let search: SegmentSearch
     private let contents: BackupSeries.Contents
     private let timelines: [Timeline]
+    private let place: String
 
     /// - Parameter known: Nil if the cluster is unknown locally.
     package init(
@@ -41,6 +42,17 @@ package struct KeyLog {
         try self.init(try known?.record(), try spec.keyRing()) { () throws(OperatorError) in
             try BackupSeries(of: cluster, spec, with: known)
         }
+        let isEmpty = timelines.allSatisfy { contents.segments(of: "\($0.id)").isEmpty }
+        guard isEmpty else { return }
+        throw OperatorError(
+            .notFound,
+            "\(cluster) has no delta log\(contents.outageNote)",
+            at: place,
+            remedy: spec.continuous.isEnabled
+                ? "it begins with the first change after a full backup; `describe` shows whether "
+                    + "backups work"
+                : "set spec.backup.continuous.enabled to true to record future changes"
+        )
     }
 
     /// - Parameter open: Opens new connections to the stores, because threads cannot share one.
@@ -50,6 +62,7 @@ package struct KeyLog {
         open: () throws(OperatorError) -> BackupSeries
     ) throws(OperatorError) {
         let series = try open()
+        place = series.place
         var contents = try storing { () throws(StoreError) in try series.contents() }
         contents.add(timelinesOf: record)
         let choice = contents.choice(record.map { .cluster($0.uid) } ?? .name)
@@ -57,14 +70,6 @@ package struct KeyLog {
         // A timeline may have a log before it is restorable.
         let newest = choice.timeline.map { contents.tip(of: $0) ?? $0 }
         timelines = newest?.line(among: contents.timelines).reversed() ?? []
-        guard timelines.contains(where: { !contents.segments(of: "\($0.id)").isEmpty }) else {
-            throw OperatorError(
-                .notFound,
-                "\(series.cluster) has no delta log\(contents.outageNote)",
-                at: series.place,
-                remedy: "set spec.backup.continuous.enabled to true to record future changes"
-            )
-        }
         var readers = [series]
         while readers.count < SegmentSearch.readerCount { readers.append(try open()) }
         // Each reader would wait for the unreachable store again.
