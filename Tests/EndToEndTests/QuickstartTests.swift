@@ -161,6 +161,11 @@ extension EndToEndTests {
             let cluster = try await RunningCluster.start(arguments: ["--stop-on-exit"])
             #expect(cluster.members().count == 3)
             cluster.controller.signal(SIGINT)
+            // The terminal is closed while the members stop.
+            for _ in 0..<20 {
+                cluster.controller.signal(SIGHUP)
+                try await Task.sleep(for: .milliseconds(1))
+            }
             let status = try await cluster.controller.waitForExit()
             #expect(status == 0)
             #expect(cluster.members().isEmpty)

@@ -4,7 +4,8 @@ import Synchronization
 
 /// Catches termination signals so that they can be awaited.
 ///
-/// Only the first signal is caught; a second one terminates the process immediately.
+/// Only the first signal is caught; a second one terminates the process immediately. SIGHUP never
+/// does, because a closing terminal can send it twice.
 package struct Interruption: Sendable {
     private let signals: AsyncStream<Int32>
     private let arrival = SignalFlag()
@@ -28,7 +29,7 @@ package struct Interruption: Sendable {
             let source = DispatchSource.makeSignalSource(signal: number, queue: queue)
             source.setEventHandler { [arrival] in
                 arrival.isSet.store(true, ordering: .relaxed)
-                for number in numbers { _ = signal(number, SIG_DFL) }
+                for number in numbers where number != SIGHUP { _ = signal(number, SIG_DFL) }
                 continuation.yield(number)
                 // The handler keeps its source alive, for as long as the program runs.
                 withExtendedLifetime(source) {}
