@@ -124,6 +124,26 @@ extension EndToEndTests {
             await cluster.stop()
         }
 
+        @Test func `a member that outlived its state directory is named by its process`()
+            async throws
+        {
+            let network = "{ basePort: \(RunningCluster.nextPort()) }"
+            let cluster = try await RunningCluster.start(
+                spec: try LoadedCluster.spec(.ours, 1, network, "")
+            )
+            let old = try #require(cluster.members().first).pid
+            cluster.controller.signal(SIGTERM)
+            _ = try await cluster.controller.waitForExit()
+            try FileManager.default.removeItem(atPath: cluster.stateDirectory)
+            try cluster.startController()
+            try await eventually("the operator names the process") {
+                cluster.controller.output.contains("process \(old) is using")
+            }
+            kill(old, SIGTERM)
+            try await cluster.waitUntilServing()
+            await cluster.stop()
+        }
+
         @Test func `concurrent backups wait for each other`() async throws {
             let store = try TemporaryDirectory("etcd-operator-store")
             defer { store.remove() }

@@ -14,7 +14,13 @@ extension DirectoryReader {
                 found.descriptions.append("\(directory.trash) is not empty")
             }
             for data in processes.directoriesInUse(below: directory.path) {
-                found.descriptions.append("a process is using \(data)")
+                switch processes.process(using: data) {
+                case .running(let id, _):
+                    found.descriptions.append("process \(id) is using \(data)")
+                case .foreign(let description): found.descriptions.append(description)
+                case .none, .adopted, .unreachable:
+                    found.descriptions.append("a process is using \(data)")
+                }
             }
             found.rebuilt = try rebuildRecord(from: members)
             // A member that an operator started overrides an old copy; a foreign process does not.

@@ -14,8 +14,8 @@ func create(_ seen: Observation, _ findings: inout Findings) -> Plan {
         let why =
             "cannot bootstrap: the cluster record is missing, but "
             + "\(seen.leftovers.joined(separator: ", ")); an empty cluster could lose data. "
-            + "Put the record back (check that its storage is available), or remove the old data "
-            + "if it is not needed"
+            + "Put the record back (check that its storage is available). To start over and lose "
+            + "the old data, stop any process named here, and remove what is left of the data"
         return findings.refuse(.bootstrapRefused, why).plan
     }
     guard seen.missing == nil else {
