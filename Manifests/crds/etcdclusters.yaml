@@ -1898,7 +1898,7 @@ spec:
                         type: string
                         pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
                         maxLength: 63
-                        description: Name of a backup as shown by `etcd-operator backup list`, or latest for the most recent reachable backup plus all changes that spec.backup.continuous has saved since.
+                        description: Name of a backup as shown by `etcd-operator backup list`, or latest for the most recent reachable backup plus all changes that spec.backup.continuous has saved since. Defaults to latest if spec.restore.to is set.
                       cluster:
                         type: string
                         pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(/[a-z0-9]([a-z0-9-]*[a-z0-9])?)?$
@@ -1940,14 +1940,14 @@ spec:
                 x-kubernetes-validations:
                 - rule: '!has(self.id) || (self.id != ''former-life'' && !self.id.startsWith(''data-loss-''))'
                   message: id must not be former-life or start with data-loss-, which are reserved for the operator
-                - rule: has(self.id) && has(self.from) && [has(self.from.backup), has(self.from.file), has(self.from.url)].filter(given, given).size() == 1
-                  message: id and exactly one of from.backup, from.file and from.url are required
-                - rule: '!has(self.from) || !has(self.from.cluster) || has(self.from.backup)'
-                  message: from.cluster requires from.backup
-                - rule: '!has(self.from) || !has(self.from.timeline) || (has(self.from.backup) && self.from.backup == ''latest'')'
+                - rule: has(self.id) && ((has(self.to) && (has(self.to.time) || has(self.to.revision))) || has(self.from) && [has(self.from.backup), has(self.from.file), has(self.from.url)].filter(given, given).size() == 1)
+                  message: needs an id, and either to or exactly one of from.backup, from.file and from.url
+                - rule: '!has(self.from) || !has(self.from.cluster) || has(self.from.backup) || (has(self.to) && (has(self.to.time) || has(self.to.revision)))'
+                  message: from.cluster requires from.backup or to
+                - rule: '!has(self.from) || !has(self.from.timeline) || (has(self.from.backup) ? self.from.backup == ''latest'' : (has(self.to) && (has(self.to.time) || has(self.to.revision))))'
                   message: 'from.timeline requires from.backup: latest'
-                - rule: '!has(self.to) || (!has(self.to.time) && !has(self.to.revision)) || (has(self.to.time) != has(self.to.revision) && has(self.from) && has(self.from.backup))'
-                  message: 'to requires exactly one of time and revision, and from.backup: latest'
+                - rule: '!(has(self.to) && (has(self.to.time) || has(self.to.revision))) || (has(self.to.time) != has(self.to.revision) && !(has(self.from) && (has(self.from.file) || has(self.from.url))))'
+                  message: to takes either time or revision, and neither from.file nor from.url
               standby:
                 type: object
                 description: Makes a new cluster a warm standby, which serves nothing and follows another cluster's backups until it is promoted. After promotion it has no effect, and can stay or be removed.
@@ -2614,8 +2614,8 @@ spec:
               message: standby requires standby.store or backup.store
             - rule: '!has(self.standby) || !has(self.adopt)'
               message: standby and adopt are mutually exclusive
-            - rule: '!has(self.restore) || !has(self.restore.from) || !has(self.restore.from.backup) || has(self.restore.from.cluster) || (has(self.backup) && (has(self.backup.store) && (has(self.backup.store.file) || has(self.backup.store.s3) || has(self.backup.store.pvc) || has(self.backup.store.azure) || has(self.backup.store.gcs))))'
-              message: restore.from.backup requires backup.store or restore.from.cluster
+            - rule: '!has(self.restore) || !((has(self.restore.to) && (has(self.restore.to.time) || has(self.restore.to.revision))) || has(self.restore.from) && has(self.restore.from.backup)) || (has(self.restore.from) && has(self.restore.from.cluster)) || (has(self.backup) && (has(self.backup.store) && (has(self.backup.store.file) || has(self.backup.store.s3) || has(self.backup.store.pvc) || has(self.backup.store.azure) || has(self.backup.store.gcs))))'
+              message: a restore from a backup requires backup.store or restore.from.cluster
             - rule: self.replicas != 0 || !has(self.storage) || !has(self.storage.ephemeral) || !self.storage.ephemeral
               message: replicas must not be 0 with ephemeral storage, which would lose all data
             - rule: '!has(self.external) || (has(self.backup) && (has(self.backup.store) && (has(self.backup.store.file) || has(self.backup.store.s3) || has(self.backup.store.pvc) || has(self.backup.store.azure) || has(self.backup.store.gcs))))'
@@ -3231,3 +3231,6 @@ spec:
     - name: Age
       type: date
       jsonPath: .metadata.creationTimestamp
+    - name: Backup
+      type: string
+      jsonPath: .status.conditions[?(@.type=="BackupHealthy")].reason
