@@ -142,9 +142,10 @@ private struct ResourceReader<Kind: Resource> {
             return "unknown field; did you mean \"\(near)\"?"
         }
         let message = "unknown field; expected one of \(siblings.joined(separator: ", "))"
-        // A name that several fields have, or one deep inside another section, is no clue.
+        // A name that several fields have, or one deep inside another section, is no clue. Nor is
+        // one directly below spec, where `size` means something else than in `storage`.
         let namesakes = Set(schema.paths.filter { $0.names.last == name })
-        guard namesakes.count == 1, let other = namesakes.first,
+        guard namesakes.count == 1, let other = namesakes.first, path.names != ["spec"],
             other.names.count <= 3 || other.names.starts(with: path.names.prefix(2))
         else { return message }
         return "\(message); did you mean \(other)?"
