@@ -212,6 +212,7 @@ package actor ClusterWorker {
         seen.users.claimed = userState?.claimed ?? []
         seen.upkeepNotes = executor.storage.upkeepNotes
         seen.successorRefusal = executor.storage.successorRefusal
+        seen.strandedMembers = executor.storage.strandedMembers
         seen.replacement = commands.replacement
         if let request = spec.replacementRequest {
             // A request that was refused must not be granted later, when the user has moved on.

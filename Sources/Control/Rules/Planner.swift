@@ -22,6 +22,7 @@ package struct Planner {
         { $0.leaveCanceledAdoption(&$1) },
         { $0.delete(&$1) },
         { cluster, _ in cluster.releaseSeedsForMembers() },
+        { cluster, _ in cluster.dropPlannedMember() },
         { $0.restore(&$1) },
         { $0.recover(&$1) },
         { $0.stop(&$1) },
@@ -53,7 +54,6 @@ package struct Planner {
         { $0.repairConfiguration($1) },
         { $0.clearQuotaAlarm(&$1) },
         // Converge on the spec.
-        { cluster, _ in cluster.makeRoomForMove() },
         { $0.scale($1) },
         { $0.rollOut($1) },
         { $0.maintain(&$1) },

@@ -4,7 +4,7 @@ import Planning
 extension ClusterView {
     /// Notes what the user should know whichever plan is chosen. It proposes nothing.
     func report(_ findings: inout Findings) -> [Proposal] {
-        noteMoves(&findings)
+        noteDeletedClaims(&findings)
         for member in members where member.runsOnDeletedFiles && !member.hasDeletedClaim {
             let what =
                 member.directory == .intact
@@ -52,6 +52,15 @@ extension ClusterView {
             findings.add(note)
         }
         return []
+    }
+
+    private func noteDeletedClaims(_ findings: inout Findings) {
+        for member in members where member.hasDeletedClaim {
+            let message =
+                "PVC \(member.observed.claim?.name ?? "") was deleted, and only Pod \(member.name) "
+                + "keeps its data: do not delete that Pod before the member has been replaced"
+            findings.note(.degraded, .dataVanished, message, member: member.name)
+        }
     }
 
     private func noteScaling(_ findings: inout Findings) {

@@ -17,6 +17,9 @@ package struct APIError: Error, Hashable, Sendable, CustomStringConvertible {
     package var isNotFound: Bool { status == 404 }
     /// A stale `resourceVersion`, a failed precondition, or a name that exists already.
     package var isConflict: Bool { status == 409 }
+    /// Kubernetes gives this refusal no reason of its own. Were it reworded, it would count as any
+    /// other refusal, which only makes the operator wait.
+    package var exceedsQuota: Bool { status == 403 && message.contains("exceeded quota") }
 
     package func naming(_ request: String) -> APIError {
         var error = self

@@ -25,6 +25,13 @@ package struct APIResource: Hashable, Sendable {
     package static let secrets = APIResource(plural: "secrets", kind: "Secret")
     package static let events = APIResource(plural: "events", kind: "Event")
     package static let nodes = APIResource(plural: "nodes", kind: "Node")
+    package static let volumes = APIResource(plural: "persistentvolumes", kind: "PersistentVolume")
+    package static let quotas = APIResource(plural: "resourcequotas", kind: "ResourceQuota")
+    package static let storageClasses = APIResource(
+        group: "storage.k8s.io",
+        plural: "storageclasses",
+        kind: "StorageClass"
+    )
     package static let leases = APIResource(
         group: "coordination.k8s.io",
         plural: "leases",

@@ -31,6 +31,8 @@ package struct ClusterContext: Sendable {
     package let logger: Logger
     let podViews = ViewCache { PodView($0) }
     let claimViews = ViewCache { ClaimView($0) }
+    let volumeAffinities = VolumeAffinities()
+    package var nodes: @Sendable () -> [Object] = { [] }
     /// Where the operator's own Pods run.
     var operatorNamespace = ""
     var zones: @Sendable (ClusterSpec.Pod) -> Zones = { _ in Zones() }

@@ -31,7 +31,7 @@ package final class PodRuntime: Runtime {
     let saves = Mutex<[String: UnsavedData]>([:])
     /// Why objects that the spec asks for are not in place, and since when on the monotonic clock.
     private let unapplied = Mutex<(errors: [OperatorError], since: Duration)?>(nil)
-    let refusedSuccessor = Mutex<UnavailableReason?>(nil)
+    let successors = Mutex(SuccessorCheck())
     /// The record that the worker last passed in.
     let record = Mutex<ClusterRecord?>(nil)
 
@@ -103,7 +103,7 @@ package final class PodRuntime: Runtime {
         if outcome.applied.contains(where: { $0.createsClaim(for: record.workPodName) }) {
             outcome = await maintainObjects(of: record)
         }
-        await checkSuccessor(in: record)
+        await checkSuccessors(in: record)
         let expansions = await growVolumes(of: record)
         records.publisher.setPendingActions(outcome.pending + expansions)
         let placement = zones.survey(record)
@@ -134,10 +134,14 @@ package final class PodRuntime: Runtime {
     }
 
     /// Describes a failure. If a quota refused a PVC, adds how many PVCs the trash holds.
-    private func described(_ failure: OperatorError?, in record: ClusterRecord) -> String? {
-        guard let text = failure?.description, text.contains("exceeded quota"),
-            text.lowercased().contains("persistentvolumeclaims")
-        else { return failure?.description }
+    private func described(
+        _ failure: OperatorError?,
+        _ rejection: Rejection?,
+        in record: ClusterRecord
+    ) -> String? {
+        guard let text = failure?.description, rejection == .claimQuota else {
+            return failure?.description
+        }
         let trashed = reader.cachedClaims(of: record).count { $0.isTrashed && !$0.isTerminating }
         guard trashed > 0 else { return text }
         let selector = "\(MetadataKey.cluster)=\(record.name),\(MetadataKey.trash)=true"
@@ -167,14 +171,15 @@ package final class PodRuntime: Runtime {
 
         failures.merge(outcome.failures) { first, _ in first }
         let failure = failures.removeValue(forKey: record.workPodName) ?? blocker ?? workFailure
-        await work.noteUpkeep(outcome.applied, failure: failure, of: record)
+        await work.noteUpkeep(outcome, failure: failure, of: record)
         for (name, error) in failures
-        where described(error, in: record) != agents[name].upkeepFailure {
+        where described(error, outcome.rejections[name], in: record) != agents[name].upkeepFailure {
             context.warn("cannot maintain the Pod or PVC of \(name)", error)
         }
         for name in wanted {
-            let message = described(failures[name] ?? blocker, in: record)
-            agents.update(name) { $0.upkeepFailure = message }
+            let rejection = outcome.rejections[name]
+            let message = described(failures[name] ?? blocker, rejection, in: record)
+            agents.update(name) { ($0.upkeepFailure, $0.rejection) = (message, rejection) }
         }
         return outcome
     }

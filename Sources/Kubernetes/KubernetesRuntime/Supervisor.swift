@@ -296,6 +296,7 @@ final class Supervisor: Sendable {
             logger: logger
         )
         context.operatorNamespace = configuration.operatorNamespace
+        context.nodes = { [nodes] in nodes.objects }
         context.zones = { [nodes, zones] pod in zones.zones(of: nodes.objects, for: pod) }
         context.backupRequests = {
             EtcdBackup.requests(for: name, in: scope.backups.objects(in: group))

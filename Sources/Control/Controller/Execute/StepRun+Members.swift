@@ -12,7 +12,9 @@ extension StepRun {
         // The disk of the member that is being replaced may be gone for good.
         let missing = await storage.missingDisks(of: spec)
         let disk = record.nextDisk(of: spec, without: missing)
-        try await changeMembers { $0.allocateMember(in: slot, on: disk, peerTLS: tls) }
+        try await changeMembers {
+            $0.allocateMember(in: slot, on: disk, peerTLS: tls, replacing: view.nextPredecessor)
+        }
         await placement.reserve(record)
     }
 

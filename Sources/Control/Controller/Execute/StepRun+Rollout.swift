@@ -52,14 +52,21 @@ extension StepRun {
         guard let member = record.member(name), record.hasOutdatedConfig(member) else {
             return .unchanged
         }
+        let keepsNodes = seen.strandedMembers.contains(name)
         // The member does not run with its old configuration, so none is kept for a rollback.
         // A new Pod ends any old process, and the old Pod may be unable to check for one.
-        let wanted = record.reconfiguredLaunch(of: member, keepsEngine: keepsEngine)
+        let wanted = record.reconfiguredLaunch(
+            of: member,
+            keepsEngine: keepsEngine,
+            keepsNodes: keepsNodes
+        )
         let hasNewImage = record.isOnKubernetes && wanted?.program != member.launch?.program
         if wanted?.pod == member.launch?.pod, !hasNewImage {
             try await memberData.checkUnused(name)
         }
-        try await changeMembers { $0.reconfigure(member, keepsEngine: keepsEngine) }
+        try await changeMembers {
+            $0.reconfigure(member, keepsEngine: keepsEngine, keepsNodes: keepsNodes)
+        }
         return .done
     }
 

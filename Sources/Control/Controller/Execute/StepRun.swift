@@ -79,7 +79,6 @@ final class StepRun {
         case .markUpdated(let name):
             try await changeMembers { $0.update(name) { $0.lastGood = nil } }
         case .rollBack(let name, let why): return try await rollBack(name, because: why)
-        case .moveByReplacement(let name): try await changeMembers { $0.moveByReplacement(name) }
         case .haltRollout(let why): try await changeMembers { $0.rollout?.halted = why }
         case .finishRollout: return try await finishRollout()
 

@@ -87,6 +87,9 @@ package protocol ClusterStorage: Sendable {
     /// See `Observation.successorRefusal`. It is as of the last `maintain`.
     var successorRefusal: UnavailableReason? { get }
 
+    /// See `Observation.strandedMembers`. It is as of the last `maintain`.
+    var strandedMembers: Set<String> { get }
+
     /// The uids of deleted clusters that had this one's name; nil if there are none. Throws if
     /// there is data of one that is not known to be deleted (safety rule 11).
     func predecessors(of cluster: EtcdCluster) async throws(OperatorError) -> [String]?
@@ -163,4 +166,5 @@ extension ClusterStorage {
     package var upkeepNotes: [Note] { [] }
 
     package var successorRefusal: UnavailableReason? { nil }
+    package var strandedMembers: Set<String> { [] }
 }

@@ -163,8 +163,8 @@ package struct UnavailableReason: Hashable, Sendable, Codable {
     package var needsUser: Bool?
     /// True if its Pod fits a node on which its volume cannot be used.
     package var isTiedToVolume: Bool?
-    /// True if its Pod would fit a node that already runs another member.
-    package var needsOwnNode: Bool?
+    /// Nil if the runtime knows of none.
+    package var remedy: Remedy?
 
     package init(_ message: String, isTransient: Bool, cause: Cause? = nil) {
         self.cause = cause

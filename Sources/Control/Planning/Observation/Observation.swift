@@ -103,6 +103,8 @@ package struct Observation: Hashable, Sendable {
     package var upkeepNotes: [Note] = []
     /// Why the API server would refuse the Pod that the rollout gives a member next.
     package var successorRefusal: UnavailableReason?
+    /// The members whose Pod the rollout would recreate, although no node could take the new one.
+    package var strandedMembers: Set<String> = []
     /// Empty unless the etcd is external. The declared endpoints come first.
     package var endpoints: [Endpoint] = []
     /// Nil unless a StatefulSet is being adopted.

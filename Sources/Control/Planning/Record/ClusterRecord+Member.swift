@@ -85,6 +85,10 @@ extension ClusterRecord {
         /// True if the peer URL is https, and otherwise nil. Peers know a member by that URL, so it
         /// never changes.
         let peerTLS: Bool?
+        /// The member that this one was added to replace, and whose node it may share.
+        package internal(set) var predecessor: String?
+        /// The generation of the spec for which it was added to a running cluster.
+        package internal(set) var plannedGeneration: Int64?
 
         package struct Address: Hashable, Sendable, Codable {
             package let clientURL: String

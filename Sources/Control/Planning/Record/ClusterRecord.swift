@@ -220,19 +220,21 @@ extension ClusterRecord {
     package mutating func allocateMember(
         in slot: Slot,
         on disk: String? = nil,
-        peerTLS: Bool = false
+        peerTLS: Bool = false,
+        replacing predecessor: String? = nil
     ) {
-        members.append(
-            Member(
-                name: "\(name)-\(nextOrdinal)",
-                ordinal: nextOrdinal,
-                slot: slot,
-                id: nil,
-                isVoter: false,
-                disk: disk,
-                peerTLS: peerTLS
-            )
+        var member = Member(
+            name: "\(name)-\(nextOrdinal)",
+            ordinal: nextOrdinal,
+            slot: slot,
+            id: nil,
+            isVoter: false,
+            disk: disk,
+            peerTLS: peerTLS
         )
+        member.predecessor = predecessor
+        member.plannedGeneration = accepted.metadata.generation
+        members.append(member)
         nextOrdinal += 1
     }
 

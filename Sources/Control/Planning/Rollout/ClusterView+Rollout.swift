@@ -5,17 +5,32 @@ extension ClusterView {
     package var outdated: [MemberView] { staying.filter(isOutdated) }
 
     package func isOutdated(_ member: MemberView) -> Bool {
-        record.isOutdated(member.record) || needsNewVolume(member)
+        record.isOutdated(member.record) || isMoving(member)
     }
 
     /// Members must be replaced rather than restarted: their address, disk or engine changes, or
     /// they are being adopted. A new member joins before each old one leaves.
-    package var isSurging: Bool {
-        if staying.contains(where: needsNewVolume) { return true }
-        let outdated = outdated.map(\.record)
-        guard !outdated.isEmpty, record.rollout?.halted == nil else { return false }
-        guard record.rollout != nil, !record.activity.isAdopting else { return true }
-        return outdated.contains { record.isMisplaced($0) || record.cannotUpdateInPlace($0) }
+    package var isSurging: Bool { staying.contains(where: needsReplacement) }
+
+    func needsReplacement(_ member: MemberView) -> Bool {
+        isMoving(member) || isReplacedByRollout(member.record)
+    }
+
+    private func isMoving(_ member: MemberView) -> Bool {
+        needsNewVolume(member) || replacement(of: member) != nil
+    }
+
+    private func isReplacedByRollout(_ member: ClusterRecord.Member) -> Bool {
+        guard record.rollout?.halted == nil, record.isOutdated(member) else { return false }
+        return record.rollout == nil || record.activity.isAdopting || record.isMisplaced(member)
+            || record.cannotUpdateInPlace(member)
+    }
+
+    /// The outdated members that may be restarted now. A move waits for them, but no other surge
+    /// does, and neither does the data on a deleted PVC.
+    package var updatableInPlace: [MemberView] {
+        let surgesFirst = staying.contains { $0.hasDeletedClaim || isReplacedByRollout($0.record) }
+        return surgesFirst ? [] : outdated.filter { !isMoving($0) }
     }
 
     /// The next member to join is the extra one of a surge.
@@ -46,11 +61,12 @@ extension ClusterView {
 
     /// `2 of 3 members are updated to generation 4`
     package var rolloutProgress: String {
-        let done = members.count { !isOutdated($0) && $0.record.next == nil }
+        let joined = members.filter { $0.lifecycle != .planned }
+        let done = joined.count { !isOutdated($0) && $0.record.next == nil }
         let state =
             if record.activity.isAdopting || record.adoption?.isActive == true {
                 "managed by this operator"
-            } else if staying.contains(where: needsNewVolume) {
+            } else if record.rollout == nil, staying.contains(where: isMoving) {
                 "on new PVCs"
             } else if record.members.contains(where: record.hasOldPeerScheme) {
                 "on \(record.rollout?.tls?.securesPeers == true ? "https" : "http") peer URLs"
@@ -61,8 +77,8 @@ extension ClusterView {
             } else {
                 "on the storage paths in the spec"
             }
-        let verb = done == 1 || members.count == 1 ? "is" : "are"
-        return "\(done) of \(counted(members.count, "member")) \(verb) \(state)"
+        let verb = done == 1 || joined.count == 1 ? "is" : "are"
+        return "\(done) of \(counted(joined.count, "member")) \(verb) \(state)"
     }
 
     /// Why the rollout of the current spec has halted; nil if it has not.

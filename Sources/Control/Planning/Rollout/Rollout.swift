@@ -21,8 +21,6 @@ package struct Rollout: Hashable, Sendable, Codable {
     package var tls: RolloutTLS?
     /// The etcd release that updated members report; nil if it is not known.
     package var version: String?
-    /// True once a member's volume has ruled out the target's placement.
-    package var replacesMembers: Bool?
 
     package init(target: EtcdCluster, goal: EtcdCluster, program: String, sha256: String) {
         self.target = target
@@ -138,13 +136,11 @@ extension ClusterRecord {
     }
 
     /// Whether the rollout must replace the member, because its data would not survive the change:
-    /// it is in another engine's format, in a Pod that has to be recreated, or on a volume that
-    /// cannot follow.
+    /// it is in another engine's format, or in a Pod that has to be recreated.
     package func cannotUpdateInPlace(_ member: Member) -> Bool {
         guard let rollout, let launch = member.launch else { return false }
         let spec = rollout.target.spec
         if launch.isEmbedded != spec.isEmbedded { return true }
-        if rollout.replacesMembers == true, !spec.pod.isPlaced(like: launch.pod) { return true }
         return spec.storage.isEphemeral
             && (launch.program != rollout.program || launch.pod ?? ClusterSpec.Pod() != spec.pod)
     }
@@ -174,15 +170,20 @@ extension ClusterRecord {
     /// The desired configuration for a member that cannot start with its current one; nil if there
     /// is none.
     ///
-    /// - Parameter keepsEngine: The member has data that only its current engine can read.
-    package func reconfiguredLaunch(of member: Member, keepsEngine: Bool) -> MemberLaunchConfig? {
+    /// - Parameters:
+    ///   - keepsEngine: The member has data that only its current engine can read.
+    ///   - keepsNodes: Its volume rules out the desired placement.
+    package func reconfiguredLaunch(of member: Member, keepsEngine: Bool, keepsNodes: Bool = false)
+        -> MemberLaunchConfig?
+    {
+        let launch = wantedLaunch(of: member, keepsEngine: keepsEngine)
+        return keepsNodes ? launch?.placed(like: member.launch?.pod) : launch
+    }
+
+    private func wantedLaunch(of member: Member, keepsEngine: Bool) -> MemberLaunchConfig? {
         guard keepsEngine, let rollout, let launch = member.launch,
             launch.isEmbedded != rollout.target.spec.isEmbedded
-        else {
-            let wanted = wantedLaunch(of: member)
-            let isTied = self.rollout?.replacesMembers == true && member.hasLog
-            return isTied ? wanted?.placed(like: member.launch?.pod) : wanted
-        }
+        else { return wantedLaunch(of: member) }
         // Take the engine from the member: the rollout that set it may never have finished.
         var spec = rollout.target.spec
         spec.engine =
@@ -201,8 +202,18 @@ extension ClusterRecord {
     /// Gives the desired configuration to a member that cannot start with its current one. If the
     /// cluster has never served, the previous spec is unproven too, so new members also get the
     /// desired one.
-    package mutating func reconfigure(_ member: Member, keepsEngine: Bool = false) {
-        guard let launch = reconfiguredLaunch(of: member, keepsEngine: keepsEngine) else { return }
+    package mutating func reconfigure(
+        _ member: Member,
+        keepsEngine: Bool = false,
+        keepsNodes: Bool = false
+    ) {
+        guard
+            let launch = reconfiguredLaunch(
+                of: member,
+                keepsEngine: keepsEngine,
+                keepsNodes: keepsNodes
+            )
+        else { return }
         update(member.name) {
             $0.launch = launch
             $0.next = nil

@@ -1,13 +1,32 @@
-package import ClusterAPI
+import ClusterAPI
 
 extension ClusterView {
-    /// Its PVC was deleted, or has another storage class than the spec's.
+    /// Its PVC was deleted or has another storage class than the spec's, or its next Pod would
+    /// find no node with it.
     package func needsNewVolume(_ member: MemberView) -> Bool {
         guard record.activity.hasBootstrapped, !record.activity.isAdopting, member.record.isVoter
         else { return false }
         if member.hasDeletedClaim { return true }
-        return record.movesVolumes == true && record.rollout?.halted == nil
-            && member.observed.claim?.lacksClass(of: spec) == true
+        guard record.rollout?.halted == nil else { return false }
+        return seen.strandedMembers.contains(member.name)
+            || record.movesVolumes == true && member.observed.claim?.lacksClass(of: spec) == true
+    }
+
+    /// The voter that was added to replace this member. The two may share a node, so one has to go
+    /// even if the edit is reverted.
+    package func replacement(of member: MemberView) -> MemberView? {
+        members.first { $0.lifecycle == .voter && $0.record.predecessor == member.name }
+    }
+
+    /// The member that the next new one replaces; nil unless Pods are being replaced in a surge.
+    package var nextPredecessor: String? {
+        guard record.isOnKubernetes, !record.activity.isAdopting, needsSurgeMember else {
+            return nil
+        }
+        let due = staying.filter(needsReplacement)
+        let urgent = due.filter(\.hasDeletedClaim)
+        let candidates = urgent.isEmpty ? due : urgent
+        return (candidates.last { !isLeader($0) } ?? candidates.first)?.name
     }
 }
 
@@ -34,36 +53,23 @@ extension Observation {
     }
 }
 
-extension ClusterSpec.Pod {
-    /// Both allow the same nodes.
-    package func isPlaced(like other: ClusterSpec.Pod?) -> Bool { placed(like: other) == self }
-
-    func placed(like other: ClusterSpec.Pod?) -> ClusterSpec.Pod {
-        var pod = self
-        let old = other ?? ClusterSpec.Pod()
-        (pod.nodeSelector, pod.affinity) = (old.nodeSelector, old.affinity)
-        (pod.tolerations, pod.antiAffinity) = (old.tolerations, old.antiAffinity)
-        pod.topologySpreadConstraints = old.topologySpreadConstraints
-        return pod
-    }
-}
-
 extension MemberLaunchConfig {
     func placed(like other: ClusterSpec.Pod?) -> MemberLaunchConfig {
+        var settings = pod ?? ClusterSpec.Pod()
+        let old = other ?? ClusterSpec.Pod()
+        (settings.nodeSelector, settings.affinity) = (old.nodeSelector, old.affinity)
+        (settings.tolerations, settings.antiAffinity) = (old.tolerations, old.antiAffinity)
+        settings.topologySpreadConstraints = old.topologySpreadConstraints
         var launch = self
-        let settings = (pod ?? ClusterSpec.Pod()).placed(like: other)
         launch.pod = settings.isDefault ? nil : settings
         return launch
     }
 }
 
 extension ClusterRecord {
-    package mutating func moveByReplacement(_ name: String) {
-        rollout?.replacesMembers = true
-        let old = applied.spec.pod
-        update(name) { member in
-            if member.next == nil { member.launch = member.launch?.placed(like: old) }
-            member.next = nil
-        }
+    /// The members that may share this one's node: its predecessor and its successor.
+    package func partners(of name: String) -> [String] {
+        let predecessor = member(name)?.predecessor
+        return members.filter { $0.name == predecessor || $0.predecessor == name }.map(\.name)
     }
 }

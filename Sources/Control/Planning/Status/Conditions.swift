@@ -76,7 +76,7 @@ extension ClusterStatus {
             if let failure {
                 (.true, .stepFailed, failure)
             } else if let first = problems.first {
-                (.true, first.reason, problems.summary)
+                (.true, first.reason, problems.summary(seen))
             } else if endpoints.isEmpty || isStopped || healthy == voters {
                 (.false, .asExpected, "")
             } else {
@@ -99,9 +99,10 @@ extension ClusterStatus {
         // Notes that need a user come first, and those that need only time last.
         let blocker =
             plan.notes.first { $0.weight == .unmet } ?? problems.first
+            ?? plan.notes.first { $0.remedy == .admitPod }
             ?? plan.notes.first { $0.weight == .underway }
         if let blocker {
-            set(.ready, (.false, blocker.reason, blocker.message), at: now)
+            set(.ready, (.false, blocker.reason, seen.earlyMessage(of: blocker)), at: now)
         } else if isAvailable, healthy == voters || isExternal, failure == nil, !seen.isBeingRebuilt
         {
             set(.ready, (.true, .asSpecified, health), at: now)
@@ -114,13 +115,23 @@ extension ClusterStatus {
         let isSettled = isAtRest || condition(.ready)?.status == .true
         // A cluster that is ready or at rest is stalled only by problems that need a user.
         let urgent = Set(plan.notes.filter(\.isForUser).map(\.reason))
-        let overdue = plan.waits(seen, failure: failure).first { wait in
+        let waits = plan.waits(seen, failure: failure).filter { wait in
             let reason = wait.cause.reason
             let isRefusal = reason == plan.blockedBy && condition(.ready)?.status != .true
-            return (!isSettled || urgent.contains(reason) || isRefusal)
-                && waited[wait.cause] ?? .zero >= wait.deadline
+            return !isSettled || urgent.contains(reason) || isRefusal
+        }
+        var overdue = waits.first { waited[$0.cause] ?? .zero >= $0.deadline }
+        // The wait for a whole rollout is older than the one that explains it.
+        if overdue?.isUnderway == true, overdue?.remedy == .investigate {
+            overdue = waits.first { $0.remedy != .investigate } ?? overdue
         }
         setReconcilingAndStalled(overdue, seen, isAtRest: isAtRest)
+        // A wait that has run out of time cannot be expected to end by itself.
+        if let overdue, overdue.deadline > .zero, plan.steps.isEmpty, plan.blockedBy == nil {
+            self.plan?.waitingFor = nil
+            self.plan?.blockedBy = overdue.cause.reason.rawValue
+            self.plan?.reason = seen.advised(overdue.message, overdue.remedy)
+        }
     }
 
     /// Sets `Reconciling` and `Stalled`, which distinguish a cluster that is not ready yet from one
@@ -133,8 +144,7 @@ extension ClusterStatus {
         guard let ready = condition(.ready) else { return }
         let now = seen.now.wall
         if let overdue {
-            let advice = overdue.remedy.advice(for: seen.name, onKubernetes: seen.isOnKubernetes)
-            let message = overdue.message + (advice.map { "; \($0)" } ?? "")
+            let message = seen.advised(overdue.message, overdue.remedy)
             return markStalled(reason: overdue.cause.reason.rawValue, message: message, at: now)
         }
         if ready.status == .true || isAtRest {
@@ -153,10 +163,9 @@ extension ClusterStatus {
 
 extension [Note] {
     /// Omits any message that is a prefix of another.
-    fileprivate var summary: String {
-        let messages = map(\.message)
-        return messages.filter { message in !messages.contains { $0.hasPrefix("\(message); ") } }
-            .joined(separator: "; ")
+    fileprivate func summary(_ seen: Observation) -> String {
+        filter { note in !contains { $0.message.hasPrefix("\(note.message); ") } }
+            .map(seen.earlyMessage).joined(separator: "; ")
     }
 }
 

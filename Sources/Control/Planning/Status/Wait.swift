@@ -19,41 +19,6 @@ package struct Wait: Hashable, Sendable {
     let isUnderway: Bool
 }
 
-/// What a user can do to end a wait.
-package enum Remedy: Hashable, Sendable {
-    /// The wait's message already states the remedy.
-    case asStated
-    case correctSpec(String)
-    /// A node or a volume is lacking.
-    case addCapacity
-    /// The member is unreachable, and the cluster cannot proceed until the state of its data is
-    /// known.
-    case declareLost(String)
-    case replace(String)
-    /// Nothing more is known.
-    case investigate
-
-    /// The advice, with the commands of the cluster's runtime; nil if the message has it.
-    func advice(for cluster: ClusterName, onKubernetes: Bool) -> String? {
-        let program = onKubernetes ? "kubectl etcd-operator" : "etcd-operator"
-        func argument(_ member: String) -> String {
-            ClusterName(namespace: cluster.namespace, name: member).argument
-        }
-        return switch self {
-        case .asStated: nil
-        case .correctSpec(let field): "correct \(field)"
-        case .addCapacity:
-            "add a node or a volume that fits the Pod, or correct spec.pod or spec.storage"
-        case .declareLost(let member):
-            "bring \(member) back, or if it is stopped and its data is lost for good, add its ID "
-                + "to the annotation etcd-operator.dev/lost-members"
-        case .replace(let member):
-            "to give up on \(member), run `\(program) replace \(argument(member))`"
-        case .investigate: "see `\(program) describe \(cluster.argument)` and the members' logs"
-        }
-    }
-}
-
 extension Plan {
     /// Everything that the cluster waits for, the most informative first. A cluster that does not
     /// match its spec always has a wait, even if no rule has said why.
@@ -116,6 +81,7 @@ extension UnavailableReason {
     /// Nil unless this keeps a Pod from running, for a known cause.
     package var remedyForPod: Remedy? {
         if isTransient { return nil }
+        if let remedy { return remedy }
         if awaits == .node || cause == .noRoom { return .addCapacity }
         return cause == .podCannotRun ? .correctSpec("spec.image or spec.pod") : nil
     }
@@ -154,6 +120,8 @@ private struct WaitLimits {
 
     func deadline(of note: Note) -> Duration {
         if note.isForUser { return note.mayPass ? healing : deadline(ofRefusal: note.reason) }
+        // Like a Secret, a ServiceAccount or a policy exception may come after the spec.
+        if note.remedy == .admitPod { return min(healing, .seconds(180)) }
         return switch note.reason {
         case .externalUnreachable: .seconds(180)
         case .quorumLost: healing + seen.spec.healing.quorumLoss.after

@@ -98,8 +98,6 @@ extension Step: CustomStringConvertible {
         case .markUpdated(let member): ("MarkUpdated", .memberUpdated, "mark \(member) as updated")
         case .rollBack(let member, _):
             ("RollBackMember", .rolledBack, "roll back \(member) to its previous configuration")
-        case .moveByReplacement(let member):
-            ("MoveByReplacement", .rollingOut, "move \(member) and the others by replacing them")
         case .haltRollout: ("HaltRollout", .rolloutHalted, "halt the rollout")
         case .finishRollout: ("CompleteRollout", .rolledOut, "complete the rollout")
         case .disarm(let alarms):
@@ -122,7 +120,7 @@ extension Step: CustomStringConvertible {
             .addLearner(let member), .recordLearner(let member, _), .promote(let member),
             .recordVoter(let member), .defragment(let member), .update(let member),
             .reconfigure(let member, _), .markUpdated(let member), .rollBack(let member, _),
-            .retirePod(let member), .moveByReplacement(let member):
+            .retirePod(let member):
             member
         case .remove(let id): "\(id)"
         case .stop(let members): members.joined(separator: ",")

@@ -90,8 +90,6 @@ package enum Step: Hashable, Sendable {
     case markUpdated(member: String)
     /// Return a member to its previous configuration, and halt the rollout.
     case rollBack(member: String, why: String)
-    /// Cancel a member's update, and have the rollout replace the members instead.
-    case moveByReplacement(member: String)
     case haltRollout(why: String)
     case finishRollout
 
@@ -146,7 +144,7 @@ package enum Step: Hashable, Sendable {
             .compareHashes, .compact, .disarm, .beginRollout, .reconfigure, .markUpdated,
             .haltRollout, .finishRollout, .enableAuthentication, .updateRootUsers,
             .disableAuthentication, .enableDowngrade, .cancelDowngrade, .setAdoptionStage, .rebuild,
-            .setPlannedStop, .readLastWrites, .moveByReplacement, .external:
+            .setPlannedStop, .readLastWrites, .external:
             false
         }
     }

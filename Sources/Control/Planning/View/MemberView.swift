@@ -91,9 +91,9 @@ package final class MemberView: Sendable {
     /// It responds, and has known no leader for a long time.
     package var isLeaderless: Bool { health == .unresponsive && probe.verdict == .noLeader }
 
-    /// A joining member whose Pod has never been able to run.
+    /// A joining member that has never started, and whose Pod does not run.
     package var hasNoPlace: Bool {
-        guard let absence, !absence.isTransient, absence.cause != .unconfirmed else { return false }
+        guard let absence, absence.cause != .unconfirmed else { return false }
         return !record.isVoter && !record.launched && health == .unreachable
     }
 

@@ -140,7 +140,8 @@ package struct DryRun {
             end(name, .stopped)
         case .reconfigure(let name, let keepsEngine):
             if let member = record.member(name) {
-                change { $0.reconfigure(member, keepsEngine: keepsEngine) }
+                let keepsNodes = seen.strandedMembers.contains(name)
+                change { $0.reconfigure(member, keepsEngine: keepsEngine, keepsNodes: keepsNodes) }
             }
             // Exits under the previous configuration do not count against the new one.
             if let index = seen.members.firstIndex(where: { $0.name == name }) {
@@ -151,7 +152,6 @@ package struct DryRun {
         case .rollBack(let name, let why):
             if let member = record.member(name) { change { $0.rollBack(member, why: why) } }
             end(name, .stopped)
-        case .moveByReplacement(let name): change { $0.moveByReplacement(name) }
         case .haltRollout(let why): change { $0.rollout?.halted = why }
         case .finishRollout:
             if let rollout = record.rollout {
@@ -189,7 +189,14 @@ package struct DryRun {
             let view = ClusterView(record, seen)
             let (spec, tls) = (view.specForNewMembers, view.securesNewPeers)
             let slot = view.markingIfTemporary(freeSlot(in: spec.network))
-            change { $0.allocateMember(in: slot, on: $0.nextDisk(of: spec), peerTLS: tls) }
+            change {
+                $0.allocateMember(
+                    in: slot,
+                    on: $0.nextDisk(of: spec),
+                    peerTLS: tls,
+                    replacing: view.nextPredecessor
+                )
+            }
             if let name = record.members.last?.name {
                 seen.members.append(MemberObservation(name: name, directory: .gone))
             }

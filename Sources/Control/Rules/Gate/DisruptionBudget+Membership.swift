@@ -87,6 +87,12 @@ extension DisruptionBudget {
         }
         if isVoterReturning(besides: member) { return "another voter is restarting" }
         guard voters.isHealthy(member.id) else { return findings.undecided }
+        // Only a user may decide to run with one voter fewer, so that its successor gets its place.
+        if voters.isFullyHealthy, cluster.isOutdated(member),
+            cluster.staying.contains(where: { $0.hasNoPlace && $0.record.predecessor != nil })
+        {
+            return findings.undecided
+        }
         // Like a rollout, this is optional, and needs a cluster with nothing else wrong.
         let problem: String? = findings.notes.first { $0.weight != .advice }?.message
         if let why = problem ?? rolloutBlocker.map({ "wait \($0)" }) {

@@ -153,7 +153,20 @@ struct DisruptionBudget {
 
     private func refusal(toUpdate member: MemberView) -> Verdict? {
         if member.isRunning, member.observed.isStopping, member.record.next != nil { return nil }
-        return refusalToRollOut ?? require(mayRestartInPlace(member))
+        let canReturn = !cluster.seen.strandedMembers.contains(member.name)
+        return refusalToRollOut ?? refusalOfNextPod
+            ?? require(canReturn && mayRestartInPlace(member))
+    }
+
+    /// Nothing has been touched, so the rollout goes on as soon as the API server accepts the Pod.
+    private var refusalOfNextPod: Verdict? {
+        guard let refusal = cluster.seen.successorRefusal else { return nil }
+        let message =
+            "\(cluster.rolloutProgress); waiting for the API server to accept the new Pod: "
+            + refusal.message
+        var note = Note(.underway, .rolloutHeld, message)
+        note.remedy = refusal.isTransient ? .asStated : .admitPod
+        return .refused(note)
     }
 
     private func mayRollBack(_ member: MemberView) -> Bool {
@@ -189,9 +202,6 @@ struct DisruptionBudget {
     /// A rollout is optional, so it needs a cluster with nothing else wrong or in progress.
     var refusalToRollOut: Verdict? {
         if let blocker = rolloutBlocker { return holdRollout(blocker) }
-        if let refusal = cluster.seen.successorRefusal, !cluster.isSurging {
-            return holdRollout("for the API server to accept the new Pod: \(refusal.message)")
-        }
         return cluster.awaitsDowngrade ? holdRollout("for etcd to lower the storage version") : nil
     }
 

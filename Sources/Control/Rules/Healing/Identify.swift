@@ -58,10 +58,12 @@ extension ClusterView {
             if awaitsNode(member) {
                 message +=
                     "; the rollout waits up to \(spec.healing.nodeTimeout.text) for an autoscaler "
-                    + "to add a node, or revert the edit"
+                    + "to add a node"
             }
             if absence.isTransient {
-                findings.note(.underway, .memberPending, message, member: name)
+                var note = Note(.underway, .memberPending, message, member: name)
+                if absence.remedy != nil { note.remedy = remedy(for: absence, of: member) }
+                findings.add(note)
             } else {
                 let reason: Reason =
                     absence.cause == .outOfMemory ? .outOfMemory : .memberUnreachable
@@ -69,7 +71,7 @@ extension ClusterView {
                 // With a quorum, a member on a blank volume is replaced.
                 note.needsUser =
                     absence.needsUser == true || absence.cause == .blank && !voters.hasQuorum
-                if !note.isForUser { note.remedy = remedy(for: absence, of: member) }
+                note.remedy = note.isForUser ? absence.remedy : remedy(for: absence, of: member)
                 findings.add(note)
             }
         case .intact, .empty, .damaged, .gone, .aside: return
@@ -77,14 +79,13 @@ extension ClusterView {
     }
 
     func remedy(for absence: UnavailableReason, of member: MemberView) -> Remedy {
-        if absence.awaits == .node {
-            let isMoved = !spec.pod.isPlaced(like: record.applied.spec.pod)
-            return absence.isTiedToVolume == true && isMoved
-                ? .correctSpec("spec.pod") : .addCapacity
+        switch absence.remedy ?? absence.remedyForPod {
+        case .makeRoom where !VoterSet.toleratesFailure(voters.count): return .addCapacity
+        case .declareLost, nil:
+            guard member.record.launched, let id = member.id else { return .investigate }
+            return voters.hasQuorum ? .replace(member.name) : .declareLost(member.name, id: "\(id)")
+        case let known?: return known
         }
-        if absence.cause == .podCannotRun { return .correctSpec("spec.image or spec.pod") }
-        guard member.record.launched else { return .investigate }
-        return voters.hasQuorum ? .replace(member.name) : .declareLost(member.name)
     }
 
     /// A member that a user removed must not be started again: its peers would reject it.

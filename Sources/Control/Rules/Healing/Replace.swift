@@ -80,8 +80,11 @@ extension ClusterView {
             return MemberRemoval(.dataLost, why, at: now)
         }
         if member.absence?.cause == .outOfMemory { return nil }
-        // A planned member's replacement is no easier to place, unless its volume is the obstacle.
-        let mayReplace = member.lifecycle != .planned || member.absence?.isTiedToVolume == true
+        // The replacement of a planned or drained member is no easier to place, unless a node is
+        // spare that only its volume rules out.
+        let isDrained = if case .uncordon = member.absence?.remedy { true } else { false }
+        let mayReplace =
+            member.lifecycle != .planned && !isDrained || member.absence?.isTiedToVolume == true
         if mayReplace, isUnreachable(member, for: absenceLimit(of: member)) {
             let duration = seconds(since: member.observed.unservedSince)
             let why =

@@ -14,6 +14,10 @@ extension ClusterView {
         guard voters.hasQuorum else { return [] }
         if staying.count > wanted { return leaving.isEmpty ? scaleDown(findings) : [] }
         if givesWayToRestore { return [] }
+        if updatesComeFirst {
+            if let begin = beginRollout() { return [begin] }
+            if isUpdatingInPlace { return [] }
+        }
         // An upgrade of the only member raises the cluster version, which a new one must match.
         if staying.map(\.update) == [.probation], !joinsWithRollout { return [] }
         let size = counted(staying.count, "member")
@@ -24,6 +28,36 @@ extension ClusterView {
         return [.act(.allocateMember, because: why)]
     }
 
+    /// A new member may need the others to have the edit, and its Pod could take the node of one
+    /// that restarts. But healing does not wait, and a small cluster grows first to avoid an outage.
+    private var updatesComeFirst: Bool {
+        VoterSet.toleratesFailure(voters.count) && !record.isSuccessor(record.nextOrdinal)
+            && !members.contains(where: \.hasDeletedClaim)
+    }
+
+    private var isUpdatingInPlace: Bool {
+        guard let rollout = record.rollout, rollout.halted == nil else { return false }
+        return !updatableInPlace.isEmpty || staying.contains { $0.update != .current }
+    }
+
+    /// A planned member whose Pod does not run holds no data, and holds up no edit or restore.
+    /// `scale` adds another if the spec still needs one.
+    func dropPlannedMember() -> [Proposal] {
+        guard isMeantToRun, !record.activity.isAdopting, permits(.reconfiguration), let list,
+            voters.hasQuorum, leaving.isEmpty,
+            let member = members.first(where: { $0.lifecycle == .planned && $0.hasNoPlace }),
+            list.entry(listeningOn: member.record.peerURL) == nil
+        else { return [] }
+        let isEdited = member.record.plannedGeneration != record.accepted.metadata.generation
+        guard isEdited || isRestoreInEarnest && member.absence?.isTransient == false else {
+            return []
+        }
+        let cause = isEdited ? "the spec has changed" : "the restore does not wait for it"
+        let why = "\(member.name) has never joined, and \(cause)"
+        let departure = MemberRemoval(.scaledDown, why, at: seen.now.wall)
+        return [.act(.markForRemoval(member: member.name, departure), because: why)]
+    }
+
     /// The order in which members are removed.
     private enum Value: Comparable {
         /// Stopped, unresponsive, not a voter, or has wrong data.
@@ -31,6 +65,8 @@ extension ClusterView {
         /// It failed its last probe, as any member does during an election.
         case doubtful
         case adopted
+        /// Its successor votes, and is as the spec wants it.
+        case replaced
         case outdated
         case current
     }
@@ -40,6 +76,7 @@ extension ClusterView {
         guard member.lifecycle == .voter, voters.isHealthy(member.id) else {
             return member.mayServe ? .doubtful : .failed
         }
+        if let new = replacement(of: member), !isOutdated(new) { return .replaced }
         return member.owner == .adopted ? .adopted : isOutdated(member) ? .outdated : .current
     }
 

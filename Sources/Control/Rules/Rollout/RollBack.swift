@@ -14,7 +14,6 @@ extension ClusterView {
     }
 
     private func rollBack(_ member: MemberView) -> Proposal? {
-        if let move = moveByReplacement(member) { return move }
         let name = member.name
         switch member.update {
         case .current: return nil
@@ -39,8 +38,7 @@ extension ClusterView {
     /// the others serve, and the spec still asks for that Pod.
     func awaitsNode(_ member: MemberView) -> Bool {
         member.absence?.awaits == .node && [.pending, .probation].contains(member.update)
-            && voters.hasQuorum && record.rollout?.target.spec.pod == spec.pod
-            && !record.hasOutdatedConfig(member.record)
+            && voters.hasQuorum && !hasOutdatedUpdate(member)
             && !hasNotServed(member, for: spec.healing.nodeTimeout)
     }
 
@@ -116,10 +114,19 @@ extension ClusterView {
             return "cannot read its volume with the new configuration: \(why)"
         }
         guard let absence = member.absence else { return crashLoop(of: member) }
+        // The newer edit then gets the checks that come before any update.
+        if member.update == .pending, hasOutdatedUpdate(member) {
+            return "has not started with the new configuration, and the spec has changed since"
+        }
         guard !absence.isTransient, isUnreachable(member, for: spec.healing.unhealthyAfter) else {
             return nil
         }
         return "cannot start with the new configuration: \(absence.message)"
+    }
+
+    private func hasOutdatedUpdate(_ member: MemberView) -> Bool {
+        record.hasOutdatedConfig(member.record)
+            || !SpecDifference.all(from: record.rollout?.goal.spec, of: record, to: spec).isEmpty
     }
 
     private func crashLoop(

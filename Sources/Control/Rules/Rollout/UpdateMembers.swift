@@ -30,7 +30,11 @@ extension ClusterView {
             // Only the engine that wrote the data can read it.
             let hasData = member.record.hasLog || !member.directory.isBlank
             guard
-                let corrected = record.reconfiguredLaunch(of: member.record, keepsEngine: hasData),
+                let corrected = record.reconfiguredLaunch(
+                    of: member.record,
+                    keepsEngine: hasData,
+                    keepsNodes: seen.strandedMembers.contains(member.name)
+                ),
                 corrected != member.record.launch, !member.wouldBeDowngraded(by: corrected),
                 let cause = failureInPod(member) ?? member.observed.exits.last?.cause.description
             else { return nil }
@@ -52,7 +56,9 @@ extension ClusterView {
         guard hasNewImage || launch.pod ?? ClusterSpec.Pod() != spec.pod else { return nil }
         switch member.directory {
         case .unreachable(let absence):
-            let blamesPod = absence.cause == .podCannotRun || absence.cause == .outOfMemory
+            let blamesPod =
+                absence.cause == .podCannotRun || absence.cause == .outOfMemory
+                || absence.awaits != nil
             return blamesPod ? "is down: \(absence.message)" : nil
         case .unknown(let why): return "cannot read its volume: \(why)"
         case .intact where member.observed.exits.streak > 1:
@@ -87,24 +93,12 @@ extension ClusterView {
     }
 
     private func updateNext() -> [Proposal] {
-        let outdated = outdated
-        guard let member = outdated.last(where: { !isLeader($0) }) ?? outdated.first else {
-            guard members.allSatisfy({ $0.update == .current }) else { return [] }
-            // Its volume may yet turn out to rule out the new placement.
-            let isUnplaced = members.contains { $0.record.launched && $0.absence != nil }
-            if isUnplaced,
-                record.rollout?.target.spec.pod.isPlaced(like: record.applied.spec.pod) == false
-            {
-                return []
-            }
+        let due = updatableInPlace
+        guard let member = due.last(where: { !isLeader($0) }) ?? due.first else {
+            // `scale` replaces the other outdated members.
+            guard outdated.isEmpty, members.allSatisfy({ $0.update == .current }) else { return [] }
             let why = "\(counted(members.count, "member")) updated"
             return [.act(.finishRollout, because: why, .rollingOut)]
-        }
-        // `scale` replaces these members instead.
-        if isSurging { return [] }
-        if let refusal = seen.successorRefusal, !refusal.isTransient {
-            let why = "the new Pod of \(member.name) would be refused: \(refusal.message)"
-            return [.act(.haltRollout(why: why), because: why, .rollingOut)]
         }
         let step = Step.update(member: member.name)
         guard let successor = successor(ofLeader: member) else {

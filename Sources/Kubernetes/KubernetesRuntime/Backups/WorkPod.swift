@@ -57,6 +57,7 @@ final class WorkPod: Sendable {
                 found.isNodeDown =
                     pod.nodeName != nil && reader.cachedNode(of: pod)?.isReady != true
             }
+            if found.pod == nil { found.followsStore = await isStoreElsewhere(proven, in: record) }
             if !isSettled { missing = try await missingMount(of: proven.mounts) }
         } catch {
             return (nil, error)
@@ -72,6 +73,19 @@ final class WorkPod: Sendable {
         found.mayHoldSafetyBackup = known.mayHoldSafetyBackup
         found.triesLatestSettings = known.triesLatestSettings
         return (found, missing)
+    }
+
+    /// Whether a store's PVC rules out every node that the Pod inherits from the members.
+    private func isStoreElsewhere(_ objects: WorkObjects, in record: ClusterRecord) async -> Bool {
+        let (own, settings) = (record.accepted.spec.workPod, objects.settings)
+        guard own.nodeSelector.isEmpty, own.affinity == nil,
+            !settings.nodeSelector.isEmpty || settings.affinity != nil
+        else { return false }
+        var fit = reader.fit(of: ["spec": Object(settings.tree)], beside: [])
+        await context.logger.warnOnFailure("cannot tell which nodes have the backup store") {
+            fit.volumes = try await reader.affinities(ofClaims: objects.mounts.claims.map(\.name))
+        }
+        return fit.volumes.contains { !$0.isNull } && !fit.selectsNodeWithVolumes
     }
 
     private func wantedFingerprint(of pod: PodView, _ record: ClusterRecord) -> String {
@@ -114,11 +128,16 @@ final class WorkPod: Sendable {
         return nil
     }
 
-    func noteUpkeep(_ applied: [ObjectAction], failure: OperatorError?, of record: ClusterRecord)
+    func noteUpkeep(
+        _ outcome: ObjectApplier.Outcome,
+        failure: OperatorError?,
+        of record: ClusterRecord
+    )
         async
     {
-        work.withLock { $0.upkeepFailure = failure?.description }
-        for action in applied where action.owner == record.workPodName {
+        let rejection = outcome.rejections[record.workPodName]
+        work.withLock { ($0.upkeepFailure, $0.rejection) = (failure?.description, rejection) }
+        for action in outcome.applied where action.owner == record.workPodName {
             switch action.change {
             // The time for which the previous PVC was unreachable does not count against this one.
             case .createClaim: work.withLock { $0.awaySince = nil }
@@ -147,11 +166,17 @@ final class WorkPod: Sendable {
         evidence.isPaused = record.accepted.spec.paused
         evidence.claim = objects.currentClaim(in: reader.cachedClaims(of: record))
         evidence.upkeepFailure = self.state.upkeepFailure
+        evidence.rejection = self.state.rejection
         var report: WorkReport?
         var isOutdated = false
         do throws(OperatorError) {
             evidence.pod = try await reader.pod(objects.name, of: record)
             evidence.node = reader.cachedNode(of: evidence.pod)
+            evidence.obstacle = await reader.obstacle(
+                of: evidence.pod,
+                on: evidence.claim,
+                in: record
+            )
             // An outdated Pod lacks the mounts that the record's spec needs.
             if let pod = evidence.pod {
                 isOutdated = pod.fingerprint != wantedFingerprint(of: pod, record)

@@ -8,6 +8,7 @@ struct WorkState: Sendable {
     var clusterUID = ""
     /// Why the Pod or its PVC could not be created or deleted.
     var upkeepFailure: String?
+    var rejection: Rejection?
     /// The connection to the agent, and the Pod's UID and address that it was made for.
     var agent: (any WorkConnection)?
     var agentKey = ""
@@ -87,6 +88,15 @@ struct WorkState: Sendable {
         evidence.silentFor = now - (silentSince ?? now)
         var cause = UnavailableReason("its agent is not responding", isTransient: false)
         if case .unreachable(let known) = evidence.volume(at: wall).state { cause = known }
+        // Backups have a condition of their own, and no wait that would add the advice.
+        if !cause.isTransient, let known = cause.remedy {
+            let remedy: Remedy = known == .addCapacity ? .placeWorkPod : known
+            cause.message = remedy.appended(
+                to: cause.message,
+                for: record.cluster,
+                onKubernetes: true
+            )
+        }
         absence = UnavailableReason(prefix + cause.message, isTransient: cause.isTransient)
         absence?.isTiedToVolume = cause.isTiedToVolume
     }

@@ -59,6 +59,7 @@ final class MemberAgents: Sendable {
     private func readObjects(of name: String, in record: ClusterRecord) async -> MemberEvidence {
         var evidence = MemberEvidence()
         let member = record.member(name)
+        evidence.name = name
         evidence.id = member?.id?.description
         evidence.isLaunched = member?.launched ?? false
         evidence.hasLeft =
@@ -66,6 +67,7 @@ final class MemberAgents: Sendable {
         evidence.isHibernating = record.wantsNoPod(for: name)
         evidence.isPaused = record.accepted.spec.paused
         evidence.upkeepFailure = self[name].upkeepFailure
+        evidence.rejection = self[name].rejection
         if let id = evidence.id {
             let listed = context.annotations()[MetadataKey.lostMembers] ?? ""
             let ids = listed.lowercased().split { $0 == "," || $0.isWhitespace }
@@ -83,6 +85,7 @@ final class MemberAgents: Sendable {
             evidence.readError = error.description
         }
         evidence.node = reader.cachedNode(of: evidence.pod)
+        evidence.obstacle = await reader.obstacle(of: evidence.pod, on: evidence.claim, in: record)
         return evidence
     }
 

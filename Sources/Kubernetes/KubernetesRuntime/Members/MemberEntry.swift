@@ -12,6 +12,7 @@ struct MemberEntry: Sendable {
     )
     /// Why its Pod or PVC could not be created or deleted.
     var upkeepFailure: String?
+    var rejection: Rejection?
     /// The connection to the agent, and the Pod's UID and address that it was made for.
     var agent: (any AgentConnection)?
     var agentKey = ""

@@ -22,6 +22,8 @@ package struct MemberEvidence: Sendable {
     package var readError: String?
     /// Why the Pod or the PVC could not be created or deleted.
     package var upkeepFailure: String?
+    var rejection: Rejection?
+    package var obstacle: SchedulingObstacle?
 
     package var report: AgentReport?
     package var agentError: String?
@@ -30,6 +32,7 @@ package struct MemberEvidence: Sendable {
     /// How long `isFenced` has held.
     package var fencedFor = Duration.zero
 
+    package var name = ""
     package var id: String?
     package var isLaunched = false
     /// The member is being removed, and is off the member list or was never on it.
@@ -41,12 +44,6 @@ package struct MemberEvidence: Sendable {
     package var isPaused = false
 
     static let memoryRemedy = "raise spec.pod.resources.limits.memory"
-
-    /// The scheduler's messages for a volume conflict in different releases, in lower case.
-    private static let volumeConflicts = [
-        "volume node affinity", "persistentvolume's node affinity", "[volumebinding]",
-        "no available volume zone",
-    ]
 
     /// How long a delay is normal, such as the scheduler's wait for a terminating Pod.
     private static let shortDelay = Duration.seconds(15)
@@ -140,10 +137,7 @@ package struct MemberEvidence: Sendable {
     var lacksRoom: Bool {
         // With ephemeral storage, deleting the other Pods would lose their data.
         guard claim?.isEphemeral == false else { return false }
-        guard let pod else { return upkeepFailure?.contains("exceeded quota") == true }
-        guard pod.nodeName == nil, let cause = pod.schedulingFailure else { return false }
-        let shortages = ["Insufficient", "Too many pods", "anti-affinity", "topology spread"]
-        return shortages.contains { cause.contains($0) }
+        return pod == nil ? rejection == .podQuota : obstacle?.lacksRoom == true
     }
 
     /// The agent runs, but could not start the member.
@@ -179,13 +173,13 @@ package struct MemberEvidence: Sendable {
             // A Pod that still runs may have a running member.
             let cause: UnavailableReason.Cause? =
                 pod?.container.isRunning == true ? nil : .podCannotRun
-            // An admission webhook that is down says nothing about the Pod.
-            if pod == nil, upkeepFailure.contains("failed calling webhook") {
+            if pod == nil, rejection == .serverError {
                 return UnavailableReason(upkeepFailure, isTransient: true)
             }
             var absence = UnavailableReason(upkeepFailure, isTransient: false, cause: cause)
             // Unlike Pods, PVCs do not free their quota without a user's action.
-            if claim == nil, upkeepFailure.contains("exceeded quota") { absence.needsUser = true }
+            if rejection == .claimQuota { absence.needsUser = true }
+            if rejection == .podQuota || rejection == .refusedPod { absence.remedy = .admitPod }
             return absence
         }
         if let pod { return absence(of: pod, at: now) }
@@ -211,12 +205,8 @@ package struct MemberEvidence: Sendable {
         guard pod.nodeName != nil else {
             var absence = schedulingAbsence(of: pod, age: now.since(pod.creationTime ?? now))
             absence.awaits = .node
-            let cause = pod.schedulingFailure?.lowercased() ?? ""
-            if claim?.isBound == true, Self.volumeConflicts.contains(where: { cause.contains($0) })
-            {
-                absence.isTiedToVolume = true
-            }
-            if pod.needsOwnNode, cause.contains("anti-affinity") { absence.needsOwnNode = true }
+            if obstacle?.isTiedToVolume == true { absence.isTiedToVolume = true }
+            absence.remedy = (obstacle?.hasLostNode == true ? lossRemedy : nil) ?? obstacle?.remedy
             return absence
         }
         if let down = nodeAbsence { return down }
@@ -257,34 +247,32 @@ package struct MemberEvidence: Sendable {
         var absence =
             age < Self.startDelay
             ? UnavailableReason("its Pod is starting", isTransient: true)
-            : Self.cannotRun("its Pod has not started; see the Pod's events")
-        absence.awaits = .volume
+            : Self.cannotRun("its Pod has not started")
+        (absence.awaits, absence.remedy) = (.volume, .inspectPod(pod.name))
         return absence
     }
 
     private func schedulingAbsence(of pod: PodView, age: Duration) -> UnavailableReason {
-        guard let cause = pod.schedulingFailure else {
-            let message = "its Pod is not scheduled yet"
-            return age < Self.startDelay
-                ? UnavailableReason(message, isTransient: true) : Self.cannotRun(message)
+        var message = "its Pod is not scheduled yet"
+        if let claim, claim.awaitsProvisioner {
+            // The scheduler's last message may be older than its choice of a node.
+            message = "its PVC \(claim.name) has no volume yet"
+        } else if obstacle?.hasLostNode == true {
+            message = "its Pod cannot be scheduled: its volume's node is deleted or not ready"
+        } else if let cause = pod.schedulingFailure {
+            message = "its Pod cannot be scheduled: \(Self.shortened(cause))"
         }
-        var message = "its Pod cannot be scheduled"
-        // The scheduler does not name the class.
-        if let claim, claim.isUnbound, cause.lowercased().contains("persistent") {
-            if let name = claim.storageClass {
-                message += " (check that storage class \"\(name)\" exists and has a volume for it)"
-            } else {
-                message += " (there is no default storage class: set spec.storage.storageClassName)"
-            }
-        }
-        if pod.needsOwnNode, cause.contains("anti-affinity") {
-            message +=
-                " (each member needs its own node: add one, or set "
-                + "spec.pod.antiAffinity: Preferred)"
-        }
-        message += ": \(cause)"
-        return age < Self.shortDelay
+        return age < (pod.schedulingFailure == nil ? Self.startDelay : Self.shortDelay)
             ? UnavailableReason(message, isTransient: true) : Self.cannotRun(message)
+    }
+
+    /// The scheduler's message without its account of what else it tried. This is only for display.
+    private static func shortened(_ message: String) -> Substring {
+        let ends = [" no new claims to deallocate", " preemption:"].compactMap {
+            message.firstRange(of: $0)?.lowerBound
+        }
+        let text = message[..<(ends.min() ?? message.endIndex)]
+        return text.last == "." ? text.dropLast() : text
     }
 
     private static func cannotRun(_ message: String) -> UnavailableReason {
@@ -297,12 +285,12 @@ package struct MemberEvidence: Sendable {
     }
 
     private func possiblyLost(_ cause: String) -> UnavailableReason {
-        guard isLaunched, let id else { return UnavailableReason(cause, isTransient: false) }
-        let remedy =
-            "if it is stopped and its data is lost for good, add \(id) to the annotation "
-            + MetadataKey.lostMembers
-        return UnavailableReason("\(cause); \(remedy)", isTransient: false)
+        var absence = UnavailableReason(cause, isTransient: false)
+        absence.remedy = lossRemedy
+        return absence
     }
+
+    private var lossRemedy: Remedy? { isLaunched ? id.map { .declareLost(name, id: $0) } : nil }
 }
 
 extension PodView.Container {

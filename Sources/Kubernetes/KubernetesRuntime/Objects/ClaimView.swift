@@ -84,6 +84,12 @@ package struct ClaimView: Hashable, Sendable {
         return PVCObservation(name: name, classes: classes, isDeleted: isTerminating)
     }
 
+    /// Kubernetes has asked the storage driver for a volume, and has not got one yet.
+    var awaitsProvisioner: Bool {
+        let keys = ["selected-node", "storage-provisioner"]
+        return isUnbound && keys.contains { annotations["volume.kubernetes.io/\($0)"] != nil }
+    }
+
     func isMounted(by pod: PodView) -> Bool { isEphemeral || name == pod.claimName }
 
     /// The PVC is terminating or lost, so its data lasts only as long as a Pod has it mounted.

@@ -33,7 +33,9 @@ extension ClusterObjects {
         labels.merge(pod.labels) { $1 }
         labels[MetadataKey.role] = "member"
         labels[MetadataKey.member] = member
-        labels[MetadataKey.incarnation] = String(record.incarnation)
+        // The other Pods' anti-affinity selects this label, and cannot be changed. Upkeep adds it
+        // once the Pod has a node, so that only the Pod's own rules decide where it goes.
+        if !isNewcomer(member) { labels[MetadataKey.incarnation] = String(record.incarnation) }
         labels[MetadataKey.voter] = String(isVoter(member))
         var annotations = ["linkerd.io/inject": "disabled"]
         // Admission may put a sidecar first.
@@ -51,9 +53,9 @@ extension ClusterObjects {
         var container = self.container(of: member, image: template.image)
         if let pullPolicy { container["imagePullPolicy"] = .string(pullPolicy) }
         customize(&container, with: settings)
-        var spec = placement(settings)
+        var spec = placement(settings, of: member)
         if record.accepted.spec.zoneSpread == .required, !isPlaced {
-            spreadOverZones(&spec, honoringTaints: hasBarredZone)
+            spreadOverZones(&spec, of: member, honoringTaints: hasBarredZone)
             pod["metadata", "annotations", MetadataKey.zoneSpread] = "Required"
         }
         spec["containers"] = .list([container] + settings.sidecars.map { Object($0) })
@@ -201,7 +203,13 @@ extension ClusterObjects {
         return result == pod ? nil : result
     }
 
-    private func placement(_ settings: ClusterSpec.Pod) -> Object {
+    /// The member is joining, or its predecessor has yet to leave.
+    private func isNewcomer(_ name: String) -> Bool {
+        guard let member = record.member(name) else { return false }
+        return !member.isVoter || member.predecessor.flatMap(record.member) != nil
+    }
+
+    private func placement(_ settings: ClusterSpec.Pod, of member: String) -> Object {
         let custom = Object(settings.tree)
         var spec: Object = [:]
         let copied = [
@@ -217,22 +225,31 @@ extension ClusterObjects {
         if !apart.isEmpty { spec["affinity", "podAntiAffinity", required] = .list(apart) }
         // Node affinity alone must not let two members share a node.
         guard spec["affinity", "podAntiAffinity"].isNull else { return spec }
-        let byZone: Object = ["weight": 100, "podAffinityTerm": term(NodeView.zoneLabel)]
+        let partners = record.partners(of: member)
+        let byZone = term(NodeView.zoneLabel, except: partners)
         var rules: Object = [:]
-        var preferred = [byZone]
-        let byNode = term("kubernetes.io/hostname")
-        switch settings.antiAffinity ?? (record.isEphemeral ? .preferred : .required) {
-        case .required: rules[required] = [byNode]
-        case .preferred: preferred.append(["weight": 100, "podAffinityTerm": byNode])
+        var preferred: [Object] = [["weight": 100, "podAffinityTerm": byZone]]
+        let host = "kubernetes.io/hostname"
+        let isRequired = settings.antiAffinity.map { $0 == .required } ?? !record.isEphemeral
+        if isRequired { rules[required] = [term(host, except: partners)] }
+        if !isRequired || !partners.isEmpty {
+            preferred.append(["weight": 100, "podAffinityTerm": term(host)])
         }
         rules["preferredDuringSchedulingIgnoredDuringExecution"] = .list(preferred)
         spec["affinity", "podAntiAffinity"] = rules
         return spec
     }
 
-    private func spreadOverZones(_ spec: inout Object, honoringTaints: Bool) {
+    private func spreadOverZones(_ spec: inout Object, of member: String, honoringTaints: Bool) {
         let own = spec["topologySpreadConstraints"].items
-        var rule = ignoringWorkPods(term(NodeView.zoneLabel))
+        var rule = ignoringWorkPods(term(NodeView.zoneLabel, except: record.partners(of: member)))
+        if isNewcomer(member) {
+            // A Pod counts towards the skew only if it matches its own selector.
+            rule["labelSelector", "matchLabels"] = .strings(clusterLabels)
+            let current = expression(MetadataKey.member, "In", record.members.map(\.name))
+            let others = rule["labelSelector", "matchExpressions"].items
+            rule["labelSelector", "matchExpressions"] = .list(others + [current])
+        }
         rule["maxSkew"] = 1
         rule["whenUnsatisfiable"] = "DoNotSchedule"
         // Not the default: a zone that is down has tainted nodes too, and the Pod should wait for
@@ -250,9 +267,7 @@ extension ClusterObjects {
     /// off their nodes.
     private func ignoringWorkPods(_ rule: Object) -> Object {
         if rule["labelSelector"].isNull { return rule }
-        let other: Object = [
-            "key": .string(MetadataKey.role), "operator": "NotIn", "values": ["work"],
-        ]
+        let other = expression(MetadataKey.role, "NotIn", ["work"])
         var result = rule
         let expressions = rule["labelSelector", "matchExpressions"].items
         result["labelSelector", "matchExpressions"] = .list(expressions + [other])
@@ -260,9 +275,17 @@ extension ClusterObjects {
     }
 
     /// Selects the Pods of one timeline, so that a recovery's seed can run beside the old Pods.
-    private func term(_ topologyKey: String) -> Object {
+    private func term(_ topologyKey: String, except members: [String] = []) -> Object {
         var term: Object = ["topologyKey": .string(topologyKey)]
         term["labelSelector", "matchLabels"] = .strings(incarnationLabels)
+        if members.isEmpty { return term }
+        term["labelSelector", "matchExpressions"] = [
+            expression(MetadataKey.member, "NotIn", members)
+        ]
         return term
+    }
+
+    private func expression(_ key: String, _ relation: String, _ values: [String]) -> Object {
+        ["key": .string(key), "operator": .string(relation), "values": .strings(values)]
     }
 }

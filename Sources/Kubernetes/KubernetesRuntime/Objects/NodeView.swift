@@ -27,11 +27,16 @@ package struct NodeView: Hashable, Sendable {
         isOutOfService = taints.contains("node.kubernetes.io/out-of-service")
     }
 
-    /// Only the fields that `init` and `Zones` read are cached. A heartbeat changes none.
+    /// Only the fields that `init` and `NodeFit` read are cached. A heartbeat changes none.
     package static func reduce(_ node: Object) -> Object {
         var kept: Object = ["metadata": node["metadata"].keeping("name", "labels")]
         kept["spec"] = node["spec"].keeping("taints", "unschedulable")
         kept["status", "conditions"] = [node.condition("Ready").keeping("type", "status")]
+        kept["status", "allocatable"] = node["status", "allocatable"].keeping(
+            "cpu",
+            "memory",
+            "ephemeral-storage"
+        )
         return kept
     }
 }

@@ -79,3 +79,23 @@ package struct ObjectAction: Hashable, Sendable {
         }
     }
 }
+
+/// Why the API server did not create a Pod or PVC.
+enum Rejection: Sendable {
+    case podQuota
+    case claimQuota
+    /// Admission has refused the Pod.
+    case refusedPod
+    /// The API server or a webhook has failed, which says nothing about the Pod.
+    case serverError
+
+    init?(_ error: APIError, of change: ObjectAction.Change) {
+        switch change {
+        case .createPod where error.exceedsQuota: self = .podQuota
+        case .createClaim where error.exceedsQuota: self = .claimQuota
+        case .createPod where error.status >= 500: self = .serverError
+        case .createPod where error.status == 403: self = .refusedPod
+        default: return nil
+        }
+    }
+}

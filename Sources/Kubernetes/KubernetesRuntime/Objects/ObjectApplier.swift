@@ -13,6 +13,7 @@ package final class ObjectApplier: Sendable {
         package var applied: [ObjectAction] = []
         /// By `ObjectAction.owner`.
         package var failures: [String: OperatorError] = [:]
+        var rejections: [String: Rejection] = [:]
         /// The actions that failed or were skipped, each with the cause, for `status.plan.objects`.
         var pending: [String] = []
 
@@ -69,7 +70,13 @@ package final class ObjectApplier: Sendable {
         for action in actions where outcome.failures[action.owner] == nil {
             do throws(OperatorError) {
                 if !goal.isAdmittedStep { try admit(action) }
-                guard try await execute(action.change) else { continue }
+                do throws(APIError) {
+                    try await execute(action.change)
+                } catch {
+                    outcome.rejections[action.owner] = Rejection(error, of: action.change)
+                    outcome.failures[action.owner] = Self.failure(error, of: action.change)
+                    continue
+                }
                 outcome.applied.append(action)
                 await report(action)
             } catch {
@@ -105,43 +112,42 @@ package final class ObjectApplier: Sendable {
         }
     }
 
-    /// Returns false if another writer came first, which the next plan takes into account.
-    private func execute(_ change: ObjectAction.Change) async throws(OperatorError) -> Bool {
-        do throws(APIError) {
-            switch change {
-            case .createPod(let pod): try await create(pod)
-            case .createClaim(let claim): try await api.create(.claims, claim)
-            case .deletePod(let pod): try await delete(.pods, pod.name, uid: pod.uid)
-            case .forceDeletePod(let pod):
-                try await delete(.pods, pod.name, uid: pod.uid, isForced: true)
-            case .deleteClaim(let claim): try await delete(.claims, claim.name, uid: claim.uid)
-            case .trashClaim(let claim, let time):
-                var metadata: Object = ["labels": .strings([MetadataKey.trash: "true"])]
-                if let time { metadata["annotations", MetadataKey.trashedAt] = "\(time)" }
-                try await patch(.claims, claim.name, uid: claim.uid, metadata: metadata)
-            case .expandClaim(let claim, let size):
-                // The PVC may have been enlarged further since it was cached.
-                var body: Object = ["metadata": ["resourceVersion": .string(claim.resourceVersion)]]
-                body["spec", "resources", "requests", "storage"] = .string("\(size)")
-                try await api.mergePatch(.claims, namespace: namespace, name: claim.name, body)
-            case .markClaimUsed(let claim):
-                let metadata: Object = ["annotations": .strings([MetadataKey.used: "true"])]
-                try await patch(.claims, claim.name, uid: claim.uid, metadata: metadata)
-            case .patchPod(let pod, let metadata):
-                try await patch(.pods, pod.name, uid: pod.uid, metadata: metadata)
-            case .patchClaim(let claim, let metadata):
-                try await patch(.claims, claim.name, uid: claim.uid, metadata: metadata)
-            }
-            return true
-        } catch {
-            // Throw even for a conflict: a trashed member's Pod must not be deleted while its PVC
-            // lacks the label.
-            if case .trashClaim = change { throw OperatorError(.state, error.description) }
-            if case .expandClaim = change, error.status == 403 || error.status == 422 {
-                throw OperatorError(.refused, error.message)
-            }
-            guard error.isConflict else { throw OperatorError(.state, error.description) }
-            return false
+    private func execute(_ change: ObjectAction.Change) async throws(APIError) {
+        switch change {
+        case .createPod(let pod): try await create(pod)
+        case .createClaim(let claim): try await api.create(.claims, claim)
+        case .deletePod(let pod): try await delete(.pods, pod.name, uid: pod.uid)
+        case .forceDeletePod(let pod):
+            try await delete(.pods, pod.name, uid: pod.uid, isForced: true)
+        case .deleteClaim(let claim): try await delete(.claims, claim.name, uid: claim.uid)
+        case .trashClaim(let claim, let time):
+            var metadata: Object = ["labels": .strings([MetadataKey.trash: "true"])]
+            if let time { metadata["annotations", MetadataKey.trashedAt] = "\(time)" }
+            try await patch(.claims, claim.name, uid: claim.uid, metadata: metadata)
+        case .expandClaim(let claim, let size):
+            // The PVC may have been enlarged further since it was cached.
+            var body: Object = ["metadata": ["resourceVersion": .string(claim.resourceVersion)]]
+            body["spec", "resources", "requests", "storage"] = .string("\(size)")
+            try await api.mergePatch(.claims, namespace: namespace, name: claim.name, body)
+        case .markClaimUsed(let claim):
+            let metadata: Object = ["annotations": .strings([MetadataKey.used: "true"])]
+            try await patch(.claims, claim.name, uid: claim.uid, metadata: metadata)
+        case .patchPod(let pod, let metadata):
+            try await patch(.pods, pod.name, uid: pod.uid, metadata: metadata)
+        case .patchClaim(let claim, let metadata):
+            try await patch(.claims, claim.name, uid: claim.uid, metadata: metadata)
+        }
+    }
+
+    /// Nil if another writer came first, which the next plan takes into account.
+    private static func failure(_ error: APIError, of change: ObjectAction.Change) -> OperatorError?
+    {
+        switch change {
+        // A trashed member's Pod must not be deleted while its PVC lacks the label.
+        case .trashClaim: OperatorError(.state, error.description)
+        case .expandClaim where error.status == 403 || error.status == 422:
+            OperatorError(.refused, error.message)
+        default: error.isConflict ? nil : OperatorError(.state, error.description)
         }
     }
 

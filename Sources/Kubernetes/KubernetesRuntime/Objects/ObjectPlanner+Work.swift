@@ -58,7 +58,12 @@ extension ObjectState {
             hasLatestSettings: work.triesLatestSettings
         )
         if let claim = wanted.currentClaim(in: work.claims) {
-            return [forWork(.createPod(wanted.pod(on: claim)), "backup jobs have no Pod")]
+            var pod = wanted.pod(on: claim)
+            if work.followsStore {
+                pod["spec", "nodeSelector"] = .null
+                pod["spec", "affinity", "nodeAffinity"] = .null
+            }
+            return [forWork(.createPod(pod), "backup jobs have no Pod")]
         }
         let last: Int = work.claims.compactMap { wanted.number(of: $0) }.max() ?? 0
         let claim = wanted.claim(number: last + 1, need: volumeNeed)
@@ -71,7 +76,9 @@ extension ObjectState {
         }
         guard let absence = work.longAbsence else { return nil }
         if work.isNodeDown || absence.isTiedToVolume == true { return absence.message }
-        // Otherwise a new PVC does not help a Pod that never worked, or lacks its image or memory.
+        // Otherwise a new PVC does not help a Pod that never worked, or lacks a node, its image or
+        // memory.
+        if pod.nodeName == nil { return nil }
         let waiting = pod.container.waitingReason ?? ""
         let lacksImage = waiting.hasPrefix("Image") || waiting.hasPrefix("ErrImage")
         let lacksMemory = pod.container.lastExit?.isOutOfMemory == true

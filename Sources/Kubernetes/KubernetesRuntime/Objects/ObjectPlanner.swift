@@ -66,6 +66,9 @@ extension ObjectState {
                 isNew: !member.launched && !member.hasLog
             )
             if record.wantsNoPod(for: member.name) { planned.vacancy = "the seed needs its room" }
+            if planned.isNew, !member.isVoter, quorumAwaitsRoom {
+                planned.vacancy = "a voter may need its node"
+            }
             return planned
         }
         if let next = record.clusterWithSeed {
@@ -102,6 +105,12 @@ extension ObjectState {
         guard let first, seed != first else { return nil }
         if let found = members[first], found.pod?.nodeName == nil { return first }
         return work?.pod.flatMap { $0.nodeName == nil ? $0.name : nil }
+    }
+
+    /// A joining member's Pod may have taken a voter's node, and cannot join without that voter.
+    private var quorumAwaitsRoom: Bool {
+        let voters = record.voters
+        return !VoterSet.isMajority(voters.count { !awaitsRoom($0) }, of: voters.count)
     }
 
     private func awaitsRoom(_ member: ClusterRecord.Member) -> Bool {
@@ -141,6 +150,9 @@ extension ObjectState {
         let voter = String(objects(planned.record).isVoter(name))
         if pod.labels[MetadataKey.voter] != voter {
             metadata["labels", MetadataKey.voter] = .string(voter)
+        }
+        if pod.nodeName != nil, pod.labels[MetadataKey.incarnation] == nil {
+            metadata["labels", MetadataKey.incarnation] = "\(planned.record.incarnation)"
         }
         return patches(for: pod, metadata, on: found.claim)
     }

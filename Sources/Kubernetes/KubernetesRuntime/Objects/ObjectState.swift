@@ -35,6 +35,8 @@ package struct ObjectState: Sendable {
         var lacksMount = false
         /// The optional PVCs that do not exist.
         var missingClaims: Set<String> = []
+        /// The next Pod runs where its store's PVC is, and not on the members' nodes.
+        var followsStore = false
         var isNodeDown = false
         var isReachable = false
         /// Why the agent is unreachable, once that has lasted for `spec.healing.replaceAfter`.

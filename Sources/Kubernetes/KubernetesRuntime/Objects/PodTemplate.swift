@@ -53,7 +53,8 @@ extension ClusterRecord {
     fileprivate func rollout(forNew member: Member) -> Rollout? {
         guard let rollout, rollout.halted == nil else { return nil }
         if rollsOutImage, !member.isVoter { return rollout }
-        return staying.contains(where: cannotUpdateInPlace) ? rollout : nil
+        let isSurge = member.predecessor != nil || staying.contains(where: cannotUpdateInPlace)
+        return isSurge ? rollout : nil
     }
 }
 

@@ -41,8 +41,11 @@ package struct PodView: Hashable, Sendable {
     let uid: String
     let labels: [String: String]
     let annotations: [String: String]
-    /// The operator's own anti-affinity rule keeps the Pod off the other members' nodes.
-    let needsOwnNode: Bool
+    /// Its required rules.
+    let antiAffinity: [Object]
+    let tolerations: [Object]
+    /// The fields that `NodeFit` reads; nil once the Pod has a node.
+    let pending: Object?
     /// `PodTemplate.fingerprint` at its creation.
     let fingerprint: String?
     let hasOwner: Bool
@@ -70,10 +73,9 @@ package struct PodView: Hashable, Sendable {
         uid = pod.uid
         labels = pod.labels
         annotations = pod.annotations
-        let rules = pod["spec", "affinity", "podAntiAffinity", ClusterObjects.required].items
-        needsOwnNode = rules.contains {
-            !$0["labelSelector", "matchLabels", MetadataKey.incarnation].isNull
-        }
+        antiAffinity = pod["spec", "affinity", "podAntiAffinity", ClusterObjects.required].items
+        tolerations = pod["spec", "tolerations"].items
+        pending = pod["spec", "nodeName"].isNull ? pod.keeping("metadata", "spec") : nil
         fingerprint = annotations[MetadataKey.template]
         hasOwner = !pod["metadata", "ownerReferences"].items.isEmpty
         creationTime = pod.creationTime
@@ -100,12 +102,13 @@ package struct PodView: Hashable, Sendable {
     package static func reduce(_ pod: Object) -> Object {
         let (spec, status) = (pod["spec"], pod["status"])
         var kept: Object = ["metadata": pod["metadata"]]
-        kept["spec"] = spec.keeping("nodeName")
+        kept["spec"] = spec.keeping("nodeName", "tolerations")
         let container = spec["containers"].item(named: containerName)
         kept["spec", "containers"] = [container.keeping("name", "image")]
         kept["spec", "volumes"] = [spec["volumes"].item(named: volumeName)]
         let rules = spec["affinity", "podAntiAffinity"]
         kept["spec", "affinity", "podAntiAffinity"] = rules.keeping(ClusterObjects.required)
+        if spec["nodeName"].isNull { kept["spec"] = spec }
         kept["status"] = status.keeping("phase", "podIP", "message")
         kept["status", "conditions"] = [
             pod.condition("Ready").keeping("type", "status"),
@@ -118,6 +121,13 @@ package struct PodView: Hashable, Sendable {
             kept["status", key] = .list(states)
         }
         return kept
+    }
+
+    /// The operator's own anti-affinity rule keeps the Pod off the other members' nodes.
+    var needsOwnNode: Bool {
+        antiAffinity.contains {
+            !$0["labelSelector", "matchLabels", MetadataKey.incarnation].isNull
+        }
     }
 
     var isSpreadOverZones: Bool { annotations[MetadataKey.zoneSpread] != nil }

@@ -77,7 +77,7 @@ struct PodReader: VolumeReader, PodPort {
             cause: known.absence.cause == .podCannotRun ? .podCannotRun : nil
         )
         if known.evidence.lacksRoom { absence.cause = .noRoom }
-        absence.awaits = known.absence.awaits
+        (absence.awaits, absence.remedy) = (known.absence.awaits, known.absence.remedy)
         if absence.isTransient || absence.cause == .noRoom && absence.awaits == .node {
             return absence
         }

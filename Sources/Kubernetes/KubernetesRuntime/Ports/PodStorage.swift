@@ -10,7 +10,8 @@ struct PodStorage: ClusterStorage, PodPort {
 
     var location: String { runtime.location }
     var upkeepNotes: [Note] { runtime.upkeepNotes }
-    var successorRefusal: UnavailableReason? { runtime.refusedSuccessor.withLock { $0 } }
+    var successorRefusal: UnavailableReason? { runtime.successors.withLock { $0.refusal } }
+    var strandedMembers: Set<String> { runtime.successors.withLock { $0.stranded } }
 
     func maintain(_ record: ClusterRecord) async { await runtime.maintain(record) }
 

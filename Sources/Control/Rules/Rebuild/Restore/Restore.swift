@@ -10,7 +10,6 @@ extension ClusterView {
             findings.note(.unmet, .restoreFailed, message)
         }
         guard record.activity.hasBootstrapped, let wanted = wantedRestore else { return [] }
-        if let drop = dropUnplacedMember(for: wanted) { return [drop] }
         // A restore that sets or disables the passwords lets a locked-out operator in again.
         let auth = RestoredAuth(spec.auth, isEmbeddedRestore: false)
         let denial = seen.lockout != nil && auth != .kept ? nil : seen.refusal
@@ -40,17 +39,6 @@ extension ClusterView {
         return prepareSeed(from: prepared, &findings) ?? begin
     }
 
-    /// A planned member whose Pod cannot run holds no data, and must not hold up a restore.
-    private func dropUnplacedMember(for wanted: ClusterSpec.Restore) -> Proposal? {
-        guard voters.hasQuorum, leaving.isEmpty, isRestoreInEarnest,
-            let member = staying.first(where: { $0.lifecycle == .planned }),
-            member.absence?.isTransient == false
-        else { return nil }
-        let why = "\(member.name) has never joined, and restore \(wanted.id) does not wait for it"
-        let departure = MemberRemoval(.scaledDown, why, at: seen.now.wall)
-        return .act(.markForRemoval(member: member.name, departure), because: why)
-    }
-
     /// No member is added in the place of one that a restore has dropped.
     var givesWayToRestore: Bool {
         guard let last = record.departed.last else { return false }
@@ -58,7 +46,7 @@ extension ClusterView {
     }
 
     /// A restore is wanted, and nothing shows that it cannot run.
-    private var isRestoreInEarnest: Bool {
+    var isRestoreInEarnest: Bool {
         guard let wanted = wantedRestore, seen.backupsBlocker == nil else { return false }
         if seen.seedAbsence?.cause == .podCannotRun { return false }
         guard let prepared = seen.fetched(for: wanted) else { return true }

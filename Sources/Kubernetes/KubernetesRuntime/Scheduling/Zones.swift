@@ -4,9 +4,6 @@ import Synchronization
 
 /// The zones that a cluster's members can run in.
 package struct Zones: Hashable, Sendable {
-    /// Kubernetes and autoscalers set these while a node is unhealthy, starting or shutting down.
-    private static let passingTaints = ["node.kubernetes.io/", "node.cloudprovider.kubernetes.io/"]
-
     package private(set) var count = 0
     /// Some zone has only nodes that are tainted for other work.
     package private(set) var hasBarred = false
@@ -18,26 +15,11 @@ package struct Zones: Hashable, Sendable {
         var isOpen: [String: Bool] = [:]
         for node in nodes where pod.nodeSelector.allSatisfy({ node.label($0.key) == $0.value }) {
             guard let zone = node.label(NodeView.zoneLabel) else { continue }
-            let isBarred = node["spec", "taints"].items.contains { Self.bars($0, tolerations) }
+            let isBarred = node.taints(despite: tolerations).contains { !$0.isPassingTaint }
             isOpen[zone] = isOpen[zone] == true || !isBarred
         }
         count = isOpen.values.count { $0 }
         hasBarred = count < isOpen.count
-    }
-
-    private static func bars(_ taint: Object, _ tolerations: [Object]) -> Bool {
-        let key = taint["key"].stringValue ?? ""
-        guard taint["effect"] != "PreferNoSchedule", !NodeView.drainTaints.contains(key),
-            !passingTaints.contains(where: key.hasPrefix)
-        else { return false }
-        return !tolerations.contains { toleration in
-            func allows(_ field: String, ifEmpty: Bool) -> Bool {
-                let own = toleration[field].stringValue ?? ""
-                return own == taint[field].stringValue ?? "" || ifEmpty && own.isEmpty
-            }
-            return allows("key", ifEmpty: true) && allows("effect", ifEmpty: true)
-                && (toleration["operator"] == "Exists" || allows("value", ifEmpty: false))
-        }
     }
 }
 

@@ -1,0 +1,50 @@
+import ClusterAPI
+package import KubernetesAPI
+
+/// Requests, limits and quotas. Amounts are in thousandths, which makes those of CPUs whole.
+extension Object {
+    static let computeResources = ["cpu", "memory", "ephemeral-storage"]
+
+    /// This quantity's amount; nil if it is none.
+    var amount: Double? {
+        if isNull { return nil }
+        let text = stringValue ?? json
+        if text.hasSuffix("m") { return Double(text.dropLast()) }
+        let units = Double(text) ?? (try? Quantity(parsing: text)).map { Double($0.bytes) }
+        return units.map { ($0 * 1000).rounded() }
+    }
+
+    /// This container's request, which defaults to its limit.
+    func request(of resource: String) -> Double? {
+        self["resources", "requests", resource].amount ?? limit(of: resource)
+    }
+
+    private func limit(of resource: String) -> Double? {
+        self["resources", "limits", resource].amount
+    }
+
+    /// Whether this ResourceQuota admits the Pod `new` once `old` is gone.
+    ///
+    /// What `new` leaves unset is expected to be filled in by admission as it was for `old`.
+    package func admits(_ new: Object, insteadOf old: Object) -> Bool {
+        func growth(_ amount: (Object) -> Double?) -> Double {
+            new["spec", "containers"].items.reduce(0) { sum, container in
+                let former = old["spec", "containers"].items.first {
+                    $0["name"] == container["name"]
+                }
+                let before: Double = former.flatMap(amount) ?? 0
+                return sum + (amount(container) ?? before) - before
+            }
+        }
+        var growths: [String: Double] = ["pods": 0, "count/pods": 0]
+        for resource in Self.computeResources {
+            growths[resource] = growth { $0.request(of: resource) }
+            growths["requests.\(resource)"] = growths[resource]
+            growths["limits.\(resource)"] = growth { $0.limit(of: resource) }
+        }
+        return growths.allSatisfy { key, growth in
+            guard let hard = self["status", "hard", key].amount else { return true }
+            return (self["status", "used", key].amount ?? 0) + growth <= hard
+        }
+    }
+}
