@@ -37,7 +37,8 @@ leaderElection:
   retryPeriod: ""
 
 # The namespaces whose EtcdClusters the operator manages; they must exist. Empty means all.
-# With a list, the only cluster-wide permission is to read Nodes and the EtcdCluster CRD.
+# With a list, the only cluster-wide permission is to read Nodes, PersistentVolumes,
+# StorageClasses and the EtcdCluster CRD.
 watchNamespaces: []
 
 rbac:

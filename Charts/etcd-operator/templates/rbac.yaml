@@ -34,7 +34,8 @@ rules:
   # an object's owner, which happens when an EtcdCluster is deleted and applied again.
   - apiGroups: [""]
     resources: [services]
-    verbs: [get, list, create, patch, delete]
+    # The watch reveals a deleted Service at once.
+    verbs: [get, list, watch, create, patch, delete]
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
     verbs: [get, create, patch, delete]
@@ -48,6 +49,10 @@ rules:
   - apiGroups: [""]
     resources: [events]
     verbs: [create, patch]
+  # A member's Pod is not deleted for an update if a quota would refuse the new one.
+  - apiGroups: [""]
+    resources: [resourcequotas]
+    verbs: [list]
 {{- range .Values.watchNamespaces | default (list "") }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -75,6 +80,13 @@ rules:
   - apiGroups: [""]
     resources: [nodes]
     verbs: [get, list, watch]
+  # The next two show on which nodes a member's volume can be used.
+  - apiGroups: [""]
+    resources: [persistentvolumes]
+    verbs: [get]
+  - apiGroups: [storage.k8s.io]
+    resources: [storageclasses]
+    verbs: [get]
   # An EtcdCluster that vanishes with its CRD keeps its data, whatever its deletionPolicy.
   - apiGroups: [apiextensions.k8s.io]
     resources: [customresourcedefinitions]
