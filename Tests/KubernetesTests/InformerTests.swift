@@ -80,6 +80,24 @@ import Testing
         }
     }
 
+    @Test func `an informer that may not watch notices a deletion by listing`() async throws {
+        let script: [ScriptedAPIServer.Response] = [
+            page([pod("a", "1")], "1"), .failure(403, "Forbidden"), page([], "2"),
+        ]
+        try await ScriptedAPIServer.run(script) { server, configuration in
+            let informer = Informer(
+                client: KubernetesClient(configuration),
+                resource: .services,
+                logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
+            )
+            let task = Task { await informer.run { _, _ in } }
+            defer { task.cancel() }
+            try await eventually("the second watch") { server.requests.count >= 4 }
+            #expect(informer.hasSynced)
+            #expect(informer.objects.isEmpty)
+        }
+    }
+
     @Test func `an informer resumes from a bookmark and lists again after 410`() async throws {
         // Larger than one read, so the event arrives in pieces.
         var large = pod("c", "3")

@@ -10,7 +10,7 @@ import TLS
 import Testing
 
 extension LifecycleTests {
-    private func externalRecord() -> ClusterRecord {
+    func externalRecord() -> ClusterRecord {
         var cluster = recordWithStore().accepted
         cluster.spec.external = ClusterSpec.External()
         cluster.spec.external?.endpoints = ["https://etcd:2379"]

@@ -16,6 +16,7 @@ final class LifecycleServer: APIServer {
         var patches: [Object] = []
         /// The name of each applied Service.
         var applied: [String] = []
+        var refusesServices = false
         var refusesPatches = false
         var refusesNewClaims = false
         var isDown = false
@@ -57,6 +58,8 @@ final class LifecycleServer: APIServer {
         } else if request.verb != .get, request.verb != .delete {
             var stored = request.body
             if request.verb == .apply, request.resource == .services {
+                let isRefused = state.withLock { $0.refusesServices }
+                if isRefused { throw APIError(status: 403, message: "exceeded quota") }
                 state.withLock { $0.applied.append(request.name) }
                 stored["metadata", "resourceVersion"] = "applied"
             }

@@ -78,6 +78,16 @@ import Testing
         #expect(status(seen).condition(.stalled)?.status == .true)
     }
 
+    @Test func `a cluster is not available without its Service`() {
+        var seen = Orders.healthy()
+        #expect(status(seen).condition(.available)?.status == .true)
+        seen.serviceAbsence = "Service orders is missing"
+        let available = status(seen).condition(.available)
+        #expect(available?.status == .false)
+        #expect(available?.reason == "NotServing")
+        #expect(available?.message == "Service orders is missing")
+    }
+
     @Test func `a cluster that still has authentication is not called open`() {
         var seen = observe([])
         seen.specWarnings = ["spec.tls: \(EtcdCluster.openAccessWarning) the Pods"]

@@ -210,6 +210,7 @@ package actor ClusterWorker {
         seen.backupRequests = spec.backupRequests.map(\.metadata.name)
         seen.users = spec.users
         seen.users.claimed = userState?.claimed ?? []
+        seen.serviceAbsence = executor.storage.serviceAbsence
         seen.upkeepNotes = executor.storage.upkeepNotes
         seen.successorRefusal = executor.storage.successorRefusal
         seen.strandedMembers = executor.storage.strandedMembers

@@ -38,6 +38,8 @@ package struct ClusterContext: Sendable {
     var zones: @Sendable (ClusterSpec.Pod) -> Zones = { _ in Zones() }
     /// The cached EtcdBackups that name the cluster.
     var backupRequests: @Sendable () -> [EtcdBackup] = { [] }
+    /// The metadata of the cluster's cached Services; nil until they have been listed.
+    package var services: @Sendable () -> [Object]? = { nil }
     /// The simulator replaces these two and `sleep`.
     package var connectAgent: Connector<any AgentConnection>
     package var connectWork: Connector<any WorkConnection>

@@ -20,6 +20,8 @@ final class Supervisor: Sendable {
         /// Their sync is not awaited: healing must not depend on the EtcdBackup and EtcdUser CRDs.
         let backups: Informer
         let users: Informer
+        /// Not awaited either: without it, Services are still repaired periodically.
+        let services: Informer
 
         var hasSynced: Bool { clusters.hasSynced && pods.hasSynced && claims.hasSynced }
     }
@@ -97,7 +99,14 @@ final class Supervisor: Sendable {
                     namespace,
                     cluster: { EtcdBackup(served: $0).cluster }
                 ),
-                users: informer(.etcdUsers, namespace, cluster: { $0.userCluster })
+                users: informer(.etcdUsers, namespace, cluster: { $0.userCluster }),
+                services: informer(
+                    .services,
+                    namespace,
+                    label: label,
+                    reduce: { $0.keeping("metadata") },
+                    cluster: { $0.labeledCluster }
+                )
             )
         }
         nodes = informer(.nodes, nil, reduce: { NodeView.reduce($0) })
@@ -122,6 +131,9 @@ final class Supervisor: Sendable {
             guard old?.uid != new?.uid || old?.generation != new?.generation else { return }
             for case let user? in [old, new] { self.trigger(user.userCluster) }
         }
+        let onService: Informer.Handler = { old, new in
+            if old?.uid != new?.uid { self.memberChanged(new ?? old) }
+        }
         await withDiscardingTaskGroup { tasks in
             tasks.addTask { await self.nodes.run(onChange: onNode) }
             for scope in scopes {
@@ -130,6 +142,7 @@ final class Supervisor: Sendable {
                 tasks.addTask { await scope.claims.run(onChange: onMember) }
                 tasks.addTask { await scope.backups.run(onChange: onBackup) }
                 tasks.addTask { await scope.users.run(onChange: onUser) }
+                tasks.addTask { await scope.services.run(onChange: onService) }
             }
             tasks.addTask { await self.supervise() }
         }
@@ -301,6 +314,7 @@ final class Supervisor: Sendable {
         context.backupRequests = {
             EtcdBackup.requests(for: name, in: scope.backups.objects(in: group))
         }
+        context.services = { scope.services.hasSynced ? scope.services.objects(in: group) : nil }
         let (agent, work, limit) = (context.connectAgent, context.connectWork, observations)
         context.connectAgent = {
             LimitedAgent<any AgentConnection>(connection: agent($0, $1, $2, $3), limit: limit)

@@ -81,6 +81,9 @@ package protocol ClusterStorage: Sendable {
     /// observation. It stops no serving voter, and deletes no member's data.
     func maintain(_ record: ClusterRecord) async
 
+    /// See `Observation.serviceAbsence`. It is as of the last `maintain`.
+    var serviceAbsence: String? { get }
+
     /// What the last `maintain` could not put in place, apart from the members themselves.
     var upkeepNotes: [Note] { get }
 
@@ -163,6 +166,8 @@ package protocol MemberData: Sendable {
 }
 
 extension ClusterStorage {
+    package var serviceAbsence: String? { nil }
+
     package var upkeepNotes: [Note] { [] }
 
     package var successorRefusal: UnavailableReason? { nil }

@@ -99,6 +99,8 @@ package struct Observation: Hashable, Sendable {
     /// Nil if the cluster uses no TLS.
     package var certificates: CertificateObservation?
     package var users = DeclaredUsers()
+    /// Why the clients' Service is missing; nil if it exists, or the operator keeps none.
+    package var serviceAbsence: String?
     /// Problems with the supporting resources that the spec asks for, such as a Service.
     package var upkeepNotes: [Note] = []
     /// Why the API server would refuse the Pod that the rollout gives a member next.

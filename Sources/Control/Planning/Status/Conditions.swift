@@ -202,6 +202,7 @@ extension Observation {
 
     /// Why a client may be unable to write, although a quorum serves.
     fileprivate var obstacleForClients: ConditionValue? {
+        if let serviceAbsence { return (.false, .notServing, serviceAbsence) }
         if let quotaAlarm { return (.false, quotaAlarm.reason, quotaAlarm.message) }
         let voters = serving.filter { !$0.probe.isLearner }
         if let first = voters.first, !voters.contains(where: \.receivesClients) {

@@ -15,13 +15,15 @@ final class SharedObjects: Sendable {
         /// By kind and name: the last applied object, and the resource version that it got.
         var applied: [String: (object: Object, version: String)] = [:]
         var failure: OperatorError?
+        var serviceAbsence: String?
         var externalNames: [String] = []
         var awaitsLoadBalancer = false
         /// The kinds of which the cluster is known to have no object.
         var absent: Set<APIResource> = []
     }
 
-    /// How soon a deleted or edited object is repaired.
+    /// How soon a deleted or edited object is repaired. A deleted Service is recreated at once, but
+    /// to undo edits at once could start a tight loop with another controller.
     private static let repairInterval = Duration.seconds(60)
 
     private let context: ClusterContext
@@ -42,6 +44,9 @@ final class SharedObjects: Sendable {
     /// Why one of the objects could not be created or updated.
     var failure: OperatorError? { state.withLock { $0.failure } }
 
+    /// See `Observation.serviceAbsence`.
+    var serviceAbsence: String? { state.withLock { $0.serviceAbsence } }
+
     /// Logs a failure once.
     func noteFailure(_ error: OperatorError?, doing what: String) {
         if let error, error != failure { context.warn("cannot \(what)", error) }
@@ -52,12 +57,12 @@ final class SharedObjects: Sendable {
     func ensure(_ record: ClusterRecord, budget: Object?) async {
         let objects = ClusterObjects(record, owner: context.owner)
         var wanted: [(APIResource, Object)] = [(.secrets, objects.secret(data: [:]))]
+        // Until an adoption is complete, the Service's name may be the original release's, and
+        // the policy would block the original members.
+        let isOwn = record.adoption.map { $0.stage == .complete } ?? true
         // The operator dials the work Pod by its address, so that Pod needs no Service.
         if !record.accepted.spec.paused, !record.isExternal {
             wanted.append((.services, objects.peerService))
-            // Until an adoption is complete, the Service's name may be the original release's, and
-            // the policy would block the original members.
-            let isOwn = record.adoption.map { $0.stage == .complete } ?? true
             if isOwn { wanted.append((.services, objects.clientService)) }
             if isOwn, record.accepted.spec.networkPolicy.isEnabled {
                 let policy = objects.networkPolicy(operatorNamespace: context.operatorNamespace)
@@ -68,11 +73,17 @@ final class SharedObjects: Sendable {
         state.withLock { [wanted] in $0.absent.subtract(wanted.map(\.0)) }
         let now = context.clocks.monotonicNow()
         var first: OperatorError?
+        // Why the client Service, which may be missing, has not been applied.
+        var obstacle: String?
+        if record.accepted.spec.paused, isOwn, !record.isExternal, cacheLacksService(record.name) {
+            obstacle = "spec.paused is true"
+        }
         for (resource, object) in wanted {
             let last = state.withLock { $0.ensured[Self.key(resource, object.name)] }
             let isAwaited = resource == .services && state.withLock { $0.awaitsLoadBalancer }
             let interval = isAwaited ? .seconds(10) : Self.repairInterval
-            if let last, last.object == object, now - last.at < interval { continue }
+            let mayBeGone = resource == .services && cacheLacksService(object.name)
+            if let last, !mayBeGone, last.object == object, now - last.at < interval { continue }
             do throws(OperatorError) {
                 if resource == .secrets {
                     try await ensureSecret(record)
@@ -82,9 +93,11 @@ final class SharedObjects: Sendable {
                 noteEnsured(resource, object)
             } catch {
                 first = first ?? error
+                if resource == .services, object.name == record.name { obstacle = "\(error)" }
             }
         }
         do throws(OperatorError) {
+            try await checkClientService(record.name, obstacle: obstacle)
             let spec = record.accepted.spec
             if !spec.hasDisruptionBudget {
                 try await remove(.disruptionBudgets, record.budgetName, of: record)
@@ -96,6 +109,24 @@ final class SharedObjects: Sendable {
             first = first ?? error
         }
         noteFailure(first, doing: "maintain the objects that the members share")
+    }
+
+    private func cacheLacksService(_ name: String) -> Bool {
+        guard let cached = context.services() else { return false }
+        return !cached.contains { $0.name == name }
+    }
+
+    /// Only the API server proves absence: the cache lags, and a Service whose update was refused
+    /// still serves. If the read fails, the last result stands.
+    private func checkClientService(_ name: String, obstacle: String?) async throws(OperatorError) {
+        var absence: String?
+        if let obstacle {
+            let found = try await reader.read(.services, name)
+            if found == nil {
+                absence = "Service \(name) is missing and cannot be created: \(obstacle)"
+            }
+        }
+        state.withLock { [absence] in $0.serviceAbsence = absence }
     }
 
     private func remove(

@@ -9,6 +9,7 @@ struct PodStorage: ClusterStorage, PodPort {
     let runtime: PodRuntime
 
     var location: String { runtime.location }
+    var serviceAbsence: String? { runtime.shared.serviceAbsence }
     var upkeepNotes: [Note] { runtime.upkeepNotes }
     var successorRefusal: UnavailableReason? { runtime.successors.withLock { $0.refusal } }
     var strandedMembers: Set<String> { runtime.successors.withLock { $0.stranded } }
