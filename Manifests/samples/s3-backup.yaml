@@ -1,7 +1,7 @@
 # Hourly encrypted backups to an S3-compatible service. Set your own bucket, endpoint and
 # credentials, and create the encryption key first:
 #
-#   (umask 077; openssl rand -base64 32 >/etc/etcd-operator/backup.key)
+#   (set -C; umask 077; openssl rand -base64 32 >/etc/etcd-operator/backup.key)
 #
 # Keep a copy of the key on another machine: the backups cannot be restored without it.
 apiVersion: etcd-operator.dev/v1alpha1

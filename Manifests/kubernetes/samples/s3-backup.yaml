@@ -3,7 +3,7 @@
 #
 #   kubectl create secret generic billing-s3 \
 #     --from-literal=AWS_ACCESS_KEY_ID=... --from-literal=AWS_SECRET_ACCESS_KEY=...
-#   openssl rand -base64 32 >backup.key
+#   (set -C; umask 077; openssl rand -base64 32 >backup.key)
 #   kubectl create secret generic billing-backup-key --from-file=backup.key
 #
 # Keep backup.key outside Kubernetes: the backups cannot be restored without it.
