@@ -28,7 +28,9 @@ import Testing
         *" exec "*missing*) exit 3 ;;
         *" exec "*" backup export "*) head -c 5000 /dev/zero ;;
         *" exec "*--revision=7*--force*) ;;
-        *" exec "*--revision=7*) exit 4 ;;
+        *" exec "*--revision=7*)
+            echo 'error: refused' >&2; echo 'command terminated with exit code 4' >&2; exit 4 ;;
+        *" exec "*killed*) echo 'command terminated with exit code 137' >&2; exit 137 ;;
         *" exec "*--from-file=-*--print-request*)
             cat >>"$0.log"; echo '{"id": "r", "from": {"file": "/var/lib/etcd/piped"}}' ;;
         *" create --filename=- "*) cat >>"$0.log"; echo '{"metadata": {"name": "db-x"}}' ;;
@@ -132,6 +134,17 @@ import Testing
             #expect(refused.contains("--print-request") && !refused.contains(" patch "))
             let (_, forced) = try await run("restore db -n shop --revision 7 --force", 0)
             #expect(forced.contains(" patch "))
+        }
+    }
+
+    @Test func `a failure in the work Pod prints one error`() async throws {
+        try await withPlugin { _, run in
+            let (whole, _) = try await run("restore db -n shop --revision 7", 4)
+            #expect(whole == "error: refused\nnote: nothing changed\n")
+            let (part, _) = try await run("restore db -n shop --revision 7 --only-prefix /a", 4)
+            #expect(part == "error: refused\n")
+            let (killed, _) = try await run("backup log db killed -n shop", 1)
+            #expect(killed.hasSuffix("code 137\nerror: `backup log` failed in pod db-work\n"))
         }
     }
 

@@ -11,12 +11,15 @@ final class ChildProcess {
         static let output = Pipes(rawValue: 2)
         /// Joins the standard error to the output's pipe.
         static let errors = Pipes(rawValue: 4)
+        /// Passes on the standard error, without the line that `kubectl exec` adds to a failure.
+        static let verbErrors = Pipes(rawValue: 8)
     }
 
     let pid: pid_t
     private let program: String
     private var input: Int32?
     private var output: Int32?
+    private let relay = DispatchGroup()
 
     convenience init(_ program: String, _ arguments: [String], pipes: Pipes = []) throws {
         let command: [[CChar]] = ([program] + arguments).map { Array($0.utf8CString) }
@@ -31,9 +34,12 @@ final class ChildProcess {
         if pipes.contains(.input) { (childEnds[0], input) = try Self.makePipe() }
         if pipes.contains(.output) { (output, childEnds[1]) = try Self.makePipe() }
         if pipes.contains(.errors) { childEnds[2] = childEnds[1] }
+        var errors: Int32?
+        if pipes.contains(.verbErrors) { (errors, childEnds[2]) = try Self.makePipe() }
         var started: pid_t = 0
         let failure = Self.spawn(command, childEnds, pid: &started)
         pid = started
+        if let errors { relayErrors(from: errors) }
         guard failure == 0 else { throw CommandFailure(cannotExecute: program, failure) }
     }
 
@@ -78,6 +84,26 @@ final class ChildProcess {
         }
     }
 
+    /// Does not wait for whole lines, because prompts and progress have no line feed. kubectl's
+    /// line is one short write, so it arrives in one piece.
+    private func relayErrors(from descriptor: Int32) {
+        let trailers: [[UInt8]] = (1...4).map { (code: Int) in
+            Array("command terminated with exit code \(code)\n".utf8)
+        }
+        DispatchQueue(label: "errors").async(group: relay) {
+            defer { _ = close(descriptor) }
+            do {
+                while let part = try ChildProcess.read(from: descriptor, named: "kubectl's errors")
+                {
+                    let trailer = trailers.first { Array(part.suffix($0.count)) == $0 }
+                    Terminal.standardError.write(bytes: Array(part.dropLast(trailer?.count ?? 0)))
+                }
+            } catch {
+                Terminal.standardError.write("warning: \(error)\n")
+            }
+        }
+    }
+
     static func read(from descriptor: Int32, named name: String) throws -> [UInt8]? {
         var buffer = [UInt8](repeating: 0, count: 1 << 16)
         while true {
@@ -96,6 +122,8 @@ final class ChildProcess {
         while unsafe waitpid(pid, &status, 0) < 0 {
             guard errno == EINTR else { throw Self.systemFailure("wait for \(program)") }
         }
+        // A browser that a credential plugin started may keep the pipe open.
+        _ = relay.wait(timeout: .now() + .seconds(5))
         let signal = status & 0x7F
         return (signal == 0 ? (status >> 8) & 0xFF : 128 + signal, bytes)
     }

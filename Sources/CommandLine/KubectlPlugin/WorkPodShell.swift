@@ -25,7 +25,8 @@ struct WorkPodShell {
         }
         let options = arguments.prefix { $0 != "--" }
         words += verb + [cluster.name.name] + options + ["--namespace=\(cluster.name.namespace)"]
-        return try kubectl.start(words + arguments.dropFirst(options.count), pipes: pipes)
+        let all: ChildProcess.Pipes = pipes.contains(.errors) ? pipes : pipes.union(.verbErrors)
+        return try kubectl.start(words + arguments.dropFirst(options.count), pipes: all)
     }
 
     /// Streams the command's output, and fails with its exit code.
@@ -36,9 +37,14 @@ struct WorkPodShell {
     }
 
     func check(_ code: Int32, of verb: [String]) throws {
-        if code == 0 { return }
-        throw CommandFailure(
-            CommandFailure.Code(rawValue: code) ?? .failed,
+        if code != 0 { throw failure(code, of: verb) }
+    }
+
+    /// The verb or kubectl has printed its error, unless it was killed.
+    func failure(_ code: Int32, of verb: [String]) -> any Error {
+        if let known = CommandFailure.Code(rawValue: code) { return ReportedFailure(known) }
+        return CommandFailure(
+            .failed,
             "`\(verb.joined(separator: " "))` failed in pod \(cluster.workPod)"
         )
     }

@@ -40,6 +40,13 @@ package struct CommandFailure: Error, CustomStringConvertible {
     }
 }
 
+/// Ends a command whose error another process has printed.
+package struct ReportedFailure: Error {
+    let code: CommandFailure.Code
+
+    package init(_ code: CommandFailure.Code) { self.code = code }
+}
+
 extension CommandFailure {
     package init(cannotExecute program: String, _ number: Int32) {
         let remedies = [

@@ -52,6 +52,7 @@ package struct Program {
         switch error {
         case let failure as CommandFailure: leave(with: failure)
         case let failure as OperatorError: leave(with: CommandFailure(failure))
+        case let failure as ReportedFailure: Libc.exit(failure.code.rawValue)
         default: break
         }
         let message = root.fullMessage(for: error)

@@ -123,9 +123,9 @@ private struct RestoreRun {
         return output
     }
 
-    private func refusal(_ code: Int32, _ shell: WorkPodShell) -> CommandFailure {
-        let what = "cannot restore \(shell.cluster.name.argument); nothing changed"
-        return CommandFailure(CommandFailure.Code(rawValue: code) ?? .failed, what)
+    private func refusal(_ code: Int32, _ shell: WorkPodShell) -> any Error {
+        Terminal.standardError.write("note: nothing changed\n")
+        return shell.failure(code, of: ["restore"])
     }
 
     /// The operator saves a restore's old data only after the new members have joined.
