@@ -182,7 +182,8 @@ import Testing
             recovered: (1, noon)
         )
         status.lastDataLoss?.revokedLeases = 2
-        var seen: [FieldPath] = []
+        // The operator adds this field when it writes a status to Kubernetes.
+        var seen: [FieldPath] = [FieldPath(["status", "engine"])]
         compare(FieldTree(encoding: status), at: FieldPath(["status"]), &seen)
         let known = EtcdCluster.schema.status.map(\.path)
         #expect(Set(seen) == Set(known))

@@ -25,6 +25,22 @@ extension LifecycleTests {
         advance(seconds: 60)
     }
 
+    @Test(arguments: ["embedded", "external"])
+    func `the status names the engine for kubectl get`(engine: String) async throws {
+        let records = makeRecords()
+        var declared = try #require(server.all(.etcdClusters).first)
+        declared["spec", "engine", "type"] = "embedded"
+        declared["spec", "backup", "store", "pvc", "claimName"] = "backups"
+        if engine == "external" { declared["spec", "external", "endpoints"] = ["http://etcd:2379"] }
+        let resource = declared
+        let specs = ResourceSpecs(records: records, logger: logger, resource: { resource })
+        let spec = await specs.current(at: .zero)
+        #expect(spec != nil)
+        try await records.saveStatus(ClusterStatus(), creating: true)
+        let published = try #require(server.all(.etcdClusters).first)
+        #expect(published["status", "engine"].stringValue == engine)
+    }
+
     @Test(arguments: [false, true])
     func `an external etcd gets only the work Pod`(hasResponded: Bool) async throws {
         var record = externalRecord()

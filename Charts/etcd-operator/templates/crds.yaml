@@ -2824,6 +2824,9 @@ spec:
               dbSizeText:
                 type: string
                 description: dbSize with a unit, for `kubectl get`.
+              engine:
+                type: string
+                description: spec.engine.type, or external, for `kubectl get`.
               endpoints:
                 type: array
                 items:
@@ -3370,7 +3373,7 @@ spec:
       jsonPath: .status.version
     - name: Engine
       type: string
-      jsonPath: .spec.engine.type
+      jsonPath: .status.engine
     - name: Cluster ID
       type: string
       jsonPath: .status.clusterID

@@ -78,6 +78,7 @@ package struct ResourceSpecs: SpecProvider {
             if record.ignoresSecurityContext(of: next.spec) { next.spec.pod.securityContext = nil }
             return next
         }
+        records.publisher.setEngine(of: cluster.spec)
         if !cluster.spec.isExternal {
             records.publisher.setServiceURL(cluster.spec.serviceURL(of: cluster.name))
         }

@@ -17,6 +17,7 @@ final class StatusPublisher: Sendable {
         let status: ClusterStatus
         let generation: Int64
         let serviceURL: String?
+        let engine: String?
         let warnings: [String]
         let zones: [String: String]
         let pendingActions: [String]
@@ -29,6 +30,7 @@ final class StatusPublisher: Sendable {
         /// The API server's generation of the spec that the worker last read.
         var generation: Int64 = 0
         var serviceURL: String?
+        var engine: String?
         var warnings: [String] = []
         var zones: [String: String] = [:]
         var pendingActions: [String] = []
@@ -48,6 +50,7 @@ final class StatusPublisher: Sendable {
                     status: $0,
                     generation: generation,
                     serviceURL: serviceURL,
+                    engine: engine,
                     warnings: warnings,
                     zones: zones,
                     pendingActions: pendingActions
@@ -103,6 +106,17 @@ final class StatusPublisher: Sendable {
     }
 
     func setServiceURL(_ url: String) { state.withLock { $0.serviceURL = url } }
+
+    /// `kubectl get` cannot show `spec.engine.type`, which is defaulted for an external etcd too.
+    func setEngine(of spec: ClusterSpec) {
+        let type: String =
+            switch spec.engine {
+            case .embedded: "embedded"
+            case .etcd: "etcd"
+            }
+        let engine = spec.isExternal ? "external" : type
+        state.withLock { $0.engine = engine }
+    }
 
     /// These warnings are listed after the spec's.
     func setWarnings(_ warnings: [String]) { state.withLock { $0.warnings = warnings } }
@@ -187,6 +201,7 @@ final class StatusPublisher: Sendable {
         var object = Object(FieldTree(encoding: published))
         let selector = "\(MetadataKey.cluster)=\(resource.name),\(MetadataKey.role)=member"
         object["selector"] = .string(selector)
+        if let engine = source.engine { object["engine"] = .string(engine) }
         object["observedGeneration"] = .integer(generation)
         var conditions = object["conditions"].items
         for index in conditions.indices {

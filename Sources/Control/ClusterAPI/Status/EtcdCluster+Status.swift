@@ -31,6 +31,7 @@ extension EtcdCluster {
         .text("selector", "Label selector of the member Pods on Kubernetes."),
         .text("serviceURL", "URL of the Service for clients on Kubernetes."),
         .text("dbSizeText", "dbSize with a unit, for `kubectl get`."),
+        .text("engine", "spec.engine.type, or external, for `kubectl get`."),
         .texts("endpoints", "Client URLs, in member order."),
         .texts(
             "warnings",
@@ -234,7 +235,7 @@ extension EtcdCluster {
         PrinterColumn("Revision", "integer", "status.revision"),
         PrinterColumn("DB Size", "string", "status.dbSizeText"),
         PrinterColumn("Version", "string", "status.version"),
-        PrinterColumn("Engine", "string", "spec.engine.type"),
+        PrinterColumn("Engine", "string", "status.engine"),
         PrinterColumn("Cluster ID", "string", "status.clusterID", isWide: true),
         PrinterColumn("Service", "string", "status.serviceURL", isWide: true),
         PrinterColumn("Age", "date", "metadata.creationTimestamp"),
