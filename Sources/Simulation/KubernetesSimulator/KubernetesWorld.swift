@@ -56,6 +56,7 @@ final class KubernetesWorld: @unchecked Sendable {  // because one thread drives
     /// Every version of the record's ConfigMap, oldest first.
     private(set) var recordHistory: [Object] = []
     private var decodedRecord: (version: String, record: ClusterRecord?) = ("", nil)
+    private var decodedStatus: (version: String, status: ClusterStatus?)?
 
     init(_ seed: Seed, _ options: KubernetesOptions, trace: Trace) {
         self.options = options
@@ -132,7 +133,11 @@ final class KubernetesWorld: @unchecked Sendable {  // because one thread drives
     var resource: Object { store.get(.etcdClusters, Self.cluster.name) ?? .null }
 
     var status: ClusterStatus? {
-        try? JSON.decode(ClusterStatus.self, from: resource["status"].json.utf8)
+        let version = resource.resourceVersion
+        if let known = decodedStatus, known.version == version { return known.status }
+        let decoded = try? JSON.decode(ClusterStatus.self, from: resource["status"].json.utf8)
+        decodedStatus = (version: version, status: decoded)
+        return decoded
     }
 
     /// The record as the API server has it.

@@ -129,8 +129,9 @@ final class SimulatedUser {
         }
         finishDeletions()
         // After a record rollback, a seed may reuse the name of an earlier member.
+        let reason: String = world.status?.plan?.reason ?? ""
         for claim in world.store.all(.claims)
-        where world.status?.plan?.reason.contains("delete PVC \(claim.name) if you") == true {
+        where reason.contains("delete PVC \(claim.name) if you") {
             world.note(.ask, "the user deletes the trashed PVC \(claim.name)")
             world.store.delete(.claims, claim.name)
         }

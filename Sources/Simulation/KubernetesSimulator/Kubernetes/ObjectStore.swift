@@ -9,14 +9,19 @@ final class ObjectStore {
 
     /// By kind and name.
     private var objects: [String: [String: Object]] = [:]
+    /// The results of `all`, by kind. Most ticks change nothing.
+    private var sorted: [String: [Object]] = [:]
     private var version = 0
 
     func get(_ resource: APIResource, _ name: String) -> Object? { objects[resource.kind]?[name] }
 
     /// Sorted by name.
     func all(_ resource: APIResource) -> [Object] {
+        if let known = sorted[resource.kind] { return known }
         let named: [String: Object] = objects[resource.kind] ?? [:]
-        return named.keys.sorted().compactMap { named[$0] }
+        let items: [Object] = named.keys.sorted().compactMap { named[$0] }
+        sorted[resource.kind] = items
+        return items
     }
 
     /// Creates or replaces an object. A write that changes nothing keeps the resource version.
@@ -35,6 +40,7 @@ final class ObjectStore {
         version += 1
         new["metadata", "resourceVersion"] = .string(String(version))
         objects[resource.kind, default: [:]][object.name] = new
+        sorted[resource.kind] = nil
         onChange(resource, object.name, new)
         return new
     }
@@ -58,6 +64,7 @@ final class ObjectStore {
     func remove(_ resource: APIResource, _ name: String) {
         guard get(resource, name) != nil else { return }
         objects[resource.kind]?[name] = nil
+        sorted[resource.kind] = nil
         onChange(resource, name, nil)
     }
 

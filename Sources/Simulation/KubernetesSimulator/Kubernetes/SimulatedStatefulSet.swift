@@ -17,12 +17,14 @@ final class SimulatedStatefulSet {
 
     private unowned let world: KubernetesWorld
     let size: Int
+    let podNames: [String]
     /// The Pods that have bootstrapped.
     private var founders: Set<String> = []
 
     init(_ world: KubernetesWorld, size: Int) {
         self.world = world
         self.size = size
+        podNames = (0..<size).map { "\(SimulatedStatefulSet.name)-\($0)" }
         var statefulSet = Self.object(Self.name)
         statefulSet["spec", "replicas"] = .integer(Int64(size))
         statefulSet["spec", "serviceName"] = "\(Self.name)-headless"
@@ -39,8 +41,6 @@ final class SimulatedStatefulSet {
         service["spec", "clusterIP"] = "None"
         world.store.put(.services, service)
     }
-
-    var podNames: [String] { (0..<size).map { "\(Self.name)-\($0)" } }
 
     var replicas: Int {
         Int(world.store.get(.statefulSets, Self.name)?["spec", "replicas"].intValue ?? 0)
