@@ -98,6 +98,15 @@ import Testing
         #expect(found.checker == checker, "\(found.text)")
     }
 
+    @Test func `an update that strands a member is found within two seeds`() async throws {
+        var arguments = ["--world", "kubernetes", "--bug", "ignoresStranding", "--members", "3"]
+        arguments += ["--first", "1", "--seeds", "2", "--no-shrink"]
+        let run = try await SimulateProgram.run(arguments)
+        #expect(run.status == 1)
+        let found = try #require(run.summary.violations.first)
+        #expect(found.checker == "no edit makes a healthy cluster worse", "\(found.text)")
+    }
+
     private func expectNoViolation(_ arguments: [String]) async throws -> SimulateProgram.Summary {
         let world = ["--world", "kubernetes", "--jobs", "2", "--keep-going"]
         let run = try await SimulateProgram.run(arguments + world)

@@ -104,6 +104,7 @@ package final class KubernetesSimulation {
                 if let statefulSet = world.statefulSet {
                     world.checker.checkEnd(ofAdoption: statefulSet, isCanceled: isCanceled)
                 }
+                if !user.sharesNodes { world.checker.checkMembersAreApart() }
                 return world.checker.checkEnd(replicas, status)
             }
             difference = found
@@ -148,8 +149,7 @@ package final class KubernetesSimulation {
             let claim = world.volume(of: process.name).flatMap {
                 world.store.get(.claims, $0.claimName)
             }
-            let wanted: String? = user.storageClass == 0 ? nil : "class-\(user.storageClass)"
-            guard claim?["spec", "storageClassName"].stringValue == wanted,
+            guard claim?.className == user.className,
                 world.container(of: process.name)?.node.pool == user.pool
             else { return "\(process.name) has not been moved" }
             guard world.volume(of: process.name)?.isSound == true else {

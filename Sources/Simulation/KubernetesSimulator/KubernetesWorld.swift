@@ -15,6 +15,7 @@ final class KubernetesWorld: @unchecked Sendable {  // because one thread drives
     static let cluster = ClusterName(namespace: "default", name: "db")
     static let recordName = "db-record"
     static let workPodName = "db-work"
+    static let defaultClass = "standard"
     static let logger = Logger(label: "world") { _ in SwiftLogNoOpLogHandler() }
 
     let stage: SimulationScheduler
@@ -50,8 +51,15 @@ final class KubernetesWorld: @unchecked Sendable {  // because one thread drives
     var snapshots: [String: SimulatedSnapshot] = [:]
     /// Images that can no longer be pulled.
     var lostImages: Set<String> = []
+    /// ServiceAccounts that a spec has named, and that do not exist.
+    var missingAccounts: Set<String> = []
+    var classesWithoutDriver: Set<String> = []
+    /// When the scheduler began to wait for a missing driver, by Pod UID.
+    var bindingSince: [String: Int] = [:]
     /// The waits of the last plan, which the status may report.
     var waits: [Wait] = []
+    /// `stalledWait` when the status was written. Later plans may word it differently.
+    var publishedWait: Wait?
     var wallOffset = Duration.zero
     /// Every version of the record's ConfigMap, oldest first.
     private(set) var recordHistory: [Object] = []
@@ -66,7 +74,9 @@ final class KubernetesWorld: @unchecked Sendable {  // because one thread drives
             objectChanged(resource, name, object)
         }
         // Enough for the largest cluster, a recovery's seed and a cordoned node.
-        for _ in 0..<(max(options.replicas, 5) + 3 + options.originals) { addNode() }
+        let plenty = max(options.replicas, 5) + 3 + options.originals
+        for _ in 0..<(options.hasSpareNodes ? plenty : options.replicas) { addNode() }
+        addStorageClass(Self.defaultClass)
         if options.originals > 0 {
             statefulSet = SimulatedStatefulSet(self, size: options.originals)
         }
@@ -138,6 +148,18 @@ final class KubernetesWorld: @unchecked Sendable {  // because one thread drives
         let decoded = try? JSON.decode(ClusterStatus.self, from: resource["status"].json.utf8)
         decodedStatus = (version: version, status: decoded)
         return decoded
+    }
+
+    /// The wait whose message the condition `Stalled` shows.
+    var stalledWait: Wait? {
+        let stall = resource.condition("Stalled")
+        guard stall["status"].stringValue == "True", let message = stall["message"].stringValue
+        else { return nil }
+        var known = waits
+        if let publishedWait { known.append(publishedWait) }
+        let shown = known.filter { message == $0.message || message.hasPrefix("\($0.message); ") }
+        let reason = stall["reason"].stringValue
+        return shown.first(where: { $0.cause.reason.rawValue == reason }) ?? shown.first
     }
 
     /// The record as the API server has it.

@@ -13,6 +13,12 @@ package struct KubernetesOptions: Sendable, CustomStringConvertible {
     package var slowest = 20_000
     /// Whether a volume is bound to its first node and lost with it.
     package var hasLocalVolumes = true
+    /// Whether there are more nodes than members at the start.
+    package var hasSpareNodes = true
+    /// Whether a member requests so much CPU that a node fits only one.
+    package var hasLargeMembers = false
+    /// Whether the user avoids adding a node or a driver if the status offers another way.
+    package var isUserFrugal = false
     /// Whether faults may destroy the last intact voter's data.
     package var mayLoseAllData = false
     /// The size of a StatefulSet that the cluster adopts; 0 for none.
@@ -33,6 +39,9 @@ package struct KubernetesOptions: Sendable, CustomStringConvertible {
             "responses within \(slowest)µs",
             hasLocalVolumes ? "local volumes" : "network volumes",
         ]
+        if !hasSpareNodes { parts.append("no spare node") }
+        if hasLargeMembers { parts.append("a node fits one member") }
+        if isUserFrugal { parts.append("a frugal user") }
         if mayLoseAllData { parts.append("all data may be destroyed") }
         if originals > 0 { parts.append("adopts \(originals) members") }
         if removesMemberOnStop { parts.append("their preStop hook removes them") }
@@ -64,6 +73,8 @@ package enum KubernetesBug: String, Sendable, CaseIterable {
     case keepsOldUsers
     /// The operator treats every Pod as ready.
     case ignoresReadiness
+    /// The operator recreates a Pod without asking whether a node can take it.
+    case ignoresStranding
 
     /// The faults that expose the bug.
     fileprivate var faults: [Fault] {
@@ -76,6 +87,7 @@ package enum KubernetesBug: String, Sendable, CaseIterable {
         case .missesSpecEdits, .staysInService: [.settings]
         case .losesSafetyBackup: [.restore]
         case .ignoresReadiness: [.badSidecar]
+        case .ignoresStranding: [.nodePool]
         case .keepsOldUsers: [.restore, .users]
         }
     }
@@ -101,7 +113,8 @@ extension Options {
         for fault in late where requests.chance(0.25) { faults[fault] = 60_000 }
         if requests.chance(0.5) { faults[.lostSeed] = 20_000 }
         let drawn: [Fault] = late + [.replacement, .lostSeed] + Fault.ofUsers + Fault.ofSecondDay
-        for fault in Fault.ofKubernetes where !drawn.contains(fault) {
+        for fault in Fault.ofKubernetes
+        where !drawn.contains(fault) && !Fault.ofMoves.contains(fault) {
             let isOn = generator.chance(0.35)
             let interval = generator.pick([20_000, 60_000, 120_000])
             if isOn { faults[fault] = interval }
@@ -113,7 +126,7 @@ extension Options {
         }
         guard generator.chance(0.25) else {
             drawUsers(&requests)
-            return drawSecondDay(&requests)
+            return drawSecondDay(seed, &requests)
         }
         kubernetes.originals = generator.pick([1, 3])
         kubernetes.removesMemberOnStop = generator.chance(0.5)
@@ -128,9 +141,19 @@ extension Options {
         if generator.chance(0.7) { faults[.restore] = 60_000 }
     }
 
-    private mutating func drawSecondDay(_ generator: inout Generator) {
-        guard generator.chance(0.45) else { return }
+    private mutating func drawSecondDay(_ seed: Seed, _ generator: inout Generator) {
+        guard generator.chance(0.45) else { return drawMoves(seed) }
         for fault in Fault.ofSecondDay where generator.chance(0.3) { faults[fault] = 90_000 }
+    }
+
+    private mutating func drawMoves(_ seed: Seed) {
+        var generator = seed.generator(for: 15)
+        guard generator.chance(0.5) else { return }
+        kubernetes.hasSpareNodes = generator.chance(0.3)
+        kubernetes.hasLargeMembers = generator.chance(0.4)
+        kubernetes.isUserFrugal = generator.chance(0.6)
+        let edits: [Fault] = Fault.ofMoves + [.nodePool, .storageClass]
+        for fault in edits where generator.chance(0.4) { faults[fault] = 90_000 }
     }
 
     /// Replaces the seed's faults with those that expose the bug, so that it is found quickly.
@@ -139,6 +162,10 @@ extension Options {
         kubernetes.hasUsers = bug == .keepsOldUsers
         kubernetes.originals = 0
         kubernetes.removesMemberOnStop = false
+        kubernetes.hasSpareNodes = true
+        kubernetes.hasLargeMembers = false
+        // No local volume can follow its Pod to another pool.
+        if bug == .ignoresStranding { kubernetes.hasLocalVolumes = true }
         faults = FaultRates()
         for fault in bug.faults { faults[fault] = 20_000 }
     }

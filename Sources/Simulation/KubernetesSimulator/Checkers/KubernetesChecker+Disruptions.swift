@@ -67,8 +67,7 @@ extension KubernetesChecker {
     }
 
     /// The member's ID and its leader's member list, if the member is a voter that serves.
-    private func servingVoter(in container: Container) -> (id: UInt64, roster: SimulatedMembership)?
-    {
+    func servingVoter(in container: Container) -> (id: UInt64, roster: SimulatedMembership)? {
         guard container.node.state == .up, let replica = container.memberProcess?.replica,
             let leader = world.leader(ofServingVoter: replica)
         else { return nil }

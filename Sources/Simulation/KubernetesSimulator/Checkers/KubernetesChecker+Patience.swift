@@ -10,7 +10,7 @@ extension KubernetesChecker {
             switch step {
             case .rollBack(let name, _) where record.rollout?.halted == nil:
                 let isWanted = record.member(name).map { !record.hasOutdatedConfig($0) } == true
-                guard isWanted, record.rollout?.target.spec.pod == record.accepted.spec.pod,
+                guard isWanted, record.rollout?.target.spec == record.accepted.spec,
                     plan.reason.contains(KubernetesWorld.noRoom), hasJustServed(name)
                 else { continue }
                 report(Self.patience, "\(name) was rolled back while it waited for a node")

@@ -14,7 +14,6 @@ extension KubernetesChecker {
             case .rebuild(.makeRoom): world.stage.count(.roomMade)
             case .rebuild(.correctSeeds): world.stage.count(.seedsCorrected)
             case .rebuild(.skipReplacedData(let id)): skippedSafetyBackups.insert(id)
-            case .moveByReplacement: world.stage.count(.movedByReplacement)
             case .markUpdated(let name) where world.store.get(.pods, name)?.hasSidecar == true:
                 report(
                     Self.readiness,

@@ -17,8 +17,9 @@ final class KubernetesChecker: @unchecked Sendable {  // because one thread driv
     static let service = "a member leaves the Service before it stops"
     static let access = "right access"
     static let readiness = "the operator judges through the Service"
+    static let edits = "no edit makes a healthy cluster worse"
     static let allNames = [
-        service, access, readiness,
+        service, access, readiness, edits,
         oneCluster, neededClaims, quorum, durability, restores, adoption, patience, convergence,
     ]
 
@@ -28,6 +29,8 @@ final class KubernetesChecker: @unchecked Sendable {  // because one thread driv
     var disrupted: [UInt64: String] = [:]
     /// Until this time, a disruption may be based on readiness that a fault has made stale.
     var excusedUntil = 0
+    /// Until this time, a plan may be based on reads that have failed.
+    var blindUntil = 0
 
     var servedAt: [String: Int] = [:]
     var servingSince: [String: Int] = [:]

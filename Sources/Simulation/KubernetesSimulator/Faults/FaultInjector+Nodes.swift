@@ -43,7 +43,7 @@ extension FaultInjector {
         node.isCordoned = true
         world.publish(node)
         evictPods(on: node, after: generator.seconds(0...5))
-        world.stage.plan(in: generator.seconds(10...90)) { [unowned self] in uncordon(node) }
+        world.stage.plan(in: generator.seconds(10...90)) { [unowned self] in world.uncordon(node) }
         return true
     }
 
@@ -56,13 +56,6 @@ extension FaultInjector {
             }
             evictPods(on: node, after: 5_000_000)
         }
-    }
-
-    func uncordon(_ node: SimulatedNode) {
-        guard node.isCordoned else { return }
-        world.note(.fault, "\(node.name) is uncordoned")
-        node.isCordoned = false
-        world.publish(node)
     }
 
     // MARK: - Power

@@ -15,19 +15,62 @@ extension FaultInjector {
             guard !user.hasBadSidecar else { return false }
             user.hasBadSidecar = true
         case .lostImage: return loseImage(&generator)
-        case .nodePool:
-            user.pool = user.pool == "b" ? "a" : "b"
-            let count = world.nodes.count { $0.pool == user.pool && $0.state != .destroyed }
-            for _ in min(count, 8)..<max(min(count, 8), generator.pick([2, user.replicas, 8])) {
-                world.addNode(pool: user.pool)
+        case .nodePool: switchPool(size: generator.pick([2, user.replicas, 8]))
+        case .storageClass: user.chooseNewClass()
+        case .missingDriver:
+            user.chooseNewClass()
+            world.note(.fault, "\(user.className) has no driver")
+            world.classesWithoutDriver.insert(user.className)
+        case .lastingCordon: return cordonAndEdit(&generator)
+        case .lateAccount: nameMissingAccount(&generator)
+        case .volumeTypo:
+            guard !user.hasVolumeTypo else { return false }
+            user.hasVolumeTypo = true
+            world.stage.plan(in: generator.seconds(5...60)) { [unowned self] in
+                user.hasVolumeTypo = false
+                user.applySpec()
             }
-        case .storageClass: user.storageClass += 1
         case .nodeDeletion: return deleteNode(&generator)
         case .hungDisk: return hangDisk(&generator)
         default: return false
         }
         user.applySpec()
         return true
+    }
+
+    /// Selects the other pool, and grows it to `size` nodes.
+    private func switchPool(size: Int) {
+        user.pool = user.pool == "b" ? "a" : "b"
+        let count = world.nodes.count { $0.pool == user.pool && $0.state != .destroyed }
+        for _ in count..<max(count, size) { world.addNode(pool: user.pool) }
+    }
+
+    private func cordonAndEdit(_ generator: inout Generator) -> Bool {
+        guard let node = busyNodes(&generator).first(where: { !$0.isCordoned }) else {
+            return false
+        }
+        world.note(.fault, "\(node.name) is cordoned, and stays so")
+        node.isCordoned = true
+        node.staysCordoned = true
+        world.publish(node)
+        let movesPool = generator.chance(0.5)
+        world.stage.plan(in: generator.pick([1_000_000, 100_000_000])) { [unowned self] in
+            if isStopped { return }
+            if movesPool { switchPool(size: user.replicas) } else { user.podRevision += 1 }
+            user.applySpec()
+        }
+        return true
+    }
+
+    /// Half of the accounts come by themselves, and the others when the status asks for them.
+    private func nameMissingAccount(_ generator: inout Generator) {
+        let name = "account-\(world.stage.faultCounts[.lateAccount] + 1)"
+        world.missingAccounts.insert(name)
+        user.account = name
+        guard generator.chance(0.5) else { return }
+        world.stage.plan(in: generator.seconds(5...60)) { [unowned self] in
+            world.createAccount(name)
+        }
     }
 
     private func loseImage(_ generator: inout Generator) -> Bool {
@@ -47,7 +90,7 @@ extension FaultInjector {
         world.cutPower(of: node)
         for volume in local { volume.isDestroyed = true }
         node.isDeleted = true
-        world.store.remove(.nodes, node.name)
+        world.publish(node)
         world.addNode(pool: node.pool)
         return true
     }

@@ -25,7 +25,7 @@ final class FaultInjector {
 
     var isStopped: Bool { schedule.isStopped }
 
-    /// Heals all faults except destroyed nodes and data.
+    /// Heals all faults except destroyed nodes and data, and those that wait for the user.
     func stop() {
         schedule.stop()
         world.faultEnds = world.faultEnds.mapValues { _ in 0 }
@@ -33,7 +33,7 @@ final class FaultInjector {
         for process in world.operators { process.pendingFault = nil }
         for node in world.nodes {
             reconnect(node)
-            uncordon(node)
+            if !node.staysCordoned { world.uncordon(node) }
         }
     }
 
@@ -99,6 +99,10 @@ final class FaultInjector {
         let length = generator.seconds(seconds)
         world.note(.fault, "\(fault.rawValue) for \(length / 1_000_000)s")
         world.faultEnds[fault] = world.stage.now + length
+        if fault == .apiOutage || fault == .lostAnswer {
+            let end = world.stage.now + length + 10_000_000
+            world.checker.blindUntil = max(world.checker.blindUntil, end)
+        }
     }
 
     // MARK: - The operator and the API server

@@ -16,15 +16,20 @@ final class SimulatedUser {
     /// In seconds.
     static let nodeTimeout = 180
 
-    private unowned let world: KubernetesWorld
+    unowned let world: KubernetesWorld
     var replicas: Int
     /// A member flag; changing it restarts the members within their Pods.
     var snapshotCount = 10_000
     var podRevision = 0
     var hasBadSidecar = false
+    var hasVolumeTypo = false
+    /// The Pods' ServiceAccount.
+    var account: String?
+    /// Whether anti-affinity is only preferred.
+    var sharesNodes = false
     /// The numeric suffixes of `spec.image` and the storage class; 0 omits the field.
     private var image = 0
-    var storageClass = 0
+    private var storageClass = 0
     /// The node pool that the spec selects. There is no selector until this is first set.
     var pool = "a" { didSet { selectsPool = true } }
     private var selectsPool = false
@@ -37,6 +42,16 @@ final class SimulatedUser {
     init(_ world: KubernetesWorld) {
         self.world = world
         replicas = world.options.replicas
+    }
+
+    /// The storage class that the members' PVCs should have.
+    var className: String {
+        storageClass == 0 ? KubernetesWorld.defaultClass : "class-\(storageClass)"
+    }
+
+    func chooseNewClass() {
+        storageClass += 1
+        world.addStorageClass(className)
     }
 
     /// Creates or updates the EtcdCluster.
@@ -61,8 +76,15 @@ final class SimulatedUser {
         }
         if hasBadSidecar { spec["pod", "sidecars"] = [["name": "exporter", "image": "exporter"]] }
         if image > 0 { spec["image"] = .string("etcd-operator:\(image)") }
-        if storageClass > 0 {
-            spec["storage", "storageClassName"] = .string("class-\(storageClass)")
+        if storageClass > 0 { spec["storage", "storageClassName"] = .string(className) }
+        if hasVolumeTypo {
+            spec["pod", "volumes"] = [["name": "extra", "configMap": ["name": "mistyped"]]]
+        }
+        if let account { spec["pod", "serviceAccountName"] = .string(account) }
+        if sharesNodes { spec["pod", "antiAffinity"] = "Preferred" }
+        if options.hasLargeMembers {
+            let request = SimulatedNode.milliCPU * 3 / 4
+            spec["pod", "resources", "requests", "cpu"] = .string("\(request)m")
         }
         if selectsPool { spec["pod", "nodeSelector", "pool"] = .string(pool) }
         if options.hasUsers { spec["auth", "enabled"] = true }
@@ -76,9 +98,12 @@ final class SimulatedUser {
         object["metadata", "namespace"] = .string(KubernetesWorld.cluster.namespace)
         object["metadata", "generation"] = .integer(generation)
         object["spec"] = spec
-        let settings =
+        var settings =
             "snapshotCount \(snapshotCount), Pod revision \(podRevision), image \(image), class "
             + "\(storageClass), pool \(pool)\(hasBadSidecar ? ", a bad sidecar" : "")"
+        if hasVolumeTypo { settings += ", a mistyped volume" }
+        if let account { settings += ", \(account)" }
+        if sharesNodes { settings += ", preferred anti-affinity" }
         world.note(.fault, "the user applies \(replicas) replicas, \(settings)")
         world.store.put(.etcdClusters, object)
     }
@@ -143,43 +168,15 @@ final class SimulatedUser {
         }
         if record.rollout?.halted != nil {
             snapshotCount += 1
-            // The halt may be caused by a lack of nodes.
-            if selectsPool { world.addNode(pool: pool) }
             correctSpec()
         } else {
             followRemedy(record)
         }
     }
 
-    /// Does what a stalled cluster's status advises, and nothing else.
-    private func followRemedy(_ record: ClusterRecord) {
-        guard let stall = world.status?.condition(.stalled), stall.status == .true,
-            let wait = world.waits.first(where: { $0.cause.reason.rawValue == stall.reason })
-        else { return }
-        for claim in world.store.all(.claims)
-        where wait.message.contains("or delete PVC \(claim.name),") {
-            world.note(.ask, "the user deletes PVC \(claim.name), which holds only a copy")
-            return world.store.delete(.claims, claim.name)
-        }
-        switch wait.remedy {
-        case .correctSpec:
-            world.stage.count(.specCorrected)
-            correctSpec()
-        case .addCapacity:
-            let pod = world.store.get(.pods, wait.cause.member)
-            world.note(.ask, "the user adds a node")
-            world.stage.count(.capacityAdded)
-            world.addNode(pool: pod?["spec", "nodeSelector", "pool"].stringValue ?? pool)
-        case .replace(let name):
-            guard let id = record.member(name)?.id else { return }
-            world.stage.count(.stalledMemberReplaced)
-            requestReplacement(of: id)
-        // `declareLostMembers` handles lost members.
-        case .declareLost, .asStated, .investigate: return
-        }
-    }
-
-    private func correctSpec() {
+    func correctSpec() {
+        if let name = account, world.missingAccounts.contains(name) { account = nil }
+        hasVolumeTypo = false
         hasBadSidecar = false
         if world.store.all(.pods).contains(where: { world.lostImages.contains($0.image) }) {
             image += 1

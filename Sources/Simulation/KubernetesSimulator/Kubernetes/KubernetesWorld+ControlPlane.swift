@@ -1,15 +1,12 @@
 import ClusterAPI
 import KubernetesAPI
 import OperatorSimulator
-import SeededRandom
 import SimulationKit
 
-/// The node controller, Pod garbage collection, PVC protection, the scheduler and evictions.
+/// The node controller, Pod garbage collection, PVC protection, provisioning and evictions.
 extension KubernetesWorld {
     /// A silent node stays Ready for this long.
     static let nodeGracePeriod = 40_000_000
-    /// The scheduler's message during `Fault.lateNode`.
-    static let noRoom = "Insufficient cpu"
 
     func runControlPlane() {
         for node in nodes { monitor(node) }
@@ -36,18 +33,28 @@ extension KubernetesWorld {
         publish(added)
     }
 
-    /// Writes the Node object.
+    /// Writes or deletes the Node object.
     func publish(_ node: SimulatedNode) {
-        if node.isDeleted { return }
+        node.changedAt = stage.now
+        if node.isDeleted { return store.remove(.nodes, node.name) }
         var object: Object = [:]
         object["metadata", "name"] = .string(node.name)
+        object["metadata", "labels"] = .strings(node.labels)
         object["spec", "unschedulable"] = .bool(node.isCordoned)
-        if node.isOutOfService {
-            let taint: Object = ["key": "node.kubernetes.io/out-of-service"]
-            object["spec", "taints"] = .list([taint])
-        }
+        if !node.taints.isEmpty { object["spec", "taints"] = .list(node.taints) }
+        object["status", "allocatable"] = [
+            "cpu": .string("\(SimulatedNode.milliCPU)m"), "memory": "16Gi", "pods": "110",
+        ]
         object.setReady(node.isReady)
         store.put(.nodes, object)
+    }
+
+    func uncordon(_ node: SimulatedNode) {
+        guard node.isCordoned else { return }
+        note(.fault, "\(node.name) is uncordoned")
+        node.isCordoned = false
+        node.staysCordoned = false
+        publish(node)
     }
 
     private func monitor(_ node: SimulatedNode) {
@@ -60,6 +67,17 @@ extension KubernetesWorld {
     }
 
     // MARK: - Volumes
+
+    func addStorageClass(_ name: String) {
+        var object: Object = ["volumeBindingMode": "WaitForFirstConsumer"]
+        object["metadata", "name"] = .string(name)
+        object["provisioner"] = .string("\(name).csi.example")
+        if name == Self.defaultClass {
+            let key = "storageclass.kubernetes.io/is-default-class"
+            object["metadata", "annotations", key] = "true"
+        }
+        store.put(.storageClasses, object)
+    }
 
     func volume(boundTo claim: Object) -> SimulatedVolume? {
         let uid = claim.uid
@@ -74,10 +92,11 @@ extension KubernetesWorld {
         note(.end, "PVC \(name) is gone")
         volume(boundTo: claim)?.isDestroyed = true
         store.remove(.claims, name)
+        if let bound = claim["spec", "volumeName"].stringValue { store.remove(.volumes, bound) }
     }
 
     /// A volume is provisioned for its first Pod, as with `WaitForFirstConsumer`.
-    private func provision(_ claim: Object, for pod: Object, on node: SimulatedNode) {
+    func provision(_ claim: Object, for pod: Object, on node: SimulatedNode) {
         let created = SimulatedVolume(
             member: pod.name,
             claimName: claim.name,
@@ -85,52 +104,19 @@ extension KubernetesWorld {
             node: options.hasLocalVolumes ? node : nil
         )
         volumes.append(created)
+        let name = Object.string("pv-\(claim.uid)")
+        var object: Object = ["metadata": ["name": name], "status": ["phase": "Bound"]]
+        object["spec", "storageClassName"] = .string(claim.className)
+        if options.hasLocalVolumes {
+            var host: Object = ["key": .string(SimulatedNode.hostLabel), "operator": "In"]
+            host["values"] = .list([.string(node.name)])
+            let term: Object = ["matchExpressions": [host]]
+            object["spec", "nodeAffinity", "required", "nodeSelectorTerms"] = [term]
+        }
+        store.put(.volumes, object)
         store.edit(.claims, claim.name) { stored in
-            stored["spec", "volumeName"] = .string("pv-\(claim.uid)")
+            stored["spec", "volumeName"] = name
             stored["status", "phase"] = "Bound"
-        }
-    }
-
-    // MARK: - Scheduling
-
-    private func schedule(_ pod: Object) {
-        guard let claim = store.get(.claims, pod.claimName), !claim.isTerminating else { return }
-        let bound = volume(boundTo: claim)
-        let incarnation = pod.label("incarnation")
-        let peers: [Object] = store.all(.pods).filter { $0.label("incarnation") == incarnation }
-        let taken: [String] = peers.compactMap { $0.nodeName }
-        let pool = pod["spec", "nodeSelector", "pool"].stringValue
-        let selected = nodes.filter { (candidate: SimulatedNode) -> Bool in
-            candidate.isReady && !candidate.isCordoned && !candidate.isOutOfService
-                && !candidate.isDeleted && candidate.pool == pool ?? candidate.pool
-        }
-        let reachable = selected.filter { $0 === bound?.node ?? $0 }
-        let candidates = reachable.filter { (candidate: SimulatedNode) -> Bool in
-            guard !taken.contains(candidate.name) else { return false }
-            return bound?.node != nil || pod.name == Self.workPodName || !hasVolumeInUse(candidate)
-        }
-        if candidates.isEmpty || isActive(.lateNode) {
-            var message = candidates.isEmpty ? "no node is available" : Self.noRoom
-            if pool != nil || reachable.isEmpty, candidates.isEmpty, !selected.isEmpty {
-                let rule = reachable.isEmpty ? "PersistentVolume's node affinity" : "anti-affinity"
-                message = "some nodes didn't match \(rule)"
-            }
-            let condition: Object = ["type": "PodScheduled", "message": .string(message)]
-            store.edit(.pods, pod.name) { $0["status", "conditions"] = .list([condition]) }
-            return
-        }
-        let chosen = stage.generator.pick(candidates)
-        if bound == nil { provision(claim, for: pod, on: chosen) }
-        note(.write, "Pod \(pod.name) is scheduled on \(chosen.name)")
-        store.edit(.pods, pod.name) { $0["spec", "nodeName"] = .string(chosen.name) }
-    }
-
-    /// Whether the node holds a live member's local volume. A new Pod there would lock that member
-    /// out.
-    private func hasVolumeInUse(_ node: SimulatedNode) -> Bool {
-        volumes.contains { (local: SimulatedVolume) -> Bool in
-            guard local.node === node, !local.isDestroyed, !local.isWorkVolume else { return false }
-            return store.get(.claims, local.claimName)?.label("trash") == nil
         }
     }
 

@@ -97,7 +97,12 @@ extension KubernetesWorld {
         }
     }
 
-    func awaitsVolume(_ pod: Object) -> Bool { isActive(.lateVolume) && pod.phase != "Running" }
+    func awaitsVolume(_ pod: Object) -> Bool {
+        if pod.phase == "Running" { return false }
+        let volumes = pod["spec", "volumes"].items
+        let maps: [String] = volumes.compactMap { $0["configMap", "name"].stringValue }
+        return isActive(.lateVolume) || maps.contains { store.get(.configMaps, $0) == nil }
+    }
 
     /// Attachment is exclusive, as the runtime requires of a storage class.
     private func mountableVolume(of pod: Object) -> SimulatedVolume? {

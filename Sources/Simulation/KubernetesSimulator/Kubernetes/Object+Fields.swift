@@ -34,6 +34,9 @@ extension Object {
         return volume["persistentVolumeClaim", "claimName"].stringValue ?? ""
     }
 
+    /// A PVC's storage class.
+    var className: String { self["spec", "storageClassName"].stringValue ?? "" }
+
     var clusterRecord: ClusterRecord? {
         guard let text = self["data", "cluster.json"].stringValue else { return nil }
         return try? StateFile.decode(ClusterRecord.self, from: Array(text.utf8))

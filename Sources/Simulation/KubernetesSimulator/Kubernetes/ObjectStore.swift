@@ -81,7 +81,7 @@ final class ObjectStore {
             }
             var object = request.body
             if resource == .pods || resource == .claims { object["status", "phase"] = "Pending" }
-            return put(resource, object)
+            return request.query["dryRun"] == nil ? put(resource, object) : object
         case .update:
             let current = try existing(request)
             try check(request.body["metadata"], against: current)

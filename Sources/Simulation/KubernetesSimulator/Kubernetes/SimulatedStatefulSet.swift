@@ -63,10 +63,15 @@ final class SimulatedStatefulSet {
             } else if world.store.get(.pods, name) == nil {
                 let claim = "data-\(name)"
                 if world.store.get(.claims, claim) == nil {
-                    world.store.put(.claims, Self.object(claim))
+                    var object = Self.object(claim)
+                    object["spec", "storageClassName"] = .string(KubernetesWorld.defaultClass)
+                    world.store.put(.claims, object)
                 }
                 var pod = Self.object(name)
                 pod["spec", "volumes"] = [["persistentVolumeClaim": ["claimName": .string(claim)]]]
+                var apart: Object = ["topologyKey": .string(SimulatedNode.hostLabel)]
+                apart["labelSelector", "matchLabels"] = .strings(Self.labels)
+                pod["spec", "affinity", "podAntiAffinity", Object.requiredTerms] = [apart]
                 world.store.put(.pods, pod)
             }
         }

@@ -24,6 +24,7 @@ struct APIPort: APIServer {
             throw APIError(status: 500, reason: "InternalError", message: "cannot decrypt")
         }
         if request.resource == .events { return try record(event: request) }
+        if request.resource == .quotas { world.publishQuota() }
         guard request.isWrite else { return try world.store.handle(request) }
         // A deposed operator's status would hide the new leader's until its next change. No checker
         // covers that.
@@ -48,21 +49,19 @@ struct APIPort: APIServer {
     }
 
     private func write(_ original: APIRequest) throws(APIError) -> Object {
-        let request = injectBug(into: original)
+        var request = injectBug(into: original)
         let store = world.store
         if request.verb == .update, world.strikes(.writeConflict) {
             let mark = Object.string("\(world.stage.now)")
             store.edit(request.resource, request.name) { $0["metadata", "labels", "seen"] = mark }
         }
-        if request.verb == .create, request.resource == .pods, world.isActive(.webhookOutage) {
-            throw APIError(status: 500, reason: "InternalError", message: "failed calling webhook")
+        if request.verb == .create {
+            request.body = try world.admit(request.body, as: request.resource)
         }
-        if request.verb == .create, request.resource == .pods, world.isActive(.podQuota),
-            store.all(.pods).count >= world.podQuota
-        {
-            throw APIError(status: 403, reason: "Forbidden", message: "exceeded quota: pods")
+        if request.query["dryRun"] != nil {
+            guard request.verb == .create else { return request.body }
+            return try store.handle(request)
         }
-        if request.query["dryRun"] != nil { return request.body }
         let before = store.get(request.resource, request.name)
         let response: Object
         do throws(APIError) {
@@ -73,6 +72,7 @@ struct APIPort: APIServer {
         }
         trace(request)
         if request.isStatus, request.resource == .etcdClusters {
+            world.publishedWait = world.stalledWait
             world.checker.operatorPublished(response)
         }
         if request.resource == .configMaps, request.name == KubernetesWorld.recordName, let before {

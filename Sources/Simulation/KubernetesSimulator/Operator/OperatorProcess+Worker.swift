@@ -72,6 +72,7 @@ extension OperatorProcess {
             clocks: world.clocks,
             logger: KubernetesWorld.logger
         )
+        context.nodes = { [self] in cache.all(.nodes) }
         context.connectAgent = { [self] recipient, _, _, _ in
             AgentPort(process: self, recipient: recipient)
         }
@@ -102,11 +103,18 @@ extension OperatorProcess {
             seen.members[index].receivesClients = true
             seen.members[index].withoutClientsAt = nil
         }
+        if world.options.bug == .ignoresStranding { seen.strandedMembers = [] }
         var plan = Rules.plan(seen.expiredTrash.isEmpty ? seen : seen.withInventedBackup)
         plan.jobs.removeAll { $0.kind != .fetching }
         if !isDead { world.checker.operatorPlanned(plan) }
-        if !isDead, !isDeposed { world.checker.access.operatorPlanned(plan, seen) }
-        if !isDead, !isDeposed { world.waits = plan.waits(seen) }
+        if !isDead, !isDeposed {
+            world.checker.access.operatorPlanned(plan, seen)
+            world.checker.checkEdits(in: plan, seen)
+            world.waits = plan.waits(seen)
+            if !seen.strandedMembers.isEmpty, plan.steps.contains(where: \.allocatesMember) {
+                world.stage.count(.movedByReplacement)
+            }
+        }
         if let occasion = plan.replacementOccasion { world.stage.count(occasion) }
         trace(plan)
         return plan
@@ -124,4 +132,8 @@ extension OperatorProcess {
         world.stage.count(.rollbackDetected)
         needsNewWorker = true
     }
+}
+
+extension Step {
+    fileprivate var allocatesMember: Bool { if case .allocateMember = self { true } else { false } }
 }

@@ -157,11 +157,22 @@ package enum CoverageCounter: String, CaseIterable, Sendable {
     case seedsCorrected
     /// A rebuilt cluster began with a user locked out, because its Secret could not be read.
     case userLockedOut
-    /// A rollout turned to replacing members, because their volumes could not follow.
+    /// A member was added while the new Pod of another would have found no node.
     case movedByReplacement
+    /// A new member's Pod was scheduled beside that of the member that it replaces.
+    case successorSharedNode
     /// The user corrected the spec, as a stalled cluster's status advised.
     case specCorrected
     case capacityAdded
+    case nodeUncordoned
+    /// The user made anti-affinity preferred.
+    case sharingAllowed
+    /// The user asked to replace a member whose successor had no room.
+    case predecessorRemovedFirst
+    /// The user installed a driver, or chose another storage class.
+    case volumeProvided
+    case accountProvided
+    case podInspected
     case stalledMemberReplaced
     case adoptionCompleted
     case adoptionCanceled

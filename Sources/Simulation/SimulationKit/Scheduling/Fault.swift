@@ -243,6 +243,14 @@ package enum Fault: String, CaseIterable, Sendable {
     case refusedConnections
     /// The history fills more than half of the quota, until a client compacts it.
     case longHistory
+    /// A node is cordoned until the status objects, and the user edits the Pods or their pool.
+    case lastingCordon
+    /// The spec names a ServiceAccount before it exists.
+    case lateAccount
+    /// The user mistypes the ConfigMap of a Pod's volume, and soon reverts the edit.
+    case volumeTypo
+    /// The user selects a storage class whose driver is not installed.
+    case missingDriver
 
     /// The faults of the members and core worlds.
     package static let ofMembers = Array(allCases.prefix { $0 != .operatorKill })
@@ -257,8 +265,9 @@ package enum Fault: String, CaseIterable, Sendable {
         ]
         let own = Fault.allCases.drop { $0 != .staleCache }.prefix { $0 != .replacement }
         return shared + Array(own) + [.restore, .replacement, .lostSeed] + Fault.ofUsers
-            + Fault.ofSecondDay
+            + Fault.ofSecondDay + Fault.ofMoves
     }()
+    static let ofMoves: [Fault] = [.lastingCordon, .lateAccount, .volumeTypo, .missingDriver]
     static let ofSecondDay = Array(
         allCases.drop { $0 != .badSidecar }.prefix { $0 != .operatorOutage }
     )
