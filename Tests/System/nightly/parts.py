@@ -184,6 +184,10 @@ PARTS = (
     ),
     Part("kubernetes", ".ci/kubernetes all", 300, SCENARIOS, lab=True),
     Part(
+        "walk", "WALK_SEED=$FIRST_SEED .ci/kubernetes walk", 90,
+        f"{LAB} Tests/System/test-walk Tests/System/walk", lab=True,
+    ),
+    Part(
         "migration", ".ci/kubernetes migration", 180, f"{SCENARIOS} {MANUAL}/Migrate.md", WITH_ETCD,
         lab=True,
     ),
