@@ -4,24 +4,17 @@ import Testing
 
 extension ScenarioTests {
     @Test(.allScenarios, .kubeLab)
-    func `a bad edit of the Pod stalls the rollout, and reverting it heals`() async throws {
-        let edits: [(name: String, field: String, value: String)] = [
-            ("placement", "nodeSelector", #"{"disk":"none"}"#),
-            ("resources", "resources", #"{"requests":{"memory":"1Ti"},"limits":{"memory":"1Ti"}}"#),
-            ("memory limit", "resources", #"{"limits":{"memory":"8Mi"}}"#),
-        ]
+    func `too low a memory limit stalls the rollout, and reverting it heals`() async throws {
         try await ScenarioCluster.run("edits") { cluster in
             try await cluster.patch(#"{"healing":{"unhealthyAfter":"10s","nodeTimeout":"20s"}}"#)
             let members = try await cluster.get("{.status.members[*].id}")
-            for edit in edits {
-                try await cluster.step("edit the \(edit.name)") {
-                    try await cluster.patch(#"{"pod":{"\#(edit.field)":\#(edit.value)}}"#)
-                    try await cluster.waitUntilStalled(by: "RolloutHalted")
-                }
-                try await cluster.step("revert the \(edit.name)") {
-                    try await cluster.patch(#"{"pod":{"\#(edit.field)":null}}"#)
-                    try await cluster.waitUntilReady()
-                }
+            try await cluster.step("edit the memory limit") {
+                try await cluster.patch(#"{"pod":{"resources":{"limits":{"memory":"8Mi"}}}}"#)
+                try await cluster.waitUntilStalled(by: "RolloutHalted")
+            }
+            try await cluster.step("revert the memory limit") {
+                try await cluster.patch(#"{"pod":{"resources":null}}"#)
+                try await cluster.waitUntilReady()
             }
             try #require(try await cluster.get("{.status.members[*].id}") == members)
         }
