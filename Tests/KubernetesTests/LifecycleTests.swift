@@ -19,6 +19,7 @@ final class LifecycleServer: APIServer {
         var refusesServices = false
         var refusesPatches = false
         var refusesNewClaims = false
+        var dryRunError: APIError?
         var isDown = false
         var seconds: Int64 = 0
     }
@@ -46,6 +47,10 @@ final class LifecycleServer: APIServer {
             state.withLock({ $0.refusesNewClaims })
         {
             throw APIError(status: 403, message: "exceeded quota")
+        }
+        if request.query["dryRun"] != nil {
+            if let error = state.withLock({ $0.dryRunError }) { throw error }
+            return request.body
         }
         if request.verb == .list {
             let selector = request.query["labelSelector"] ?? ""
@@ -130,7 +135,7 @@ final class LifecycleServer: APIServer {
 
     func makeContext() -> ClusterContext {
         let server = server
-        return ClusterContext(
+        var context = ClusterContext(
             name: ClusterName(name: "db"),
             api: server,
             owner: ["name": "db"],
@@ -138,11 +143,13 @@ final class LifecycleServer: APIServer {
             pullPolicy: nil,
             pods: { server.all(.pods) },
             claims: { server.all(.claims) },
-            node: { _ in nil },
+            node: { name in server.all(.nodes).first { $0.name == name } },
             annotations: { [:] },
             clocks: clocks,
             logger: logger
         )
+        context.nodes = { server.all(.nodes) }
+        return context
     }
 
     /// A bound PVC of 4Gi.

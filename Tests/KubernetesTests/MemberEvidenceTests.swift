@@ -12,7 +12,7 @@ import Testing
 
     private func launched(pod: Object? = nil, claim: Object? = nil) -> MemberEvidence {
         var evidence = MemberEvidence()
-        evidence.id = "a1"
+        (evidence.name, evidence.id) = ("db-0", "a1")
         evidence.isLaunched = true
         evidence.pod = pod.map { PodView($0) }
         evidence.claim = claim.map { ClaimView($0) }
@@ -56,7 +56,7 @@ import Testing
         var evidence = launched(pod: pod(["running": [:]]), claim: claim)
         evidence.node = NodeView(node(ready: false))
         let found = try #require(absence(evidence))
-        #expect(found.message.contains("add a1 to the annotation"))
+        #expect(found.remedy == Remedy.declareLost("db-0", id: "a1"))
         #expect(!found.isTransient)
         #expect(process(evidence) == .unreachable)
         evidence.isDeclaredLost = true
@@ -194,19 +194,32 @@ import Testing
         #expect(directory(evidence) == .unknown(expected))
     }
 
-    @Test func `an unschedulable Pod names its storage class`() throws {
-        let cause = "pod has unbound immediate PersistentVolumeClaims"
+    private func unschedulable(_ cause: String) -> Object {
         var pending = pod(.null)
         pending["spec", "nodeName"] = .null
         pending["status", "conditions"] = [["type": "PodScheduled", "message": .string(cause)]]
-        let unbound: Object = [
-            "spec": ["storageClassName": "fast"], "status": ["phase": "Pending"],
-        ]
-        let evidence = launched(pod: pending, claim: unbound)
+        return pending
+    }
+
+    @Test(arguments: ["", ". preemption: not helpful.", ". no new claims to deallocate, and so on"])
+    func `the scheduler is quoted briefly, and its words decide nothing`(rest: String) throws {
+        let cause = "anti-affinity, volume node affinity conflict"
+        let evidence = launched(pod: unschedulable(cause + rest), claim: claim)
         #expect(absence(evidence, after: 5)?.isTransient == true)
         let late = try #require(absence(evidence, after: 20))
-        #expect(!late.isTransient)
-        #expect(late.message.contains("storage class \"fast\""))
+        #expect(late.message == "its Pod cannot be scheduled: \(cause)")
+        #expect(!late.isTransient && late.isTiedToVolume == nil && late.remedy == nil)
+    }
+
+    @Test func `a member whose volume has lost its node may be declared lost`() {
+        var fit = NodeFit(pod: unschedulable("no"), nodes: [node(ready: true)])
+        fit.volumes = [Nodes.selector(Nodes.host, "In", ["gone"])]
+        var evidence = launched(pod: fit.pod, claim: claim)
+        evidence.obstacle = fit.obstacle()
+        #expect(absence(evidence)?.remedy == Remedy.declareLost("db-0", id: "a1"))
+        #expect(absence(evidence)?.isTiedToVolume == true)
+        evidence.isLaunched = false
+        #expect(absence(evidence)?.remedy == Remedy.addCapacity)
     }
 
     @Test func `a member without a Pod counts as stopped only at zero replicas`() {

@@ -3,13 +3,12 @@ import Planning
 import Rules
 import Testing
 
-/// An edit or a restore gets through, whatever has gone wrong before.
-@Suite struct CorrectionTests {
+extension Orders {
     /// The rollout of this edit has begun.
-    private func rollingOut(program: String = "old", _ edit: (inout ClusterSpec) -> Void)
+    static func rollingOut(program: String = "old", _ edit: (inout ClusterSpec) -> Void)
         -> Observation
     {
-        var seen = Orders.pods()
+        var seen = pods()
         edit(&seen.spec)
         let spec = seen.spec
         return seen.with { record in
@@ -18,7 +17,10 @@ import Testing
             record.beginRollout(to: record.accepted, program: program, sha256: hash, trustHash: nil)
         }.verified
     }
+}
 
+/// An edit or a restore gets through, whatever has gone wrong before.
+@Suite struct CorrectionTests {
     /// The last member has been given the rollout's configuration.
     private func updating(_ seen: Observation, hasStarted: Bool) -> Observation {
         seen.with { record in
@@ -28,7 +30,7 @@ import Testing
     }
 
     @Test func `a member whose new Pod is never ready is rolled back`() {
-        let seen = updating(rollingOut { $0.pod.labels = ["new": "pod"] }, hasStarted: true)
+        let seen = updating(Orders.rollingOut { $0.pod.labels = ["new": "pod"] }, hasStarted: true)
             .with(2) { $0.receivesClients = false }
         let young = seen.with(2) { $0.servingSince = seen.now.monotonic - .seconds(60) }
         #expect(plan(young).waitingFor == "orders-2 to receive clients")
@@ -47,33 +49,33 @@ import Testing
     }
 
     @Test func `no member is stopped for a Pod that the API server refuses`() {
-        var seen = rollingOut { $0.pod.labels = ["new": "pod"] }
+        var seen = Orders.rollingOut { $0.pod.labels = ["new": "pod"] }
         #expect(plan(seen).steps == [.update(member: "orders-2")])
         seen.successorRefusal = UnavailableReason("failed calling webhook", isTransient: true)
         #expect(plan(seen).steps.isEmpty)
         seen.successorRefusal = UnavailableReason("violates PodSecurity", isTransient: false)
-        #expect(plan(seen).steps.map(\.kind) == ["HaltRollout"])
+        #expect(plan(seen).steps.isEmpty)
+        let wait = plan(seen).waits(seen).first { $0.cause.reason == .rolloutHeld }
+        #expect(wait?.deadline == Duration.seconds(180))
+        #expect(wait?.remedy == Remedy.admitPod)
+        let found = status(of: seen, plan: plan(seen), failure: nil, previous: nil)
+        #expect(found.condition(.ready)?.message.contains("violates PodSecurity") == true)
+        #expect(found.condition(.stalled)?.status == .false)
     }
 
     @Test func `a member whose image is lost gets the new one, and so does a new member`() {
-        let seen = rollingOut(program: "new") { $0.image = "new" }
+        let seen = Orders.rollingOut(program: "new") { $0.image = "new" }
         let down = seen.unreachable(1, for: .seconds(60), cause: .podCannotRun)
         #expect(plan(down).steps == [.reconfigure(member: "orders-1", keepsEngine: true)])
         #expect(seen.view.joinsWithRollout)
     }
 
-    @Test func `members whose volumes cannot follow are replaced`() {
-        var absence = UnavailableReason(
-            "cannot be scheduled",
-            isTransient: false,
-            cause: .podCannotRun
-        )
-        (absence.awaits, absence.isTiedToVolume) = (.node, true)
-        let begun = rollingOut { $0.pod.nodeSelector = ["pool": "b"] }
-        let tied = updating(begun, hasStarted: false).unreachable(2, for: .seconds(20))
-            .with(2) { $0.directory = .unreachable(absence) }
-        #expect(plan(tied).steps == [.moveByReplacement(member: "orders-2")])
-        #expect(plan(begun.with { $0.moveByReplacement("orders-2") }).steps == [.allocateMember])
+    @Test func `an update that has not started is rolled back as soon as the spec changes`() {
+        var seen = updating(Orders.rollingOut { $0.pod.labels = ["new": "pod"] }, hasStarted: false)
+            .unreachable(2, for: .seconds(1), isTransient: true, awaits: .volume)
+        #expect(plan(seen).steps.isEmpty)
+        seen.spec.pod.labels = [:]
+        #expect(plan(seen).steps.map(\.kind) == ["RollBackMember"])
     }
 
     @Test func `members on deleted PVCs are replaced, a new one first`() {
@@ -106,6 +108,7 @@ import Testing
 
     @Test func `a member that has found no node does not hold up a restore`() {
         var seen = Orders.joining().unreachable(3, for: .seconds(20), awaits: .node)
+        seen.memberList?.entries.removeLast()
         var restore = ClusterSpec.Restore()
         (restore.id, restore.backup) = ("back", "latest")
         (seen.spec.restore, seen.spec.replicas) = (restore, 4)

@@ -172,7 +172,7 @@ import Testing
             .update(let name) where hasBegun(name, seen),
             .rollBack(let name, _) where hasBegun(name, seen) || !isRunning(name, seen):
             break
-        case .beginRollout, .haltRollout, .finishRollout, .moveByReplacement:
+        case .beginRollout, .haltRollout, .finishRollout:
             // They write to the record alone.
             hold(record.activity.hasStarted && record.desired == .up)
             let isUnderWay = record.members.contains { $0.next != nil || $0.lastGood != nil }

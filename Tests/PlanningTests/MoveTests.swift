@@ -1,0 +1,181 @@
+import ClusterAPI
+import Foundation
+import Planning
+import Rules
+import Testing
+
+/// A member whose Pod could not return is replaced, and its successor joins first.
+@Suite struct MoveTests {
+    private var moving: Observation {
+        var seen = Orders.rollingOut { $0.pod.nodeSelector = ["pool": "b"] }
+        seen.strandedMembers = ["orders-0", "orders-1", "orders-2"]
+        seen.comparedAt = seen.now.monotonic
+        return seen
+    }
+
+    /// orders-3 is to replace orders-1, and has found no node for a day.
+    private var unplaced: Observation { moving.withSuccessor.unscheduled(3, .makeRoom("orders-1")) }
+
+    private func marked(_ seen: Observation) -> String? {
+        for case .markForRemoval(let name, _) in plan(seen).steps { return name }
+        return nil
+    }
+
+    /// The status once the waits with this reason have run out of time.
+    private func report(_ seen: Observation, overdue reason: Reason?) -> ClusterStatus {
+        let next = plan(seen)
+        var waited: [Wait.Cause: Duration] = [:]
+        for wait in next.waits(seen) where wait.cause.reason == reason {
+            waited[wait.cause] = wait.deadline
+        }
+        var found = status(of: seen, plan: next, failure: nil, previous: nil, waited: waited)
+        found.observedGeneration = seen.known.accepted.metadata.generation
+        return found
+    }
+
+    @Test func `a stranded member gets a successor, and is not stopped`() {
+        var cluster = DryRun(moving)
+        let steps = cluster.turn().steps
+        #expect(steps == [.allocateMember])
+        #expect(cluster.record.member("orders-3")?.predecessor == "orders-2")
+    }
+
+    @Test func `no voter is removed for a successor without a node`() {
+        #expect(plan(unplaced).steps.isEmpty)
+        #expect(unplaced.view.rolloutProgress.hasPrefix("0 of 3 members are updated"))
+    }
+
+    @Test func `a user may remove a member to make room for its successor`() throws {
+        var (early, stuck) = (moving, unplaced)
+        let id = try #require(stuck.known.members[1].id)
+        early.replacement = ReplacementStatus(request: "\(id)/1")
+        stuck.replacement = early.replacement
+        #expect(plan(early).replacement?.refusal?.contains("not Ready") == true)
+        #expect(plan(stuck).replacement?.refusal == nil)
+        #expect(marked(stuck) == "orders-1")
+    }
+
+    @Test func `the predecessor is the one that leaves, even if nothing has to move any more`() {
+        #expect(marked(moving.withVotingSuccessor) == "orders-1")
+        #expect(marked(Orders.pods().withVotingSuccessor) == "orders-1")
+    }
+
+    @Test func `a successor leaves again if its placement is reverted`() {
+        var seen = moving.withVotingSuccessor.with { record in
+            record.accepted = record.applied
+            record.beginRollout(to: record.accepted, program: "old", sha256: "1", trustHash: nil)
+            for index in 0..<3 {
+                record.members[index].launch = record.wantedLaunch(of: record.members[index])
+            }
+        }
+        seen.spec = seen.known.accepted.spec
+        seen.strandedMembers = ["orders-3"]
+        #expect(marked(seen) == "orders-3")
+    }
+
+    @Test(arguments: [true, false])
+    func `any edit drops a planned member whose Pod does not run`(isTransient: Bool) {
+        let seen = moving.withSuccessor.unreachable(3, for: .seconds(1), isTransient: isTransient)
+        let edited = seen.with(record: { $0.accepted.metadata.generation += 1 })
+        #expect(marked(seen) == nil)
+        #expect(marked(edited) == "orders-3")
+    }
+
+    @Test func `members that can stay are updated before a successor is added`() {
+        var seen = moving
+        seen.strandedMembers = ["orders-2"]
+        #expect(plan(seen).steps == [.update(member: "orders-1")])
+    }
+
+    @Test(arguments: [(3, 3), (1, 0)])
+    func `updates come before additions, unless they need an outage`(size: Int, updates: Int) {
+        var cluster = DryRun(replicas: size)
+        cluster.edit { spec in
+            spec.replicas = 5
+            spec.settings.snapshotCount = 77
+        }
+        let before = cluster.settle().prefix { !$0.hasPrefix("allocate") }
+        let updated = before.count { $0.hasSuffix("as updated") }
+        #expect(updated == updates, "\(before)")
+        #expect(cluster.seen.serving.count == 5)
+        #expect(cluster.record.rollout == nil && !cluster.losesQuorum)
+    }
+
+    @Test func `a drained member is replaced only if a node is spare`() {
+        let seen = Orders.pods().verified
+        #expect(marked(seen.unscheduled(2, .uncordon("c"))) == nil)
+        #expect(marked(seen.unscheduled(2, .uncordon("c"), isTiedToVolume: true)) == "orders-2")
+    }
+
+    @Test func `an overdue move names what holds it up, blocks the plan and fails the rollout`() {
+        let seen = unplaced
+        let message =
+            "orders-3: no node; add a node that fits the Pod, or to remove orders-1 first, run "
+            + "`kubectl etcd-operator replace orders-1`"
+        let early = report(seen, overdue: nil)
+        #expect(early.plan?.blockedBy == nil)
+        #expect(RolloutProgress(seen.known, early, isCurrent: true) == .waiting(message))
+
+        let late = report(seen, overdue: .rollingOut)
+        #expect(late.condition(.stalled)?.message == message)
+        #expect(late.plan?.blockedBy == "MemberUnreachable")
+        #expect(late.plan?.waitingFor == nil)
+        #expect(RolloutProgress(seen.known, late, isCurrent: true) == .failed(message))
+    }
+
+    @Test func `a lost node names lost-members only if there is no quorum`() throws {
+        var seen = Orders.pods()
+        let ids = seen.known.members.compactMap { $0.id?.description }
+        seen = seen.unscheduled(1, .declareLost("orders-1", id: ids[1]))
+        let minority = try #require(report(seen, overdue: .memberUnreachable).condition(.stalled))
+        #expect(minority.message.hasSuffix("replace orders-1`"))
+
+        seen = seen.unscheduled(2, .declareLost("orders-2", id: ids[2]))
+        seen.memberList = nil
+        let majority = try #require(report(seen, overdue: .memberUnreachable).condition(.stalled))
+        let advice = "add \(ids[1]) to the annotation etcd-operator.dev/lost-members"
+        #expect(majority.message.hasSuffix(advice))
+    }
+
+    @Test func `a rollout that an earlier release stored during a move still decodes`() throws {
+        let data = try JSONEncoder().encode(try #require(moving.known.rollout))
+        var stored = Data(#"{"replacesMembers":true,"#.utf8)
+        stored.append(contentsOf: data.dropFirst())
+        let rollout = try JSONDecoder().decode(Rollout.self, from: stored)
+        #expect(rollout.target.spec.pod.nodeSelector == ["pool": "b"])
+    }
+}
+
+extension Observation {
+    /// The same with orders-3 planned in the place of orders-1.
+    fileprivate var withSuccessor: Observation {
+        let slot = ClusterRecord.Slot(member: "orders-3", domain: "orders-peers.default.svc")
+        var seen = with(record: { $0.allocateMember(in: slot, replacing: "orders-1") })
+        seen.members.append(MemberObservation(name: "orders-3", directory: .gone))
+        return seen
+    }
+
+    fileprivate var withVotingSuccessor: Observation {
+        var joined = withSuccessor.known
+        joined.update("orders-3") { member in
+            member.id = "f3"
+            (member.isVoter, member.launched, member.hasLog) = (true, true, true)
+            member.launch = known.members[0].launch
+        }
+        if let new = joined.wantedLaunch(of: joined.members[3]) { joined.members[3].launch = new }
+        var seen = Orders.cluster(joined)
+        (seen.spec, seen.strandedMembers) = (spec, strandedMembers)
+        return seen.verified
+    }
+
+    /// The same with a member whose Pod has found no node for a day.
+    fileprivate func unscheduled(_ index: Int, _ remedy: Remedy, isTiedToVolume: Bool? = nil)
+        -> Observation
+    {
+        var absence = UnavailableReason("no node", isTransient: false, cause: .podCannotRun)
+        (absence.awaits, absence.remedy) = (.node, remedy)
+        absence.isTiedToVolume = isTiedToVolume
+        return unreachable(index, for: .seconds(86_400))
+            .with(index) { $0.directory = .unreachable(absence) }
+    }
+}
