@@ -81,6 +81,29 @@ import Testing
         #expect(marked(edited) == "orders-3")
     }
 
+    @Test(arguments: [true, false])
+    func `healing does without a Pod template that suits no node`(suitsNoNode: Bool) {
+        var seen = moving
+        seen.successorSuitsNoNode = suitsNoNode
+        var record = seen.known
+        record.apply(plan(seen).facts)
+        #expect(record.podForNewMembers.nodeSelector == ["pool": "b"])
+        record.forget("orders-1")
+        #expect(record.podForNewMembers.nodeSelector.isEmpty == suitsNoNode)
+    }
+
+    @Test func `a member that is down gets no Pod that the API server refuses`() {
+        var seen = Orders.rollingOut { $0.pod.serviceAccountName = "late" }
+            .unreachable(1, for: .seconds(60), cause: .podCannotRun)
+        #expect(plan(seen).steps == [.reconfigure(member: "orders-1", keepsEngine: true)])
+        seen.successorRefusal = UnavailableReason("no such account", isTransient: false)
+        #expect(plan(seen).steps.isEmpty)
+    }
+
+    @Test func `a drained member is replaced if the spec has left its node`() {
+        #expect(marked(moving.unscheduled(1, .uncordon("node2"))) == "orders-1")
+    }
+
     @Test func `members that can stay are updated before a successor is added`() {
         var seen = moving
         seen.strandedMembers = ["orders-2"]

@@ -213,6 +213,7 @@ package actor ClusterWorker {
         seen.serviceAbsence = executor.storage.serviceAbsence
         seen.upkeepNotes = executor.storage.upkeepNotes
         seen.successorRefusal = executor.storage.successorRefusal
+        seen.successorSuitsNoNode = executor.storage.successorSuitsNoNode
         seen.strandedMembers = executor.storage.strandedMembers
         seen.replacement = commands.replacement
         if let request = spec.replacementRequest {

@@ -135,7 +135,7 @@ final class KubernetesWorld: @unchecked Sendable {  // because one thread drives
     }
 
     var watchedResources: [APIResource] {
-        [.etcdClusters, .pods, .claims, .nodes] + (options.hasUsers ? [.etcdUsers] : [])
+        [.etcdClusters, .pods, .claims, .nodes, .services] + (options.hasUsers ? [.etcdUsers] : [])
     }
 
     func aliased(_ account: Account) -> Account { passwords.alias(account) }

@@ -8,23 +8,17 @@ extension ScenarioTests {
     @Test(.allScenarios, .kubeLab)
     func `a rollout completes when its node appears three minutes late`() async throws {
         try await ScenarioCluster.run("late-node") { cluster in
-            let members = try await cluster.get("{.status.members[*].id}")
-            let nodes = try await cluster.pods().map(\.node)
             try await cluster.step("wait for a node") {
                 try await cluster.patch(#"{"pod":{"nodeSelector":{"pool":"late"}}}"#)
                 try await Task.sleep(for: .seconds(180))
                 let conditions = try await cluster.get("{.status.conditions[*].message}")
-                try #require(conditions.contains("for an autoscaler to add a node"))
+                try #require(conditions.contains("add a node"))
+                try #require(try await cluster.get("{.status.readyReplicas}") == "3")
             }
             try await cluster.step("the node appears") {
-                // If another node came first, the waiting member would be replaced there.
-                let occupied = try await cluster.pods().map(\.node)
-                let own = try #require(nodes.first { !occupied.contains($0) })
-                try await cluster.namespace.kubectl("label", "node", own, "pool=late")
                 try await cluster.namespace.kubectl("label", "nodes", "--all", "pool=late")
                 try await cluster.plugin("rollout status quickstart", prints: "is rolled out")
             }
-            try #require(try await cluster.get("{.status.members[*].id}") == members)
             try #require(try await !cluster.eventReasons().contains("RolloutHalted"))
             try await cluster.namespace.kubectl("label", "nodes", "--all", "pool-")
         }

@@ -12,8 +12,8 @@ package struct ReplaceCommand<Source: ClusterSource>: AsyncParsableCommand {
             over its leadership first. The operator then moves the data to the trash and adds \
             a member with a new name and volume; wait for that with `rollout status`.
 
-            A healthy member is replaced only while the cluster is Ready. The only voter is \
-            never replaced.
+            A healthy member is replaced only while the cluster is Ready, or while a move finds \
+            no place for its successor. The only voter is never replaced.
 
             EXAMPLES
               # Replace a member that has a slow disk

@@ -80,8 +80,9 @@ struct RolloutStatus<Source: RolloutSource>: AsyncParsableCommand {
             """
             Prints progress while waiting. Exits with 0 when the latest edit of the spec, \
             including a restore, is complete and all members are healthy voters. Exits with 1 if \
-            the edit is rejected, the rollout has halted, the restore has failed, the cluster is \
-            down, or the wait times out or is interrupted. A timeout does not stop the rollout.
+            the edit is rejected, the rollout has halted or stalled, the restore has failed, the \
+            cluster is down, or the wait times out or is interrupted. A timeout does not stop the \
+            rollout.
 
             EXAMPLES
               # Wait for the rollout to complete

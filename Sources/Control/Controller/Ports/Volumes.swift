@@ -90,6 +90,9 @@ package protocol ClusterStorage: Sendable {
     /// See `Observation.successorRefusal`. It is as of the last `maintain`.
     var successorRefusal: UnavailableReason? { get }
 
+    /// See `Observation.successorSuitsNoNode`. It is as of the last `maintain`.
+    var successorSuitsNoNode: Bool { get }
+
     /// See `Observation.strandedMembers`. It is as of the last `maintain`.
     var strandedMembers: Set<String> { get }
 
@@ -171,5 +174,6 @@ extension ClusterStorage {
     package var upkeepNotes: [Note] { [] }
 
     package var successorRefusal: UnavailableReason? { nil }
+    package var successorSuitsNoNode: Bool { false }
     package var strandedMembers: Set<String> { [] }
 }

@@ -130,7 +130,8 @@ final class Reporter {
         let wasScaling = notes.contains { $0.reason == .scaling }
         notes = plan.notes
         for note in new where !exitMessages.contains(note.message) {
-            await emit(note.weight == .underway ? .normal : .warning, note.reason, note.message)
+            let message = observed.seen.earlyMessage(of: note)
+            await emit(note.weight == .underway ? .normal : .warning, note.reason, message)
         }
         if wasScaling, plan.phase == .running, !notes.contains(where: { $0.weight == .underway }) {
             await emit(.normal, .scaled, "the number of voters matches spec.replicas")

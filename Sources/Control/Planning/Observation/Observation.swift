@@ -105,6 +105,8 @@ package struct Observation: Hashable, Sendable {
     package var upkeepNotes: [Note] = []
     /// Why the API server would refuse the Pod that the rollout gives a member next.
     package var successorRefusal: UnavailableReason?
+    /// No node has the labels and the size for that Pod, although one has for the present Pods.
+    package var successorSuitsNoNode = false
     /// The members whose Pod the rollout would recreate, although no node could take the new one.
     package var strandedMembers: Set<String> = []
     /// Empty unless the etcd is external. The declared endpoints come first.

@@ -108,7 +108,9 @@ extension ClusterRecord {
     /// True if the member with this ordinal replaces a voter; false if it scales the cluster up.
     package func isSuccessor(_ ordinal: Int) -> Bool {
         departed.contains { departed in
-            guard departed.successor == ordinal, departed.cause.isFinal else { return false }
+            guard departed.successor == ordinal, departed.cause.isFinal || departed.id == nil else {
+                return false
+            }
             // A replaced learner counts only if it was itself replacing a voter.
             return departed.wasVoter || departed.ordinal < ordinal && isSuccessor(departed.ordinal)
         }

@@ -21,6 +21,8 @@ package struct Rollout: Hashable, Sendable, Codable {
     package var tls: RolloutTLS?
     /// The etcd release that updated members report; nil if it is not known.
     package var version: String?
+    /// True while the target's Pod is refused or suits no node. Healing then does without it.
+    package var hasUnusablePod: Bool?
 
     package init(target: EtcdCluster, goal: EtcdCluster, program: String, sha256: String) {
         self.target = target
@@ -112,7 +114,8 @@ extension ClusterRecord {
     /// waits for it, and it may be impossible to schedule without the edit.
     package var podForNewMembers: ClusterSpec.Pod {
         guard let rollout, rollout.halted == nil else { return applied.spec.pod }
-        return rollout.target.spec.pod
+        let isHealing = voters.count < accepted.spec.replicas
+        return (rollout.hasUnusablePod == true && isHealing ? applied : rollout.target).spec.pod
     }
 
     /// The rollout gives the members another image of the same etcd. New members get it at once,

@@ -48,7 +48,8 @@ package enum RolloutProgress: Hashable, Sendable {
                 "\($0.reason): \($0.message)"
             }
             self = .complete(generation: status.observedGeneration, problems: problems)
-        } else if record.rollout != nil, let stall = status.condition(.stalled),
+        } else if record.rollout != nil || !record.members.allSatisfy(\.isVoter),
+            let stall = status.condition(.stalled),
             stall.status == .true, status.plan?.blockedBy == stall.reason
         {
             self = .failed(stall.message)

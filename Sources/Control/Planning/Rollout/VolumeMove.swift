@@ -69,6 +69,8 @@ extension MemberLaunchConfig {
 extension ClusterRecord {
     /// The members that may share this one's node: its predecessor and its successor.
     package func partners(of name: String) -> [String] {
+        // If it fills a gap instead, the two would stay on one node.
+        if member(name)?.launched == false, staying.count <= accepted.spec.replicas { return [] }
         let predecessor = member(name)?.predecessor
         return members.filter { $0.name == predecessor || $0.predecessor == name }.map(\.name)
     }

@@ -74,7 +74,7 @@ extension Observation {
     }
 
     /// A note's message before its deadline. It has no advice if the operator may yet help itself.
-    func earlyMessage(of note: Note) -> String {
+    package func earlyMessage(of note: Note) -> String {
         switch note.remedy {
         case .replace, .investigate: note.message
         default: note.weight == .underway ? note.message : advised(note.message, note.remedy)

@@ -26,6 +26,8 @@ package enum Fact: Hashable, Sendable {
     case forgottenIncarnations([Int])
     /// An external etcd has come this far, so an earlier position means that it was restored.
     case raftPosition(RaftPosition)
+    /// See `Rollout.hasUnusablePod`. Pods are built from the record alone.
+    case unusablePod(Bool)
     /// The member's data is corrupt. This is kept on its volume, not in the record.
     case damaged(member: String, reason: String)
 
@@ -33,7 +35,7 @@ package enum Fact: Hashable, Sendable {
     package var changesMembership: Bool {
         switch self {
         case .unlisted, .unmanagedVoters, .rejoined: true
-        case .forgottenIncarnations, .ledger, .raftPosition: false
+        case .forgottenIncarnations, .ledger, .raftPosition, .unusablePod: false
         case .hasLog, .restoreServed, .restoreRefused, .damaged, .user, .inheritance: false
         }
     }
@@ -70,6 +72,10 @@ package enum Fact: Hashable, Sendable {
             {
                 facts.append(.unlisted(member: member.name, at: seen.now.wall))
             }
+        }
+        let isUnusable = seen.successorSuitsNoNode || seen.successorRefusal?.isTransient == false
+        if let rollout = record.rollout, isUnusable != (rollout.hasUnusablePod == true) {
+            facts.append(.unusablePod(isUnusable))
         }
         let rejoined = seen.confirmedList.map(record.rejoinedMembers) ?? []
         facts += rejoined.map(Fact.rejoined)
@@ -110,6 +116,7 @@ extension ClusterRecord {
             case .restoreRefused(let refused):
                 let all = (refusedRestores ?? []) + [refused]
                 refusedRestores = Array(all.suffix(RefusedRestore.kept))
+            case .unusablePod(let isUnusable): rollout?.hasUnusablePod = isUnusable ? true : nil
             case .damaged: continue
             }
         }

@@ -153,7 +153,9 @@ struct DisruptionBudget {
 
     private func refusal(toUpdate member: MemberView) -> Verdict? {
         if member.isRunning, member.observed.isStopping, member.record.next != nil { return nil }
-        let canReturn = !cluster.seen.strandedMembers.contains(member.name)
+        // A recorded update is completed, and rolled back if it fails.
+        let canReturn =
+            !cluster.seen.strandedMembers.contains(member.name) || member.update == .pending
         return refusalToRollOut ?? refusalOfNextPod
             ?? require(canReturn && mayRestartInPlace(member))
     }

@@ -81,10 +81,12 @@ extension ClusterView {
         }
         if member.absence?.cause == .outOfMemory { return nil }
         // The replacement of a planned or drained member is no easier to place, unless a node is
-        // spare that only its volume rules out.
+        // spare that only its volume or its old placement rules out.
         let isDrained = if case .uncordon = member.absence?.remedy { true } else { false }
+        let isMoving = seen.strandedMembers.contains(name) && record.rollout?.hasUnusablePod != true
         let mayReplace =
-            member.lifecycle != .planned && !isDrained || member.absence?.isTiedToVolume == true
+            member.lifecycle != .planned && !isDrained || isMoving
+            || member.absence?.isTiedToVolume == true
         if mayReplace, isUnreachable(member, for: absenceLimit(of: member)) {
             let duration = seconds(since: member.observed.unservedSince)
             let why =

@@ -125,8 +125,9 @@ extension ClusterView {
     }
 
     private func hasOutdatedUpdate(_ member: MemberView) -> Bool {
-        record.hasOutdatedConfig(member.record)
-            || !SpecDifference.all(from: record.rollout?.goal.spec, of: record, to: spec).isEmpty
+        guard let goal = record.rollout?.goal.spec else { return false }
+        return record.hasOutdatedConfig(member.record) || goal.pod != spec.pod
+            || spec.renewsProgram(of: goal)
     }
 
     private func crashLoop(

@@ -25,7 +25,9 @@ extension ClusterView {
             return isFull && raisesQuota ? rollOut(findings) : []
         }
         if let begin = beginRollout(backupFirst: voters.hasQuorum) { return [begin] }
-        guard record.rollout?.halted == nil else { return [] }
+        guard record.rollout?.halted == nil, record.rollout?.hasUnusablePod != true else {
+            return []
+        }
         return failing.compactMap { member in
             // Only the engine that wrote the data can read it.
             let hasData = member.record.hasLog || !member.directory.isBlank

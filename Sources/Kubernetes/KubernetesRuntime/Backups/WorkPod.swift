@@ -57,7 +57,9 @@ final class WorkPod: Sendable {
                 found.isNodeDown =
                     pod.nodeName != nil && reader.cachedNode(of: pod)?.isReady != true
             }
-            if found.pod == nil { found.followsStore = await isStoreElsewhere(proven, in: record) }
+            if found.pod?.nodeName == nil {
+                found.followsStore = await isStoreElsewhere(proven, in: record)
+            }
             if !isSettled { missing = try await missingMount(of: proven.mounts) }
         } catch {
             return (nil, error)

@@ -1,4 +1,5 @@
 import ClusterAPI
+import KubernetesAPI
 import Planning
 
 /// Plans the work Pod and its PVC. Nothing here affects a member.
@@ -33,6 +34,11 @@ extension ObjectState {
         if pod.hasEnded { return [forWork(.deletePod(pod), "it has ended")] }
         if pod.fingerprint != wanted.fingerprint {
             return [forWork(.deletePod(pod), "its template has changed")]
+        }
+        if work.followsStore, let spec = pod.pending?["spec"],
+            !spec["nodeSelector"].isNull || !spec["affinity", "nodeAffinity"].isNull
+        {
+            return [forWork(.deletePod(pod), "its store's PVC is not on the members' nodes")]
         }
         if let limit = work.renewalAge, now.since(pod.creationTime ?? now) >= limit {
             return [forWork(.deletePod(pod), "only a new Pod gets a corrected cloud identity")]

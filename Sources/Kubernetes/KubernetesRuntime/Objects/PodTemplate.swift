@@ -19,7 +19,7 @@ package struct PodTemplate: Hashable, Sendable {
         if own == nil, let rollout = record.rollout(forNew: member) {
             // The new member tests the rollout's images before it is added as a learner.
             images = MemberImages(program: rollout.program)
-            settings = rollout.target.spec.pod
+            settings = record.podForNewMembers
         } else if let launch = own ?? others.last {
             images = MemberImages(program: launch.program)
             let isNew = !member.isVoter && !member.launched

@@ -12,6 +12,7 @@ struct PodStorage: ClusterStorage, PodPort {
     var serviceAbsence: String? { runtime.shared.serviceAbsence }
     var upkeepNotes: [Note] { runtime.upkeepNotes }
     var successorRefusal: UnavailableReason? { runtime.successors.withLock { $0.refusal } }
+    var successorSuitsNoNode: Bool { runtime.successors.withLock { $0.suitsNoNode } }
     var strandedMembers: Set<String> { runtime.successors.withLock { $0.stranded } }
 
     func maintain(_ record: ClusterRecord) async { await runtime.maintain(record) }

@@ -21,6 +21,8 @@ package struct NodeFit: Sendable {
         free(nodes.filter { hasVolumes($0) && suits($0) && isOpen($0) })
     }
 
+    var suitsAnyNode: Bool { nodes.contains(where: suits) }
+
     /// Whether the Pod's selector and node affinity allow a node that has its volumes.
     var selectsNodeWithVolumes: Bool { nodes.contains { hasVolumes($0) && isSelected($0) } }
 
@@ -143,7 +145,7 @@ extension NodeFit {
         }
         if let node = cordoned.map(\.name).min() {
             obstacle.remedy = .uncordon(node)
-        } else if let predecessor, fitsInPlace(of: predecessor) {
+        } else if let predecessor, foreignRules.isEmpty, fitsInPlace(of: predecessor) {
             obstacle.remedy = .makeRoom(predecessor)
         } else if obstacle.lacksRoom, fittingNodes.isEmpty, PodView(pod).needsOwnNode {
             obstacle.remedy = .addNodeOrShare

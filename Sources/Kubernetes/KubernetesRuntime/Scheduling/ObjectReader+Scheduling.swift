@@ -38,14 +38,13 @@ extension ObjectReader {
         -> SchedulingObstacle?
     {
         guard let pod, let pending = pod.pending else { return nil }
-        let noVolume = SchedulingObstacle(remedy: .provideVolume(storageClass: claim?.storageClass))
+        var noVolume = SchedulingObstacle(remedy: .provideVolume(storageClass: claim?.storageClass))
         if claim?.awaitsProvisioner == true { return noVolume }
         guard pod.schedulingFailure != nil else { return nil }
         var fit = fit(of: pending, beside: cachedPods(of: record))
         do throws(OperatorError) {
-            let shared = try await affinities(
-                ofClaims: pending.claimNames.filter { $0 != claim?.name }
-            )
+            let others = pending.claimNames.filter { $0 != claim?.name }
+            let shared = try await affinities(ofClaims: others)
             // A replacement would have these volumes too.
             fit.nodes.removeAll { node in !shared.allSatisfy { $0.selects(node: node) } }
             fit.volumes = try await affinities(
@@ -54,7 +53,13 @@ extension ObjectReader {
             if let claim, claim.isUnbound, !fit.fittingNodes.isEmpty,
                 try await !hasProvisioner(claim)
             {
+                // A static volume may be free on a full node. Stopped members lose nothing by
+                // making room.
+                noVolume.lacksRoom = record.activity.recovery != nil
                 return noVolume
+            }
+            if shared.count < others.count, !fit.fittingNodes.isEmpty {
+                return SchedulingObstacle(remedy: .inspectPod(pod.name))
             }
         } catch {
             context.warn("cannot tell why Pod \(pod.name) has no node", error)

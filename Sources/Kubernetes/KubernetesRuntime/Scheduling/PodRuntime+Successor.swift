@@ -8,6 +8,7 @@ import Synchronization
 /// What stands in the way of the Pods that a rollout is about to create.
 struct SuccessorCheck: Sendable {
     var refusal: UnavailableReason?
+    var suitsNoNode = false
     var stranded: Set<String> = []
 }
 
@@ -25,12 +26,18 @@ extension PodRuntime {
                 check.stranded.insert(new.name)
             }
             // All get the same template.
-            if isBetweenMembers,
-                let next = pods.first(where: { !check.stranded.contains($0.new.name) })
-            {
-                check.refusal = try await refusal(of: next.new)
+            if let (old, new) = pods.first {
+                check.suitsNoNode =
+                    check.stranded.contains(new.name)
+                    && !reader.fit(of: new, beside: []).suitsAnyNode
+                    && reader.fit(of: old, beside: []).suitsAnyNode
+                if isBetweenMembers { check.refusal = try await refusal(of: new) }
             }
         } catch {
+            // A failed read must not end a move.
+            check.stranded.formUnion(
+                successors.withLock { $0.stranded }.intersection(pods.map(\.new.name))
+            )
             check.refusal = UnavailableReason(error.description, isTransient: true)
         }
         successors.withLock { [check] in $0 = check }

@@ -73,6 +73,7 @@ extension OperatorProcess {
             logger: KubernetesWorld.logger
         )
         context.nodes = { [self] in cache.all(.nodes) }
+        context.services = { [self] in cache.all(.services) }
         context.connectAgent = { [self] recipient, _, _, _ in
             AgentPort(process: self, recipient: recipient)
         }

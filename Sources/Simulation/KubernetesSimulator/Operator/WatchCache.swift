@@ -49,6 +49,7 @@ final class WatchCache: @unchecked Sendable {  // because one thread drives the 
             // The operator's own status writes trigger nothing.
             if old["spec"] == object["spec"], old.annotations == object.annotations { return }
         }
+        if resource == .services, old.uid == object?.uid { return }
         sleeper.ring()
     }
 }
