@@ -20,7 +20,7 @@ extension SimulatedUser {
         case .inspectPod:
             world.stage.count(.podInspected)
             correctSpec()
-        case .addCapacity: addNode(for: wait)
+        case .addCapacity, .placeWorkPod: addNode(for: wait)
         case .uncordon(let name):
             for node in world.nodes where node.name == name && node.isCordoned {
                 world.stage.count(.nodeUncordoned)
