@@ -45,6 +45,7 @@ import Testing
 
     @Test(
         arguments: [
+            (199, "a storage class without a driver, while a restore needs a new work Pod"),
             (5036, "a node pool that changes while members are down"),
             (7_000_049, "a quorum loss beside a member without a node"),
             (7_000_212, "the removal of a sidecar during a probation"),

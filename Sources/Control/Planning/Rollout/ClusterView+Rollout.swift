@@ -61,7 +61,7 @@ extension ClusterView {
 
     /// `2 of 3 members are updated to generation 4`
     package var rolloutProgress: String {
-        let joined = members.filter { $0.lifecycle != .planned }
+        let joined = members.filter { $0.id != nil }
         let done = joined.count { !isOutdated($0) && $0.record.next == nil }
         let state =
             if record.activity.isAdopting || record.adoption?.isActive == true {

@@ -30,7 +30,10 @@ package enum Remedy: Hashable, Sendable, Codable {
     package func appended(to message: String, for cluster: ClusterName, onKubernetes: Bool)
         -> String
     {
-        advice(for: cluster, onKubernetes: onKubernetes).map { "\(message); \($0)" } ?? message
+        guard let advice = advice(for: cluster, onKubernetes: onKubernetes),
+            !message.hasSuffix(advice)
+        else { return message }
+        return "\(message); \(advice)"
     }
 
     private func advice(for cluster: ClusterName, onKubernetes: Bool) -> String? {

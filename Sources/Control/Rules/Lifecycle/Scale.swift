@@ -29,7 +29,7 @@ extension ClusterView {
     }
 
     /// A new member may need the others to have the edit, and its Pod could take the node of one
-    /// that restarts. But healing does not wait, and a small cluster grows first to avoid an outage.
+    /// that restarts. But healing does not wait, and a small cluster grows first to keep serving.
     private var updatesComeFirst: Bool {
         VoterSet.toleratesFailure(voters.count) && !record.isSuccessor(record.nextOrdinal)
             && !members.contains(where: \.hasDeletedClaim)

@@ -88,16 +88,17 @@ struct WorkState: Sendable {
         evidence.silentFor = now - (silentSince ?? now)
         var cause = UnavailableReason("its agent is not responding", isTransient: false)
         if case .unreachable(let known) = evidence.volume(at: wall).state { cause = known }
-        // Backups have a condition of their own, and no wait that would add the advice.
+        absence = UnavailableReason(prefix + cause.message, isTransient: cause.isTransient)
         if !cause.isTransient, let known = cause.remedy {
             let remedy: Remedy = known == .addCapacity ? .placeWorkPod : known
-            cause.message = remedy.appended(
-                to: cause.message,
+            absence?.remedy = remedy
+            // BackupHealthy has no wait that would add the advice.
+            absence?.message = remedy.appended(
+                to: prefix + cause.message,
                 for: record.cluster,
                 onKubernetes: true
             )
         }
-        absence = UnavailableReason(prefix + cause.message, isTransient: cause.isTransient)
         absence?.isTiedToVolume = cause.isTiedToVolume
     }
 }

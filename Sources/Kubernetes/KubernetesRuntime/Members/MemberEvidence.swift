@@ -169,7 +169,7 @@ package struct MemberEvidence: Sendable {
             if pod == nil { absence.cause = .unconfirmed }
             return absence
         }
-        if let upkeepFailure {
+        if let upkeepFailure, pod == nil || claim?.awaitsProvisioner != true {
             // A Pod that still runs may have a running member.
             let cause: UnavailableReason.Cause? =
                 pod?.container.isRunning == true ? nil : .podCannotRun
@@ -203,7 +203,9 @@ package struct MemberEvidence: Sendable {
             return UnavailableReason("its Pod has ended\(cause)", isTransient: !isPaused)
         }
         guard pod.nodeName != nil else {
-            var absence = schedulingAbsence(of: pod, age: now.since(pod.creationTime ?? now))
+            // A new Pod does not restart the wait for a volume.
+            let since = claim?.awaitsProvisioner == true ? claim?.creationTime : pod.creationTime
+            var absence = schedulingAbsence(of: pod, age: now.since(since ?? now))
             absence.awaits = .node
             if obstacle?.isTiedToVolume == true { absence.isTiedToVolume = true }
             absence.remedy = (obstacle?.hasLostNode == true ? lossRemedy : nil) ?? obstacle?.remedy

@@ -8,6 +8,7 @@ package struct ClaimView: Hashable, Sendable {
     package let name: String
     let uid: String
     let resourceVersion: String
+    let creationTime: Timestamp?
     /// The UID in the record of the cluster that created it.
     let clusterUID: String?
     /// The member whose PVC this is; nil for any other PVC.
@@ -43,6 +44,7 @@ package struct ClaimView: Hashable, Sendable {
         name = claim.name
         uid = claim.uid
         resourceVersion = claim.resourceVersion
+        creationTime = claim.creationTime
         clusterUID = labels[MetadataKey.uid]
         let owner = labels[MetadataKey.member]
         member = claim.name == "\(owner ?? "")-\(labels[MetadataKey.uid] ?? "")" ? owner : nil

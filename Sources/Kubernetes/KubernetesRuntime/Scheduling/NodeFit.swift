@@ -1,4 +1,5 @@
 package import KubernetesAPI
+import KubernetesModel
 package import Planning
 
 /// Which nodes could take a Pod, as far as the Nodes, its volumes and the cluster's own Pods tell.
@@ -30,7 +31,8 @@ package struct NodeFit: Sendable {
     var foreignRules: Set<Object> {
         let attracting = pod["spec", "affinity", "podAffinity", ClusterObjects.required].items
         let others = (antiAffinity + spreadRules).filter { rule in
-            !rule["labelSelector"].selects(labels: pod.labels)
+            rule["labelSelector", "matchLabels", MetadataKey.cluster].isNull
+                && !rule["labelSelector"].selects(labels: pod.labels)
         }
         return Set(attracting + others)
     }

@@ -94,7 +94,7 @@ extension PodRuntime {
             _ = try await context.api.send(request)
             return nil
         } catch {
-            // The old Pod can cause both errors, which come only after all other checks have passed.
+            // The old Pod can cause both errors, which come after all other checks have passed.
             if error.isConflict { return nil }
             if error.exceedsQuota, try await fitsQuotas(pod, despite: error) { return nil }
             if let amended = ClusterObjects.amend(pod, after: error) {

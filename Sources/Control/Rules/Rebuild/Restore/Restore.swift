@@ -76,6 +76,7 @@ extension ClusterView {
             if let blocker = seen.backupsBlocker {
                 let reason: Reason = origin == .earlierCluster ? .bootstrapBlocked : .restoreFailed
                 var note = Note(.unmet, reason, "cannot read backups: \(blocker)")
+                note.remedy = seen.backupsAbsence?.remedy
                 // A new cluster's Secrets may come late, and a work Pod leaves a node that is down.
                 let isNodeDown = seen.members.contains { $0.process == .unreachable }
                 note.mayPass = origin == .requested && (!record.activity.hasStarted || isNodeDown)
