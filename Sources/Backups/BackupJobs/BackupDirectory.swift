@@ -21,6 +21,9 @@ import Storage
 ///     stop/         the lock and the result of `StopJob`
 ///     rewind/       working copies and results of `RewindJob`
 package struct BackupDirectory: Sendable {
+    /// Every reconcile reads state.json, and most find it unchanged.
+    private static let decoded = RecentResults<[UInt8], CachedBackupState>(capacity: 2)
+
     package let path: String
     let disk: any Disk
 
@@ -38,8 +41,10 @@ package struct BackupDirectory: Sendable {
 
     /// An unreadable state file counts as empty, because it can be rebuilt from the store.
     func memory() -> CachedBackupState {
-        (try? StateFile.load(CachedBackupState.self, at: path + "/state.json", on: disk))
-            ?? CachedBackupState()
+        let bytes = (try? StateFile.read(path + "/state.json", on: disk)) ?? []
+        return Self.decoded.result(for: bytes) {
+            (try? StateFile.decode(CachedBackupState.self, from: bytes)) ?? CachedBackupState()
+        }
     }
 
     /// The path of the snapshot of the data that a restore replaced, kept until it is uploaded.

@@ -1,9 +1,13 @@
 import Essentials
 
 package enum JSON {
+    private static let userInfo: [CodingUserInfoKey: any Sendable] =
+        CodingUserInfoKey(rawValue: "clusters").map { [$0: RecentClusters()] } ?? [:]
+
     /// Traps on failure: encoding our own types can fail only because of a bug.
     package static func encode(_ value: some Encodable, pretty: Bool) -> [UInt8] {
         let encoder = JSONEncoder()
+        encoder.userInfo = userInfo
         encoder.outputFormatting =
             pretty
             ? [.sortedKeys, .withoutEscapingSlashes, .prettyPrinted]
@@ -19,6 +23,8 @@ package enum JSON {
         _ type: Value.Type,
         from bytes: some Collection<UInt8>
     ) throws -> Value {
-        try JSONDecoder().decode(type, from: Data(bytes))
+        let decoder = JSONDecoder()
+        decoder.userInfo = userInfo
+        return try decoder.decode(type, from: Data(bytes))
     }
 }

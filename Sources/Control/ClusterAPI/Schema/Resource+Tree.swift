@@ -33,6 +33,11 @@ extension Resource {
 extension Resource {
     package init(from decoder: any Decoder) throws {
         let tree = try FieldTree(from: decoder)
+        func decode() throws -> Self { try Self(stored: tree, from: decoder) }
+        self = try decoder.userInfo.cache(of: Self.self)?.resource(in: tree, decode) ?? decode()
+    }
+
+    private init(stored tree: FieldTree, from decoder: any Decoder) throws {
         let decoded = Self.decode(stored: tree)
         guard var resource = decoded.resource else {
             let problems = decoded.errors.map(\.description).joined(separator: "; ")
@@ -50,7 +55,22 @@ extension Resource {
     }
 
     package func encode(to encoder: any Encoder) throws {
-        try tree.encode(to: encoder)
+        try (encoder.userInfo.cache(of: Self.self)?.tree(of: self) ?? tree).encode(to: encoder)
+    }
+}
+
+/// Remembers conversions between a resource and its tree. A coder may have one in its `userInfo`.
+package protocol ResourceCache<Kind>: Sendable {
+    associatedtype Kind: Resource
+
+    func tree(of resource: Kind) -> FieldTree
+    func resource(in tree: FieldTree, _ decode: () throws -> Kind) throws -> Kind
+}
+
+extension [CodingUserInfoKey: Any] {
+    fileprivate func cache<Kind: Resource>(of _: Kind.Type) -> (any ResourceCache<Kind>)? {
+        for case let cache as any ResourceCache<Kind> in values { return cache }
+        return nil
     }
 }
 

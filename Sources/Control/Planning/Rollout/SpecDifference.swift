@@ -7,6 +7,10 @@ package struct SpecDifference: Hashable, Sendable, Codable {
     package let wanted: String
     package let convergence: EditEffect
 
+    private static let fields = EtcdCluster.schema.fields.compactMap { field in
+        EtcdCluster.schema.convergence(of: field.path).map { (field, $0) }
+    }
+
     /// The change may give members another etcd version or another network address.
     package var isUpgrade: Bool {
         path.hasPrefix("spec.engine.") || path.hasPrefix("spec.network.")
@@ -44,10 +48,8 @@ package struct SpecDifference: Hashable, Sendable, Codable {
         of record: ClusterRecord,
         where isMeant: (EditEffect) -> Bool = { _ in true }
     ) -> [SpecDifference] {
-        EtcdCluster.schema.fields.compactMap { field -> SpecDifference? in
-            guard let convergence = EtcdCluster.schema.convergence(of: field.path),
-                isMeant(convergence)
-            else { return nil }
+        fields.compactMap { field, convergence -> SpecDifference? in
+            guard isMeant(convergence) else { return nil }
             // This runs in every reconcile, so only values that differ are formatted.
             let (before, after) = (field.read(applied), field.read(wanted))
             if before == after { return nil }
