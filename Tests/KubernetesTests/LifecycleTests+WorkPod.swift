@@ -8,6 +8,17 @@ import Testing
 extension LifecycleTests {
     private var firstWorkClaim: Object? { server.all(.claims).first { $0.name == "db-work-u1-1" } }
 
+    @Test func `many edits in a row each reach the work Pod at once`() async {
+        var record = recordWithStore()
+        let runtime = makeRuntime(makeRecords())
+        for edit in 1...8 {
+            record.accepted.metadata.generation += 1
+            record.accepted.spec.workPod.priorityClassName = "class-\(edit)"
+            for _ in 0..<2 { await runtime.maintain(record) }
+            #expect(pod("db-work")?["spec", "priorityClassName"].stringValue == "class-\(edit)")
+        }
+    }
+
     @Test func `a trashed work PVC expires once no Pod mounts it`() async throws {
         var record = recordWithStore()
         let runtime = makeRuntime(makeRecords())

@@ -14,10 +14,9 @@ extension ClusterView {
         guard voters.hasQuorum else { return [] }
         if staying.count > wanted { return leaving.isEmpty ? scaleDown(findings) : [] }
         if givesWayToRestore { return [] }
-        if updatesComeFirst {
-            if let begin = beginRollout() { return [begin] }
-            if isUpdatingInPlace { return [] }
-        }
+        // A new Pod's first node decides where its volume is, so it must have the edit.
+        if updatesComeFirst || record.isOnKubernetes, let begin = beginRollout() { return [begin] }
+        if updatesComeFirst, isUpdatingInPlace { return [] }
         // An upgrade of the only member raises the cluster version, which a new one must match.
         if staying.map(\.update) == [.probation], !joinsWithRollout { return [] }
         let size = counted(staying.count, "member")

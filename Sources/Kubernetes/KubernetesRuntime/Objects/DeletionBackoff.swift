@@ -19,6 +19,12 @@ struct DeletionBackoff: Sendable {
     private static let memory = Duration.seconds(600)
 
     private var series: [Key: Series] = [:]
+    private var generation: Int64?
+
+    /// An edit may be the correction, so it never waits for earlier deletions.
+    mutating func note(generation current: Int64) {
+        if current != generation { (generation, series) = (current, [:]) }
+    }
 
     /// Records a planned deletion. If it must wait, returns the number of earlier Pods in the
     /// series.
@@ -31,7 +37,7 @@ struct DeletionBackoff: Sendable {
             series[key] = current
         }
         guard let current else { return nil }
-        // A few edits in a row are normal, but a second failure is not.
+        // An edit may need a few Pods, but a second failure is not normal.
         let excess = current.count - (pod.hasEnded ? 1 : 3)
         guard excess > 0 else { return nil }
         let delay = Duration.seconds(min(120, 10 << min(excess - 1, 4)))

@@ -62,7 +62,8 @@ package final class ObjectApplier: Sendable {
     }
 
     func pursue(_ goal: ObjectGoal, in state: ObjectState) async -> Outcome {
-        await apply(planObjects(state, for: goal), for: goal)
+        backoff.withLock { $0.note(generation: state.record.accepted.metadata.generation) }
+        return await apply(planObjects(state, for: goal), for: goal)
     }
 
     package func apply(_ actions: [ObjectAction], for goal: ObjectGoal) async -> Outcome {
