@@ -283,7 +283,7 @@ import Testing
     func `a planted bug is found`(canary: Canary) async throws {
         let run = try await SimulateProgram.run(
             ["--bug", canary.bug, "--world", canary.world, "--seeds", "\(canary.seeds)"]
-                + ["--first", "\(canary.first)"]
+                + ["--first", "\(canary.first)", "--jobs", "1"]
                 + ["--no-shrink"] + canary.ignoring.flatMap { ["--ignore", $0] }
         )
         #expect(run.status == 1)

@@ -102,6 +102,7 @@ import Testing
     )
     func `an injected bug is found by its checker`(bug: String, checker: String) async throws {
         var arguments = ["--world", "sites", "--bug", bug, "--seeds", "10", "--no-shrink"]
+        arguments += ["--jobs", "1"]
         // Most bugs also make a status untrue, or hide a successor from both its readers.
         for other in ["true status", "true lag", "chosen source", "known successor"]
         where other != checker {

@@ -161,14 +161,16 @@ package func eventually(
     within limit: Duration = .seconds(20),
     _ condition: () async throws -> Bool
 ) async throws {
-    let deadline = ContinuousClock.now + limit
+    let start = ContinuousClock.now
+    let deadline = start + limit
     while true {
         let began = ContinuousClock.now
         if try await condition() { return }
         guard ContinuousClock.now < deadline else {
             throw NotInTime(description: "not within \(limit): \(what)")
         }
-        let pause = min((.now - began) * 4, .milliseconds(200))
+        let longest = min(max((.now - start) / 8, .milliseconds(200)), .milliseconds(600))
+        let pause = min((.now - began) * 8, longest)
         try await Task.sleep(for: max(pause, .milliseconds(20)))
     }
 }
