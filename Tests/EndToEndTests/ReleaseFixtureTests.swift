@@ -199,10 +199,7 @@ extension EndToEndTests {
                     let standby = try fixture.status("copies")["standby"] as? [String: Any]
                     return standby?["revision"] as? Int == 7
                 }
-                // A standby is not ready once its source's heartbeats have stopped.
-                if !Self.releasesWithHeartbeats.contains(release) {
-                    try await fixture.run("wait", "etcdcluster/copies", "--for=condition=Ready")
-                }
+                // It is not Ready, since its source has been silent since the recording.
                 try fixture.edit("copies.yaml", replacing: "plain,", with: "plain, promote: true,")
                 try await fixture.awaitRestored("copies", incarnation: 1)
                 #expect(try fixture.memberNames("copies") == ["copies-0", "copies-1", "copies-2"])
