@@ -211,6 +211,16 @@ import Testing
         #expect(!late.isTransient && late.isTiedToVolume == nil && late.remedy == nil)
     }
 
+    @Test func `removing a voter is advised only after the scheduler has had time`() {
+        let fit = NodeFit(pod: unschedulable("no"), nodes: [])
+        var evidence = launched(pod: fit.pod, claim: claim)
+        evidence.obstacle = fit.obstacle()
+        evidence.obstacle?.remedy = .makeRoom("db-1")
+        #expect(absence(evidence, after: 60)?.remedy == Remedy.addCapacity)
+        evidence.obstacleFor = .seconds(15)
+        #expect(absence(evidence, after: 60)?.remedy == Remedy.makeRoom("db-1"))
+    }
+
     @Test func `a member whose volume has lost its node may be declared lost`() {
         var fit = NodeFit(pod: unschedulable("no"), nodes: [node(ready: true)])
         fit.volumes = [Nodes.selector(Nodes.host, "In", ["gone"])]

@@ -1,4 +1,5 @@
 import Foundation
+import SimulationKit
 import TestKit
 import Testing
 
@@ -57,6 +58,7 @@ import Testing
             (8_100_027, "a lost image while a restore holds up a move"),
             (1_798_843_244, "a bad sidecar on the only member of a cluster that must grow"),
             (1_798_846_067, "the loss of the node that has the work Pod's unused volume"),
+            (1_798_911_690, "a restore whose seed cannot run, beside a successor without a node"),
             (15_514_899_671, "the loss of the node that has a new member's volume"),
         ]
     )
@@ -64,8 +66,19 @@ import Testing
         _ = try await expectNoViolation(["--first", "\(seed)", "--seeds", "1"])
     }
 
+    /// Neither seed has a spare node. In the second, a node fits only one member.
+    @Test(arguments: [("19", "successorSharedNode"), ("16", "predecessorRemovedFirst")])
+    func `a move to another storage class finishes`(seed: String, counter: String) async throws {
+        var arguments = ["--first", seed, "--seeds", "1", "--members", "3"]
+        for fault in Fault.ofKubernetes where fault != .storageClass {
+            arguments += ["--without", fault.rawValue]
+        }
+        let summary = try await expectNoViolation(arguments)
+        #expect(summary.occasions[counter] ?? 0 > 0)
+    }
+
     @Test func `a corrected image reaches the seeds of a switch`() async throws {
-        let summary = try await expectNoViolation(["--first", "8200158", "--seeds", "1"])
+        let summary = try await expectNoViolation(["--first", "22", "--seeds", "1"])
         #expect(summary.occasions["seedsCorrected"] ?? 0 > 0)
     }
 

@@ -26,6 +26,7 @@ struct MemberEntry: Sendable {
     var drain = ServiceDrain()
     private var silentSince: Duration?
     private var fencedSince: Duration?
+    private var obstacleSince = Duration.zero
     private var slowSyncTotal = 0
 
     /// Why the agent cannot be reached.
@@ -37,7 +38,9 @@ struct MemberEntry: Sendable {
     mutating func update(_ found: MemberEvidence, at now: Duration, wall: Timestamp) {
         noteMemoryKill(in: found.pod, at: now)
         if let report = found.report, report.processID == nil { drain = ServiceDrain() }
+        if found.obstacle != evidence.obstacle { obstacleSince = now }
         evidence = found
+        evidence.obstacleFor = now - obstacleSince
         let isSilent = found.report == nil && found.pod?.container.isRunning == true
         silentSince = isSilent ? (silentSince ?? now) : nil
         evidence.silentFor = now - (silentSince ?? now)

@@ -24,6 +24,8 @@ package struct MemberEvidence: Sendable {
     package var upkeepFailure: String?
     var rejection: Rejection?
     package var obstacle: SchedulingObstacle?
+    /// How long that has been the obstacle.
+    package var obstacleFor = Duration.zero
 
     package var report: AgentReport?
     package var agentError: String?
@@ -169,7 +171,12 @@ package struct MemberEvidence: Sendable {
             if pod == nil { absence.cause = .unconfirmed }
             return absence
         }
-        if let upkeepFailure, pod == nil || claim?.awaitsProvisioner != true {
+        if let claim, claim.awaitsProvisioner, !claim.isTerminating, !isHibernating,
+            pod != nil || upkeepFailure == nil
+        {
+            return absence(ofUnprovisioned: claim, at: now)
+        }
+        if let upkeepFailure {
             // A Pod that still runs may have a running member.
             let cause: UnavailableReason.Cause? =
                 pod?.container.isRunning == true ? nil : .podCannotRun
@@ -203,12 +210,14 @@ package struct MemberEvidence: Sendable {
             return UnavailableReason("its Pod has ended\(cause)", isTransient: !isPaused)
         }
         guard pod.nodeName != nil else {
-            // A new Pod does not restart the wait for a volume.
-            let since = claim?.awaitsProvisioner == true ? claim?.creationTime : pod.creationTime
-            var absence = schedulingAbsence(of: pod, age: now.since(since ?? now))
+            var absence = schedulingAbsence(of: pod, age: now.since(pod.creationTime ?? now))
             absence.awaits = .node
             if obstacle?.isTiedToVolume == true { absence.isTiedToVolume = true }
             absence.remedy = (obstacle?.hasLostNode == true ? lossRemedy : nil) ?? obstacle?.remedy
+            // After a node has changed, the scheduler gets time to try before a voter is given up.
+            if case .makeRoom = absence.remedy, obstacleFor < Self.shortDelay {
+                absence.remedy = .addCapacity
+            }
             return absence
         }
         if let down = nodeAbsence { return down }
@@ -254,12 +263,20 @@ package struct MemberEvidence: Sendable {
         return absence
     }
 
+    /// The Pod does not matter: a new one does not restart the wait, and the scheduler's last
+    /// message may be older than its choice of a node.
+    private func absence(ofUnprovisioned claim: ClaimView, at now: Timestamp) -> UnavailableReason {
+        let message = "its PVC \(claim.name) has no volume yet"
+        var absence =
+            now.since(claim.creationTime ?? now) < Self.startDelay
+            ? UnavailableReason(message, isTransient: true) : Self.cannotRun(message)
+        (absence.awaits, absence.remedy) = (.node, .provideVolume(storageClass: claim.storageClass))
+        return absence
+    }
+
     private func schedulingAbsence(of pod: PodView, age: Duration) -> UnavailableReason {
         var message = "its Pod is not scheduled yet"
-        if let claim, claim.awaitsProvisioner {
-            // The scheduler's last message may be older than its choice of a node.
-            message = "its PVC \(claim.name) has no volume yet"
-        } else if obstacle?.hasLostNode == true {
+        if obstacle?.hasLostNode == true {
             message = "its Pod cannot be scheduled: its volume's node is deleted or not ready"
         } else if let cause = pod.schedulingFailure {
             message = "its Pod cannot be scheduled: \(Self.shortened(cause))"

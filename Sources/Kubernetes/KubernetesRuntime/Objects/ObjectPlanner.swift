@@ -94,7 +94,7 @@ extension ObjectState {
     private func rival(of seed: String) -> String? {
         let first = record.activity.isStandby ? record.members.first?.name : record.seedNames.first
         if record.activity.recovery?.phase != .building,
-            let old = record.members.first(where: awaitsRoom)
+            let old = record.members.first(where: { $0.id != nil && awaitsRoom($0) })
         {
             // The planner releases the other seeds. Their PVCs can be deleted only while they have
             // a Pod.

@@ -37,10 +37,9 @@ extension ObjectReader {
     func obstacle(of pod: PodView?, on claim: ClaimView?, in record: ClusterRecord) async
         -> SchedulingObstacle?
     {
-        guard let pod, let pending = pod.pending else { return nil }
-        var noVolume = SchedulingObstacle(remedy: .provideVolume(storageClass: claim?.storageClass))
-        if claim?.awaitsProvisioner == true { return noVolume }
-        guard pod.schedulingFailure != nil else { return nil }
+        guard let pod, let pending = pod.pending, pod.schedulingFailure != nil,
+            claim?.awaitsProvisioner != true
+        else { return nil }
         var fit = fit(of: pending, beside: cachedPods(of: record))
         do throws(OperatorError) {
             let others = pending.claimNames.filter { $0 != claim?.name }
@@ -55,8 +54,10 @@ extension ObjectReader {
             {
                 // A static volume may be free on a full node. Stopped members lose nothing by
                 // making room.
-                noVolume.lacksRoom = record.activity.recovery != nil
-                return noVolume
+                return SchedulingObstacle(
+                    remedy: .provideVolume(storageClass: claim.storageClass),
+                    lacksRoom: record.activity.recovery != nil
+                )
             }
             if shared.count < others.count, !fit.fittingNodes.isEmpty {
                 return SchedulingObstacle(remedy: .inspectPod(pod.name))
