@@ -78,6 +78,16 @@ extension Orders {
         #expect(plan(seen).steps.map(\.kind) == ["RollBackMember"])
     }
 
+    @Test func `a member whose new Pod never starts is rolled back, and not replaced`() {
+        let begun = Orders.rollingOut { $0.pod.labels = ["new": "pod"] }
+        let limit = begun.spec.healing.nodeTimeout + begun.spec.healing.replaceAfter
+        let stuck = updating(begun, hasStarted: false)
+            .unreachable(2, for: limit, isTransient: true, awaits: .volume)
+        #expect(plan(stuck).steps.map(\.kind) == ["RollBackMember"])
+        let returning = stuck.with(record: { $0.rollBack($0.members[2], why: "it did not start") })
+        #expect(plan(returning).steps.isEmpty)
+    }
+
     @Test func `members on deleted PVCs are replaced, a new one first`() {
         var seen = Orders.pods()
         for index in 0..<3 {

@@ -106,6 +106,10 @@ extension ClusterView {
     /// How long a member may be out of reach before it is replaced.
     private func absenceLimit(of member: MemberView) -> Duration {
         let (usual, timeout) = (spec.healing.replaceAfter, spec.healing.nodeTimeout)
+        // A Pod that starts after a rollback gets as long as the one that failed.
+        if record.rollout != nil, member.absence?.isTransient == true {
+            return (timeout + usual) * 2
+        }
         guard let awaited = member.absence?.awaits else { return usual }
         // The rollout's wait and its rollback come first.
         if member.update != .current { return timeout + usual }

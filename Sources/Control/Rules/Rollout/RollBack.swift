@@ -118,9 +118,12 @@ extension ClusterView {
         if member.update == .pending, hasOutdatedUpdate(member) {
             return "has not started with the new configuration, and the spec has changed since"
         }
-        guard !absence.isTransient, isUnreachable(member, for: spec.healing.unhealthyAfter) else {
-            return nil
-        }
+        // However short the delays are, the rollback comes before a replacement.
+        let healing = spec.healing
+        let limit =
+            absence.isTransient
+            ? healing.nodeTimeout + healing.replaceAfter : healing.unhealthyAfter
+        guard isUnreachable(member, for: limit) else { return nil }
         return "cannot start with the new configuration: \(absence.message)"
     }
 

@@ -99,6 +99,10 @@ extension ClusterView {
         guard let member = due.last(where: { !isLeader($0) }) ?? due.first else {
             // `scale` replaces the other outdated members.
             guard outdated.isEmpty, members.allSatisfy({ $0.update == .current }) else { return [] }
+            // A Pod may still be returning from a rollback.
+            if members.contains(where: { $0.votes && $0.absence?.isTransient == true }) {
+                return []
+            }
             let why = "\(counted(members.count, "member")) updated"
             return [.act(.finishRollout, because: why, .rollingOut)]
         }
