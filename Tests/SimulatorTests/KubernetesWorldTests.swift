@@ -59,6 +59,7 @@ import Testing
             (1_798_843_244, "a bad sidecar on the only member of a cluster that must grow"),
             (1_798_846_067, "the loss of the node that has the work Pod's unused volume"),
             (1_798_911_690, "a restore whose seed cannot run, beside a successor without a node"),
+            (1_798_915_849, "a lost image on a leaving member that the quorum needs"),
             (15_514_899_671, "the loss of the node that has a new member's volume"),
         ]
     )

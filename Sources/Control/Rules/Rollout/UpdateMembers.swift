@@ -48,7 +48,10 @@ extension ClusterView {
     /// Why a member cannot run in a Pod that the spec no longer asks for. A bad template can pass
     /// its probation, as a tight memory limit does, and then has no rollback.
     private func failureInPod(_ member: MemberView) -> String? {
-        guard !member.isLeaving, [.current, .rollingBack].contains(member.update),
+        // A removal needs a quorum, which may need the vote of the member that leaves.
+        let isNeeded =
+            !member.isLeaving || member.votes && !voters.hasQuorum && member.absence != nil
+        guard isNeeded, [.current, .rollingBack].contains(member.update),
             !member.isRunning, member.record.launched,
             let launch = member.record.next ?? member.record.launch,
             hasNotServed(member, for: spec.healing.unhealthyAfter)
