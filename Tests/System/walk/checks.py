@@ -54,7 +54,8 @@ def check_stall(status: Status) -> None:
     if not status.holds("Stalled"):
         return
     plan = status.fields.get("plan", {})
-    if plan.get("waitingFor"):
+    # A halt stalls at once, while the member that was rolled back is still on its way.
+    if plan.get("waitingFor") and status.conditions["Stalled"].get("reason") != "RolloutHalted":
         raise Failed(f"the cluster is Stalled, but its plan waits for {plan['waitingFor']}")
     if "preemption" in (json.dumps(plan) + status.message("Stalled")).lower():
         raise Failed("Stalled or the plan quotes the scheduler's text on preemption")
