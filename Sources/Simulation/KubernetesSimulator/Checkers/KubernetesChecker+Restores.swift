@@ -46,9 +46,7 @@ extension KubernetesChecker {
         replacedKeys[id] = (keys, members)
         world.stage.count(.restored)
         let first = replica.story.revision
-        // Otherwise only the status knew the old revision, and faults may have reset that.
-        let hadData = members.contains { world.volume(of: $0)?.isSound == true }
-        if first <= revision, hadData {
+        if first <= revision {
             report(Self.restores, "\(id) starts at revision \(first), after \(revision)")
         }
         revision = first

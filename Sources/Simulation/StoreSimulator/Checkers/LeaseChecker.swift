@@ -27,8 +27,6 @@ struct LeaseChecker {
     private struct PromisedTTL {
         let sent: Int
         let ttl: Int64
-        /// For a renewal, the leader that served it and when.
-        var renewal: (by: Server, at: Int)?
     }
 
     private struct RecordedRevocation {
@@ -253,7 +251,7 @@ struct LeaseChecker {
                 "lease \(id) was renewed after it expired or was revoked"
             )
         }
-        return add(PromisedTTL(sent: sent, ttl: ttl, renewal: (server, time)), to: id, fastestClock)
+        return add(PromisedTTL(sent: sent, ttl: ttl), to: id, fastestClock)
     }
 
     /// Checks a "lease not found" response to a request that was sent at `sent`.
@@ -302,15 +300,8 @@ struct LeaseChecker {
 
     private func check(_ promise: PromisedTTL, of id: Int64, _ fastestClock: Int) -> Violation? {
         guard let end = leases[id]?.end, let leader = end.by else { return nil }
-        var start = promise.sent
-        if let renewal = promise.renewal, renewal.by.term < leader.term,
-            renewal.at > end.promoted
-        {
-            // A deposed leader served this renewal, so its successor does not know of it.
-            start = min(start, end.promoted)
-        }
         // `fastestClock` is the length of that clock's second in true milliseconds.
-        let kept = start + Int(promise.ttl) * 1_000 * fastestClock
+        let kept = promise.sent + Int(promise.ttl) * 1_000 * fastestClock
         if end.decided >= kept { return nil }
         return Violation(
             Self.earlyName,
