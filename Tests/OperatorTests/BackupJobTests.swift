@@ -250,6 +250,21 @@ import Testing
         }
     }
 
+    @Test func `backups whose key was removed are named, and are not recoverable`() async throws {
+        try await withMembers(1, isSealed: true) { desk in
+            let spec = try desk.cluster.bootstrappedRecord().accepted.spec.backup
+            let old = try await desk.job().run(BackupJob.BackupOptions())
+            try Desk.writeKey(2, to: desk.keyFile)
+            try desk.job().look()
+            #expect(desk.cluster.observedBackups(spec)?.missingKey == old.keyID)
+
+            let new = try await desk.job().run(BackupJob.BackupOptions())
+            let seen = try #require(desk.cluster.observedBackups(spec))
+            #expect(seen.missingKey == nil && seen.oldest?.name == new.name)
+            #expect(seen.keyWarning?.contains(old.name) == true)
+        }
+    }
+
     @Test func `never two at once: who comes second is told how far the first one is`()
         async throws
     {

@@ -282,9 +282,6 @@ extension ClusterDirectory {
         seen.failure = memory.failure
         seen.lacksSpace = memory.lacksSpace
         seen.unusable = memory.unusable
-        if let key = last?.keyID, spec.keyFile == nil || memory.missingKey == key {
-            seen.missingKey = key
-        }
         seen.succession = memory.succession
         seen.ledgerVersion = memory.ledgerVersion ?? 0
         seen.claimed = memory.fence?.timelineName
@@ -310,16 +307,17 @@ extension ClusterDirectory {
         seen.divergence = log.divergence
         seen.logLoss = memory.loss
         seen.closedGap = memory.closedGap
+        let keys = KeyCheck(memory, of: ofIncarnation, seen.log, hasKeyFile: spec.keyFile != nil)
+        seen.missingKey = last.flatMap(keys.missingKey)
+        seen.keyWarning = keys.warning
         // The log starts at the oldest backup that retention has kept. Backups from before a loss
-        // in the log cannot be replayed to the present.
-        let start = memory.firstLost ?? 0
+        // in the log, or a missing key, cannot be replayed to the present.
+        let start = max(memory.firstLost ?? 0, keys.lastUnreadable)
         let oldest = memory.backups.filter { $0.incarnation == seen.log?.incarnation }
-            .map(\.revision).filter { $0 >= start }.min()
+            .filter { $0.revision >= start && keys.canRead($0) }.map(\.revision).min()
         if let log = seen.log { seen.log?.first = max(log.first, oldest ?? start) }
         let first = seen.log?.first ?? 0
-        let bases = ofIncarnation.filter {
-            $0.revision >= first && ($0.keyID == nil || spec.keyFile != nil)
-        }
+        let bases = ofIncarnation.filter { $0.revision >= first && keys.canRead($0) }
         seen.oldest = bases.min { $0.revision < $1.revision }.map(BackupObservation.Summary.init)
         return seen
     }

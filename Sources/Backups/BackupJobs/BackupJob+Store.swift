@@ -128,7 +128,7 @@ extension BackupJob {
             memory.succession = succession
             memory.take(contents, log, of: record)
             memory.survey(contents, of: record)
-            memory.checkKeys(of: spec)
+            memory.checkKeys(of: spec, LogDirectory(of: directory).observation())
             let size = memory.backups.last?.object.size ?? 0
             // A store that could not be listed may hang.
             let folders = series.reachable(in: contents).compactMap { spec.stores[$0.index].folder }

@@ -44,8 +44,8 @@ struct CachedBackupState: Hashable, Codable {
     var unreadableSegments: [String: String]?
     /// See `BackupObservation.unusable`.
     var unusable: String?
-    /// The ID of the latest backup's key, if the key file lacks it.
-    var missingKey: String?
+    /// The IDs of the keys that backups or the delta log need, and the key file lacks.
+    var missingKeys: [String]?
     /// Whether the two stores have been proven to be different ones.
     var areStoresDistinct: Bool?
     /// With a secondary store, both stores, the primary first. The other fields then describe the
@@ -190,12 +190,14 @@ struct CachedBackupState: Hashable, Codable {
 
     var warnings: [String] { [pruneWarning, archiveWarning].compactMap(\.self) }
 
-    /// Records whether the spec's keys can decrypt the latest backup.
-    mutating func checkKeys(of spec: ClusterSpec.Backup) {
-        (unusable, missingKey) = (nil, nil)
-        guard let key = backups.last?.keyID else { return }
+    /// Records which of the keys in use the spec lacks.
+    mutating func checkKeys(of spec: ClusterSpec.Backup, _ log: LogObservation?) {
+        (unusable, missingKeys) = (nil, nil)
+        let used = Set(backups.compactMap(\.keyID)).union((log?.keys ?? [:]).keys)
+        guard !used.isEmpty else { return }
         do throws(OperatorError) {
-            if try !spec.keyRing().has(key) { missingKey = key }
+            let ring = try spec.keyRing()
+            missingKeys = used.filter { !ring.has($0) }.sorted()
         } catch {
             unusable = error.description
         }

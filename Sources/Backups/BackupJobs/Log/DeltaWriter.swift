@@ -199,6 +199,9 @@ final class DeltaWriter: Sendable {
         try onDisk { () throws(DiskError) in try directory.add(part, packed) }
         state.withLock { state in
             (state.previous, state.seen.saved) = (part.hash, part.last)
+            if let key = ring.sealingKey {
+                state.seen.keys = (state.seen.keys ?? [:]).merging([key: part.last]) { $1 }
+            }
             for moment in delta.moments {
                 state.seen.sampled = SampledSpan(.init(moment), after: state.seen.sampled)
             }

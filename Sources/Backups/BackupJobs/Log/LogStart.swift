@@ -47,7 +47,7 @@ package struct LogStart: Hashable, Sendable {
         if let last {
             (seen.time, seen.read) = (last.time, last.read)
             (seen.isAstray, seen.users) = (last.isAstray, last.users)
-            (seen.gap, seen.gapTime) = (last.gap, last.gapTime)
+            (seen.gap, seen.gapTime, seen.keys) = (last.gap, last.gapTime, last.keys)
         }
         seen.store = store
         seen.saved = end

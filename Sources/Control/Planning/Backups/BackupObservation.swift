@@ -70,8 +70,10 @@ package struct BackupObservation: Hashable, Sendable, Codable {
     package var lacksSpace: Bool?
     /// Why no restore would work, as of the last check: the store or the key is out of reach.
     package var unusable: String?
-    /// The ID of the key that the latest backup needs, if the spec no longer has it.
+    /// The ID of the key that the latest backup or the log after it needs, if the spec lacks it.
     package var missingKey: String?
+    /// Names the backups that need a key that the spec lacks.
+    package var keyWarning: String?
     /// The last timeline that this operator has claimed in the store, and may write.
     package var claimed: String?
     package var succession: SuccessionObservation?

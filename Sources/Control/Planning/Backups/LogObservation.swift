@@ -27,6 +27,8 @@ package struct LogObservation: Hashable, Sendable, Codable {
     package var users: UsersCheck?
     /// True while the writer copies users and roles that have changed.
     package var isSavingUsers: Bool?
+    /// The last revision that each encryption key was used for, by the key's ID.
+    package var keys: [String: Int64]?
     /// Why a full backup is needed.
     package var needsFull: String?
     /// Identifies this occurrence of `needsFull`. A time would not do, as clocks can be set back.

@@ -99,7 +99,9 @@ extension Observation {
         }
         if let revert = revert(since: last, backups) { return (.false, .backupFailing, revert) }
         if let key = backups.missingKey {
-            let what = "backup \(last.name) needs encryption key \(key), which spec.backup lacks"
+            let what =
+                "backup \(last.name) or its delta log needs encryption key \(key), which "
+                + "spec.backup lacks"
             return (.false, .backupFailing, "\(what); put the key back, or take a new backup")
         }
         let objectives = spec.backup.objectives
@@ -136,7 +138,8 @@ extension Observation {
             unguarded.map { "; \($0) cannot prevent concurrent writes by a second operator" }
             .joined()
         let zone = backups.zoneProblem.map { "; \($0)" } ?? ""
-        let notes = zone + backups.warnings.map { "; \($0)" }.joined()
+        let warnings = [backups.keyWarning].compactMap(\.self) + backups.warnings
+        let notes = zone + warnings.map { "; \($0)" }.joined()
         return (.true, .backupTaken, what + trouble + guarding + notes)
     }
 
