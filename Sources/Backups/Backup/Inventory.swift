@@ -33,24 +33,33 @@ struct Inventory {
             guard let token = page.next else { return }
             pageSize = max(pageSize, page.objects.count)
             request.token = token
-            if canSkip, let name = page.position, skipsLogs || !isWanted(name),
-                let timelineName = DeltaObject(name: name, size: 0)?.timelineName
-            {
-                // This sorts between the segments and the epochs.
-                let jump = ListRequest(series.folder, after: "\(timelineName)/delta.")
+            if canSkip, let name = page.position, let end = endOfRun(at: name, skipsLogs) {
+                let jump = ListRequest(series.folder, after: end)
                 page = try series.store.page(jump)
                 // Some services ignore the start-after parameter. An empty page must not be
                 // mistaken for lost backups.
                 canSkip = page.position != nil && page.objects.allSatisfy { jump.includes($0.name) }
                 if canSkip {
-                    let head = segments.extract { $0.timelineName == timelineName }
-                    skipped[timelineName] = head.min { $0.precedes($1) }
+                    if let (uid, number) = series.heartbeatID(of: name) {
+                        add(try series.lastHeartbeats(of: uid, after: number))
+                    } else if let timelineName = DeltaObject(name: name, size: 0)?.timelineName {
+                        let head = segments.extract { $0.timelineName == timelineName }
+                        skipped[timelineName] = head.min { $0.precedes($1) }
+                    }
                     request = jump
                     continue
                 }
             }
             page = try series.store.page(request)
         }
+    }
+
+    /// A name that sorts just after the heartbeats or the log that this object is in; nil if its
+    /// neighbors are needed.
+    private func endOfRun(at name: String, _ skipsLogs: Bool) -> String? {
+        if let uid = series.heartbeatID(of: name)?.uid { return "heartbeats/\(uid)/:" }
+        guard skipsLogs || !isWanted(name) else { return nil }
+        return DeltaObject(name: name, size: 0).map { "\($0.timelineName)/delta." }
     }
 
     private mutating func add(_ page: [StoredObject]) {

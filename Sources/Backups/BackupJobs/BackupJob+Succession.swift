@@ -72,8 +72,7 @@ extension BackupJob {
         defer { memory.note(stores) }
         try storing { () throws(StoreError) in
             try stores.write { copy, _ throws(StoreError) in
-                try copy.add(heartbeat)
-                try copy.pruneHeartbeats(of: record.uid)
+                try copy.pruneHeartbeats(of: record.uid, before: copy.add(heartbeat))
             }
         }
     }

@@ -66,11 +66,47 @@ extension BackupSeries {
 
     var heartbeatsFolder: String { "\(folder)/heartbeats" }
 
-    /// The numbers of a cluster's heartbeats, in order.
+    /// The numbers of a cluster's last heartbeats, in order. Older ones may be left out.
     package func heartbeatNumbers(of uid: String, after known: Int = 0) throws(StoreError) -> [Int]
     {
-        try store.list("\(heartbeatsFolder)/\(uid)", startingWith: "", after: Self.digits(known))
-            .compactMap { heartbeatID(of: $0.name)?.number }.sorted()
+        try lastHeartbeats(of: uid, after: known).compactMap { heartbeatID(of: $0.name)?.number }
+    }
+
+    /// A locked bucket keeps all heartbeats. If they fill a page, reads find the end of the run,
+    /// and the listing continues just before it.
+    func lastHeartbeats(of uid: String, after known: Int) throws(StoreError) -> [StoredObject] {
+        let folder = "\(heartbeatsFolder)/\(uid)"
+        let request = ListRequest(folder, after: Self.digits(known))
+        let page = try store.page(request)
+        let objects = page.objects.filter { request.includes($0.name) }
+        guard page.next != nil else { return objects.sorted { $0.name < $1.name } }
+        var start = known
+        // Some services ignore the start-after parameter, or do not list in order.
+        if objects.count == page.objects.count,
+            let reached = page.position.flatMap(heartbeatID)?.number
+        {
+            start = max(known, try endOfRun(from: reached, of: uid) - Self.keptHeartbeats)
+        }
+        return try store.list(folder, startingWith: "", after: Self.digits(start))
+    }
+
+    /// The number of a heartbeat that has no successor, found by doubling and halving the step.
+    private func endOfRun(from first: Int, of uid: String) throws(StoreError) -> Int {
+        func exists(_ number: Int) throws(StoreError) -> Bool {
+            do throws(StoreError) {
+                return try heartbeat(number, of: uid) != nil
+            } catch {
+                guard error.kind == .damaged else { throw error }
+                return true
+            }
+        }
+        var (last, step) = (first, Self.keptHeartbeats)
+        while try exists(last + step) { (last, step) = (last + step, step * 2) }
+        while step > 1 {
+            step = (step + 1) / 2
+            if try exists(last + step) { last += step }
+        }
+        return last
     }
 
     /// Reads a heartbeat; nil if there is none with this number.
@@ -112,15 +148,22 @@ extension BackupSeries {
     }
 
     /// Removes old heartbeats, up to the first that a bucket's lock still protects.
-    package func pruneHeartbeats(of uid: String) throws(StoreError) {
-        for number in try heartbeatNumbers(of: uid).dropLast(Self.keptHeartbeats) {
-            do throws(StoreError) {
-                try store.remove(heartbeatName(number, of: uid))
-            } catch {
-                // Pruning the backups reports a missing permission.
-                if error.kind == .unavailable { throw error }
-                return
+    ///
+    /// - Parameter last: The number of the newest heartbeat.
+    package func pruneHeartbeats(of uid: String, before last: Int) throws(StoreError) {
+        try store.scan(ListRequest("\(heartbeatsFolder)/\(uid)")) { page throws(StoreError) in
+            for object in page {
+                guard let number = heartbeatID(of: object.name)?.number else { continue }
+                if number > last - Self.keptHeartbeats { return false }
+                do throws(StoreError) {
+                    try store.remove(object.name)
+                } catch {
+                    // Pruning the backups reports a missing permission.
+                    if error.kind == .unavailable { throw error }
+                    return false
+                }
             }
+            return true
         }
     }
 
