@@ -79,11 +79,36 @@ import Testing
         declare(user("back", "/b/"))
         #expect(rebuilt(inheriting: source) == ["back /b/", "kept /k/", "-gone"])
         record.inherit(source)
-        declare(user("back", "/b/"), pauses: [60, 60])
-        #expect(rebuilt() == ["back /b/", "kept /k/", "-gone"])
-        #expect(!record.mayDelete(user: "kept") && record.mayDelete(user: "gone"))
-        let written = seen.rebuiltUsers(in: record, inheriting: nil).users
+        let written = seen.rebuiltUsers(in: record, inheriting: source).users
         #expect(written.map(\.isInherited) == [false, true])
+        declare(user("back", "/b/"), pauses: [60, 60])
+        #expect(rebuilt() == ["back /b/"] && !record.mayDelete(user: "kept"))
+    }
+
+    @Test mutating func `an undeclared user comes from the newest data, whatever was inherited`() {
+        func ledger(_ prefixes: [String: String]) -> UserLedger {
+            var ledger = UserLedger()
+            ledger.set(prefixes.mapValues { .init(permissions: [Permission(.prefix($0), .read)]) })
+            return ledger
+        }
+        var monday = ledger(["shop": "/", "again": "/", "own": "/"])
+        monday.delete(["again"])
+        record.inherit(monday)
+        declare(user("own", "/o/"))
+        let tuesday = ledger(["shop": "/shop/", "again": "/a/", "own": "/"])
+        #expect(rebuilt(inheriting: tuesday) == ["again /a/", "own /o/", "shop /shop/"])
+        // An earlier release kept the inherited permissions in the record.
+        record.apply([.ledger(record.ownLedger.inheriting(ledger(["shop": "/"])))])
+        #expect(rebuilt(inheriting: tuesday).last == "shop /shop/" && rebuilt() == ["own /o/"])
+    }
+
+    @Test mutating func `a rebuild names the accounts that it removes`() {
+        declare(user("tool"), user("old"))
+        declare(pauses: [0, 60, 60])
+        let users = seen.rebuiltUsers(in: record, inheriting: nil)
+        #expect(users.removals(from: ["root", "tool"])?.hasSuffix(": tool") == true)
+        #expect(users.removals(from: ["root"]) == nil)
+        #expect(users.removals(from: nil)?.hasSuffix(": old, tool") == true)
     }
 
     @Test mutating func `a record of an earlier release starts from the users that it knows`() {

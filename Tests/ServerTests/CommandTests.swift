@@ -64,7 +64,7 @@ extension RunningMembers {
         @Test func `inspect reports authentication and the storage version`() async throws {
             try makeDatabase("plain.db")
             let plain = try await run("inspect", "plain.db", "-w", "json")
-            let users = #""authRevision":1,"declaredUsers":"","leases":0"#
+            let users = #""authRevision":1,"declaredUsers":"","users":"","leases":0"#
             #expect(
                 plain.output == #"{"authentication":"disabled","storageVersion":"",\#(users)}\#n"#
             )

@@ -132,7 +132,7 @@ package struct RestoreJob: Sendable {
         let traits = try await tools.traits(of: path)
         try await checkEngine(canServe: traits, prepared)
         try inherit(traits.managedUsers, from: source, record, &prepared)
-        prepared.leases = traits.leases
+        (prepared.leases, prepared.accounts) = (traits.leases, traits.accounts)
         prepared.size = try onDisk { () throws(DiskError) in try cluster.disk.status(path)?.size }
         prepared.snapshot = "restore/\(name)"
     }
@@ -154,7 +154,7 @@ package struct RestoreJob: Sendable {
         }
     }
 
-    /// Records the users in the restored data that the cluster's record does not know.
+    /// Records the users in the restored data that this cluster has not declared.
     ///
     /// - Parameter marked: The users that have the operator's role in that data.
     private func inherit(
@@ -164,15 +164,18 @@ package struct RestoreJob: Sendable {
         _ prepared: inout PreparedRestore
     ) throws(OperatorError) {
         var ledger = UserLedger(names: marked)
-        if case .backup(let past) = source {
-            let (uid, ring) = (past.point.timeline.uid, try past.spec.keyRing())
+        var base = source
+        while case .repeated(let first, _) = base { base = first }
+        if case .backup(let past) = base {
+            // A timeline without a backup has the users of the backup that it began with.
+            let (uid, ring) = (past.backup.uid, try past.spec.keyRing())
             let stored = try storing { () throws(StoreError) in
                 try past.series.ledger(of: uid, for: record?.uid, in: past.contents, ring)
             }
             ledger = stored.ledger?.inheriting(ledger) ?? ledger
             if let problem = stored.problem { prepared.source += " (\(problem))" }
         }
-        ledger = ledger.without(record?.ledger?.names ?? []).bounded
+        ledger = ledger.without(record?.ownLedger.names ?? []).bounded
         prepared.ledger = ledger.isEmpty ? nil : ledger
     }
 
@@ -228,7 +231,7 @@ package struct RestoreJob: Sendable {
         prepared.source = past.source
         prepared.backup = backup.name
         (prepared.asOf, prepared.usersAsOf) = (backup.time, past.usersTime)
-        prepared.parent = past.point
+        (prepared.parent, prepared.unreadStore) = (past.point, past.outage?.place)
         prepared.ancestors = past.contents.origins[past.point.timeline]?.ancestors
         do {
             let file = try open(path, .create)

@@ -161,7 +161,7 @@ extension DirectorySeeds {
         of name: String,
         _ users: SeedUsers?,
         in record: ClusterRecord
-    ) async throws(OperatorError) -> Int64? {
+    ) async throws(OperatorError) -> PromotedData {
         let (cluster, path) = (record.withCopies.members, standbyPath(of: name))
         guard let member = cluster.first(where: { $0.name == name }),
             let found = try self.point(at: path), found.backup == point.backup,
@@ -177,10 +177,10 @@ extension DirectorySeeds {
             bump: record.promotionBump(from: point)
         )
         staged.revokesLeases = record.origin?.revokesLeases
-        // The count is only for the status, and must not prevent a promotion.
-        let leases = try? await tools.traits(of: path + "/store").leases
+        // These are only for the status, and must not prevent a promotion.
+        let traits = try? await tools.traits(of: path + "/store")
         try await seed([member], of: cluster, from: staged, users, token: record.token, in: record)
         try onDisk { () throws(DiskError) in try directory.disk.removeAll(path) }
-        return leases
+        return PromotedData(leases: traits?.leases, accounts: traits?.accounts)
     }
 }

@@ -191,7 +191,8 @@ extension MemberAgent {
             let memory = MemoryFiles(directory: volume.directory)
             defer { memory.removeRootUsers() }
             if let rootUsers { try memory.store(rootUsers: rootUsers) }
-            result.leases = try await volumes.seeds.promote(point, of: member, users, in: record)
+            let data = try await volumes.seeds.promote(point, of: member, users, in: record)
+            (result.leases, result.accounts) = (data.leases, data.accounts)
         case .installStandby(let point, let sha256, let record):
             try checkIsSeed(member, in: record)
             try checkReceived(is: sha256)

@@ -120,6 +120,8 @@ package struct AgentCommandResult: Sendable, Codable {
     package var standby: StandbyPoint?
     /// The number of leases that a promoted standby's data had.
     package var leases: Int64?
+    /// The names of that data's accounts.
+    package var accounts: [String]?
 
     package init() {}
 

@@ -21,6 +21,8 @@ package final class PasswordAliases {
 
 /// Models etcd's Auth service and `etcd-member snapshot restore` for all simulated worlds.
 extension AuthState {
+    package var userNames: [String] { users.keys.sorted() }
+
     package var managedUsers: [String] {
         let prefix = UserObservation.rolePrefix
         return roles.keys.filter { $0.hasPrefix(prefix) }

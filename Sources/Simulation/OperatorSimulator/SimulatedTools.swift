@@ -106,6 +106,7 @@ package struct SimulatedTools: RecoveryTools, BinaryStore {
         var traits = DatabaseTraits(isAuthEnabled: auth.isEnabled)
         let own = auth.users.filter { $0.value.roles.contains(UserObservation.rolePrefix + $0.key) }
         traits.managedUsers = own.keys.sorted()
+        traits.accounts = auth.userNames
         traits.leases = Int64(story.leases.count)
         return traits
     }

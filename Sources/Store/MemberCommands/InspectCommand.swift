@@ -52,9 +52,11 @@ enum InspectCommand {
     private static func users(in view: any BackendView) throws(Fatal) -> [OutputRow.Value] {
         let auth = try authStore(in: view)
         let names = auth.names(withOwnRole: "etcd-operator.dev/").filter { !$0.contains(",") }
+        let all = auth.userNames.filter { !$0.contains(",") }
         return [
             OutputRow.Value("auth revision", "authRevision", Int64(clamping: auth.revision)),
             OutputRow.Value("declared users", "declaredUsers", text: names.joined(separator: ",")),
+            OutputRow.Value("users", "users", text: all.joined(separator: ",")),
         ]
     }
 

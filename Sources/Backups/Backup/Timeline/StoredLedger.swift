@@ -6,7 +6,7 @@ import FoundationEssentials
 /// is current and complete.
 package struct StoredLedger: Hashable, Sendable {
     let uid: String
-    fileprivate let number: Int
+    package let number: Int
     private let digest: String
     fileprivate var size: Int64 = 0
     private let isSealed: Bool
@@ -72,17 +72,19 @@ package struct StoredLedger: Hashable, Sendable {
 
 extension BackupSeries {
     /// Writes the ledger to `store` unless it is already there, and then removes the earlier ones.
+    /// Returns its number.
     ///
     /// - Parameters:
     ///   - all: The listing of both stores.
     ///   - own: The listing of this store.
+    @discardableResult
     package func save(
         _ ledger: UserLedger,
         of uid: String,
         _ ring: KeyRing,
         in all: Contents,
         own: Contents
-    ) throws(StoreError) {
+    ) throws(StoreError) -> Int {
         var bytes = Self.encode(ledger)
         var object = StoredLedger(bytes, ring, of: uid, after: all.notes.ledgers[uid])
         if let key = ring.keys.first {
@@ -90,7 +92,7 @@ extension BackupSeries {
             bytes = sealer.header + sealer.add(bytes) + sealer.finish()
         }
         object.size = Int64(bytes.count)
-        if own.notes.ledgers[uid] == object { return }
+        if own.notes.ledgers[uid] == object { return object.number }
         let name = object.name(in: self)
         if try store.create(name, bytes) == .refused,
             try store.read(name, atMost: StoredLedger.maxBytes).count != bytes.count
@@ -107,12 +109,13 @@ extension BackupSeries {
             } catch {
                 // A locked bucket refuses this. Pruning the backups reports a missing permission.
                 if error.kind == .unavailable { throw error }
-                return
+                break
             }
         }
+        return object.number
     }
 
-    /// The user ledger of the cluster with this UID, merged with that of its successor.
+    /// The user ledger of the cluster with this UID, merged with those of its successors.
     ///
     /// - Parameter reader: The UID of the calling cluster, which has its own ledger in its record.
     /// - Returns: The ledger, if any, and the reason if one could not be used.
@@ -124,10 +127,17 @@ extension BackupSeries {
     ) throws(StoreError) -> (ledger: UserLedger?, problem: String?) {
         if uid == reader { return (nil, nil) }
         var owners = [uid]
-        if let last = contents.choice(.name).timeline, last.id.uid != reader,
-            last.origin?.ancestors.contains(where: { $0.uid == uid }) == true
+        if let origin = contents.choice(.name).timeline?.origin,
+            origin.ancestors.contains(where: { $0.uid == uid })
         {
-            owners.append(last.id.uid)
+            // Each cluster has one more ancestor than the one that it has its data from.
+            let later = contents.origins.values.filter { other in
+                other.ancestors.contains { $0.uid == uid }
+                    && (origin.ancestors + [origin.timeline]).contains(other.timeline)
+            }
+            owners += later.sorted {
+                ($0.ancestors.count, $0.timeline) < ($1.ancestors.count, $1.timeline)
+            }.map(\.timeline.uid).filter { $0 != reader }
         }
         var result: (ledger: UserLedger?, problem: String?)
         for owner in owners {
@@ -136,7 +146,10 @@ extension BackupSeries {
                 guard object.isTrusted(in: contents, hasKey: hasKey) else {
                     throw StoreError(.damaged, "\(object.name(in: self)) is not encrypted")
                 }
-                result.ledger = try read(object, ring).inheriting(result.ledger)
+                let found = try read(object, ring)
+                // A successor has only the names of the users that it never declared.
+                let unknown = Set(found.users.filter { $0.value.permissions == nil }.keys)
+                result.ledger = found.without(unknown).inheriting(result.ledger).inheriting(found)
             } catch {
                 if error.kind == .unavailable { throw error }
                 result.problem =

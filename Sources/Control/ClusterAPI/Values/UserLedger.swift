@@ -35,6 +35,9 @@ package struct UserLedger: Hashable, Sendable, Codable {
 
     package var names: Set<String> { Set(users.keys).union(deleted) }
 
+    /// The managed users, without their permissions.
+    package var namesOnly: UserLedger { UserLedger(names: Array(users.keys)) }
+
     /// Adds users, or replaces their permissions.
     package mutating func set(_ entries: [String: Entry]) {
         users.merge(entries) { _, new in new }

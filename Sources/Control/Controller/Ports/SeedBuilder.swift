@@ -38,11 +38,20 @@ package protocol SeedBuilder: Sendable {
 
     /// Turns a member's data into its data directory in the cluster `record.withCopies`, as
     /// `seed` does with a snapshot. Throws unless it is at `point`.
-    /// Returns the number of leases that the data had; nil if unknown.
     func promote(
         _ point: StandbyPoint,
         of member: String,
         _ users: SeedUsers?,
         in record: ClusterRecord
-    ) async throws(OperatorError) -> Int64?
+    ) async throws(OperatorError) -> PromotedData
+}
+
+/// What a standby's data had before its promotion. Each field is nil if unknown.
+package struct PromotedData: Sendable {
+    package let leases: Int64?
+    package let accounts: [String]?
+
+    package init(leases: Int64? = nil, accounts: [String]? = nil) {
+        (self.leases, self.accounts) = (leases, accounts)
+    }
 }

@@ -163,6 +163,10 @@ extension StepRun {
         if record.hasSavedSurvivor(status: status, backups: seen.backups) {
             next.noteSavedSurvivor()
         }
+        let users = seen.rebuiltUsers(in: record, inheriting: recovery.restore?.sourceUsers)
+        let accounts = recovery.restore.map(\.accounts) ?? recovery.salvaged?.accounts
+        let removals = users.removals(from: accounts)
+        if recovery.restore != nil { next.noteInLastRestore(removals) }
         let before = record.clusterID
         try await changeMembers { $0 = next }
         memory.forgetSeed()
@@ -172,6 +176,7 @@ extension StepRun {
             + "entries held only by the lost members are gone"
         let after =
             "cluster \(next.clusterID) with \(next.members.names), starting at revision \(revision)"
+            + (removals.map { "; \($0)" } ?? "")
         return .changed(
             from: "cluster \(before)",
             to: recovery.restore == nil ? after + caveats : after

@@ -91,8 +91,7 @@ extension StepRun {
     }
 
     /// The first member comes last, so that its data directory proves that all have theirs.
-    /// Returns the number of leases that the data had.
-    private func promoteData(at point: StandbyPoint) async throws(OperatorError) -> Int64? {
+    private func promoteData(at point: StandbyPoint) async throws(OperatorError) -> PromotedData {
         let (data, record) = (seedBuilder, record)
         let users = await seedUsers(for: nil)
         // The promotion consumes the copies, even if it fails.
@@ -119,6 +118,7 @@ extension StepRun {
         // An earlier attempt may have built the data, for the address that the member has now.
         let isBuilt = seen.members.first?.directory == .intact
         var next = try await configured(confirmsPlacement: !isBuilt)
+        var data = PromotedData()
         if !isBuilt {
             guard let point = seen.staged?.point else { return .notYet("the standby has no data") }
             let now = clocks.wallNow()
@@ -137,9 +137,12 @@ extension StepRun {
                 memory.recordStandbyFailure(error, at: clocks.wallNow())
                 throw error
             }
-            let leases = try await promoteData(at: point)
-            next.noteRevoked(leases: leases)
+            data = try await promoteData(at: point)
+            next.noteRevoked(leases: data.leases)
         }
+        next.noteInLastRestore(
+            seen.rebuiltUsers(in: next, inheriting: nil).removals(from: data.accounts)
+        )
         try await changeMembers { promoted in
             promoted = next
             promoted.finishPromotion()

@@ -42,6 +42,16 @@ package struct RebuiltUsers: Hashable, Sendable {
             }
         }
     }
+
+    /// Names the accounts that the rebuild removes; nil if there are none.
+    ///
+    /// - Parameter accounts: Those of the data; nil if unknown.
+    package func removals(from accounts: [String]?) -> String? {
+        let names = accounts.map { Set($0).intersection(deleted).sorted() } ?? deleted
+        guard !names.isEmpty else { return nil }
+        return "removed \(accounts == nil ? "any" : "the") accounts of deleted EtcdUsers: "
+            + names.joined(separator: ", ")
+    }
 }
 
 extension Observation {
@@ -50,7 +60,8 @@ extension Observation {
         -> RebuiltUsers
     {
         var next = record
-        next.inherit(inherited)
+        let ofData = inherited ?? record.inheritance?.ledger
+        next.ledger = record.ownLedger.inheriting(ofData).inheriting(record.ledger?.namesOnly)
         return RebuiltUsers(ledger(of: next), users, next)
     }
 
@@ -81,10 +92,17 @@ extension ClusterRecord {
         ownUsers?.contains(user) != false || ledger?.deleted.contains(user) == true
     }
 
-    /// Takes over the users of the cluster that this one's data is from.
+    /// The entries of the users that were declared for this cluster.
+    package var ownLedger: UserLedger {
+        guard let ledger else { return UserLedger() }
+        return ledger.without(ledger.names.filter { !mayDelete(user: $0) })
+    }
+
+    /// Learns which users the source of this cluster's data has managed. Their permissions and
+    /// deletions are in that data now, and must not overrule any later data.
     package mutating func inherit(_ earlier: UserLedger?) {
-        guard earlier != nil else { return }
-        setLedger((ledger ?? UserLedger()).inheriting(earlier).bounded)
+        guard let earlier else { return }
+        setLedger((ledger ?? UserLedger()).inheriting(earlier.namesOnly))
     }
 
     mutating func setLedger(_ new: UserLedger) {

@@ -11,6 +11,8 @@ package struct DatabaseTraits: Hashable, Sendable {
 
     /// The users that have the operator's role; empty if `etcd-member` is too old to say.
     package var managedUsers: [String] = []
+    /// The names of all users; nil if `etcd-member` is too old to say.
+    package var accounts: [String]?
     /// The number of leases; nil if `etcd-member` is too old to say.
     package var leases: Int64?
 
@@ -83,6 +85,7 @@ extension DatabaseTraits {
         let authentication: String
         let storageVersion: String
         let declaredUsers: String?
+        let users: String?
         let leases: Int64?
     }
 
@@ -105,6 +108,7 @@ extension DatabaseTraits {
             storageVersion: EtcdVersion(output.storageVersion)
         )
         traits.leases = output.leases
+        traits.accounts = output.users?.split(separator: ",").map(String.init)
         traits.managedUsers = (output.declaredUsers ?? "").split(separator: ",").map(String.init)
         return traits
     }

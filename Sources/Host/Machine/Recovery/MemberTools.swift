@@ -21,8 +21,9 @@ package struct MemberTools: RecoveryTools {
         -> Recovery.SourceSnapshot
     {
         var salvaged = try await takeSnapshot(of: copy)
-        // The count is only for the status, and must not prevent a recovery.
-        salvaged.leases = try? await traits(of: salvaged.snapshot).leases
+        // These are only for the status, and must not prevent a recovery.
+        let found = try? await traits(of: salvaged.snapshot)
+        (salvaged.leases, salvaged.accounts) = (found?.leases, found?.accounts)
         return salvaged
     }
 

@@ -41,7 +41,7 @@ extension PodSeeds {
         of member: String,
         _ users: SeedUsers?,
         in record: ClusterRecord
-    ) async throws(OperatorError) -> Int64? {
+    ) async throws(OperatorError) -> PromotedData {
         // An older agent would build a cluster of one.
         for each in record.activity.reservedSeed == nil ? [] : record.withCopies.members
         where agents[each.name].evidence.report?.buildsSeedsTogether != true {
@@ -59,6 +59,7 @@ extension PodSeeds {
             rootUsers: rootUsers,
             users: hasOldAgent ? nil : users
         )
-        return try await send(order, to: member).leases
+        let result = try await send(order, to: member)
+        return PromotedData(leases: result.leases, accounts: result.accounts)
     }
 }

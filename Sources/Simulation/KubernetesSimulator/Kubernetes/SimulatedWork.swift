@@ -77,7 +77,8 @@ final class SimulatedWork: @unchecked Sendable {  // because one thread drives t
         prepared.revision = snapshot.story.revision
         prepared.source = restore.url ?? ""
         let marked = UserLedger(names: snapshot.story.auth.managedUsers)
-        let unknown = marked.without((try directory.record())?.ledger?.names ?? [])
+        let unknown = marked.without((try directory.record())?.ownLedger.names ?? [])
+        prepared.accounts = snapshot.story.auth.userNames
         prepared.ledger = unknown.isEmpty ? nil : unknown
         let (disk, path) = (directory.disk, directory.path)
         try onDisk { [prepared] () throws(DiskError) in

@@ -120,6 +120,10 @@ extension AuthStore {
         raiseRevision()
     }
 
+    package var userNames: [String] {
+        users.sortedNames.map { String(decoding: $0, as: UTF8.self) }
+    }
+
     /// The sorted names of the users that have a role named `prefix` followed by the user name.
     package func names(withOwnRole prefix: String) -> [String] {
         let names = users.sortedNames.filter { users[$0]?.hasRole(Data(prefix.utf8) + $0) == true }

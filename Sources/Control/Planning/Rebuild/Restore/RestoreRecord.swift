@@ -68,12 +68,16 @@ package struct PreparedRestore: Hashable, Sendable, Codable {
     /// Where the data is from, and that timeline's ancestors; nil for a file or URL.
     @Shared package var parent: TimelineOrigin.Parent?
     package var ancestors: [TimelineID]?
-    /// The users that the data's source has managed, and the record's ledger lacks; nil if none.
+    /// The users that the data's source has managed, except this cluster's own; nil if none.
     @Shared package var ledger: UserLedger?
     /// What an earlier release stored in place of `ledger`.
     @Shared private var users: SnapshotUsers?
     /// The number of leases in the snapshot; nil if unknown.
     package var leases: Int64?
+    /// The names of the snapshot's accounts; nil if unknown.
+    package var accounts: [String]?
+    /// The store, one of two, that could not be read and may have newer data.
+    package var unreadStore: String?
     /// The size of the snapshot in bytes; nil if unknown.
     package var size: Int64?
     /// Why the fetch failed; nil if it succeeded.
@@ -116,6 +120,11 @@ extension ClusterSpec.Restore {
 extension ClusterRecord {
     package func hasRestored(_ id: String) -> Bool {
         restores?.contains { $0.id == id } ?? false
+    }
+
+    package mutating func noteInLastRestore(_ remark: String?) {
+        guard let remark, let last = restores?.indices.last else { return }
+        restores?[last].source += " (\(remark))"
     }
 
     /// Why a pending restore prevents an undo, and what to do instead; nil if none is pending.

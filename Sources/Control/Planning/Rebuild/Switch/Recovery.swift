@@ -105,6 +105,8 @@ package struct Recovery: Hashable, Sendable, Codable {
         package var deletedUsers: [String]?
         /// The number of leases in a survivor's snapshot; nil if unknown.
         package var leases: Int64?
+        /// The names of its accounts; nil if unknown.
+        package var accounts: [String]?
         /// True if a seed's data must have neither leases nor their keys.
         package var revokesLeases: Bool?
 
