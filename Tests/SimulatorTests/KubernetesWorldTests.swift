@@ -56,6 +56,7 @@ import Testing
             (8_100_019, "a lost image while a restore is refused"),
             (8_100_020, "a lost image during a recovery"),
             (8_100_027, "a lost image while a restore holds up a move"),
+            (91_020_260, "the loss of restored data whose URL has left the spec"),
             (1_798_843_244, "a bad sidecar on the only member of a cluster that must grow"),
             (1_798_846_067, "the loss of the node that has the work Pod's unused volume"),
             (1_798_911_690, "a restore whose seed cannot run, beside a successor without a node"),

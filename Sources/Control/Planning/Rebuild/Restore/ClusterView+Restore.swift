@@ -55,7 +55,9 @@ extension ClusterView {
         guard let origin = record.origins?.last(where: { $0.cause != .recovery }),
             origin.isRepeatable
         else { return false }
-        if record.restores?.last?.awaitsService == true { return true }
+        // Only the spec knows the file or URL that a restore began with.
+        let hasSource = origin.parent != nil || spec.restore?.id == origin.restore
+        if record.restores?.last?.awaitsService == true, hasSource { return true }
         guard spec.backup.store.isThere else { return false }
         return spec.backup.continuous.isEnabled
             || seen.now.wall.since(origin.began) < .seconds(86_400)
