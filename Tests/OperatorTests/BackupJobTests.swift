@@ -252,7 +252,7 @@ import Testing
 
     @Test func `backups whose key was removed are named, and are not recoverable`() async throws {
         try await withMembers(1, isSealed: true) { desk in
-            let spec = try desk.cluster.bootstrappedRecord().accepted.spec.backup
+            let spec = try #require(try desk.cluster.record()).accepted.spec.backup
             let old = try await desk.job().run(BackupJob.BackupOptions())
             try Desk.writeKey(2, to: desk.keyFile)
             try desk.job().look()
