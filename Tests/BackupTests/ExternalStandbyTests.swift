@@ -18,14 +18,14 @@ import Testing
         let point = StandbyPoint(contents.backups[loaded - 1])
         let order = StandbyFetchRequest(staged: point, stagedAt: noon, asked: noon)
         return try #require(
-            StandbySyncPlan(order, named: named, in: contents, saved: 0, waits: false)
+            StandbySyncPlan(order, named: named, in: contents, saved: 0, waits: .none)
         )
     }
 
     @Test(arguments: [String?.none, "u1-1"])
     func `it keeps its data and warns`(named: String?) throws {
         let found = try plan(loaded: 1, of: 2, named: named)
-        #expect(found.base == nil && found.isPartial)
+        #expect(found.base == nil)
         #expect(found.warning?.contains("now writes timeline u1-2") == true)
     }
 

@@ -42,11 +42,23 @@ struct Histories {
 
     /// As `backup create --take-over` does.
     mutating func takeOver(by name: String) {
-        let others = contents.ends.filter { $0.timeline != Self.id(name) }
+        let others = contents.ends(besides: Self.id(name))
         let number = contents.notes.takeovers.count + 1
         contents.notes.takeovers.insert(
             Takeover(by: Self.id(name), number: number, replaces: others)
         )
+    }
+
+    mutating func heartbeat(_ name: String, at time: Int64) {
+        let id = Self.id(name)
+        let time = Timestamp(seconds: time)
+        contents.notes.lastSigns[id.uid] = Heartbeat(.logging, of: id, saved: 0, at: time)
+    }
+
+    /// Leaves the word of a standby with another name.
+    mutating func promoteElsewhere(_ name: String, from source: String) {
+        let west = ClusterName(name: "west")
+        contents.notes.promotions.insert(Promotion(of: west, Self.id(name), from: Self.id(source)))
     }
 
     /// The listing as the cluster that writes this timeline reads it.

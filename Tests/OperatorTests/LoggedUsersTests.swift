@@ -83,7 +83,7 @@ import Testing
         let now = Timestamp(seconds: 5000)
         var order = StandbyFetchRequest(staged: StandbyPoint(base), stagedAt: now, asked: now)
         func course() -> StandbySyncPlan? {
-            StandbySyncPlan(order, named: nil, in: store.contents, saved: 0, waits: false)
+            StandbySyncPlan(order, named: nil, in: store.contents, saved: 0, waits: .none)
         }
         #expect(course()?.users?.authRevision == 5 && course()?.base == nil)
         order.needsUsersInSnapshot = true

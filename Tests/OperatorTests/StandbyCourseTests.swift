@@ -10,6 +10,7 @@ import Testing
     private func course(
         named: String? = nil,
         isFinal: Bool = false,
+        isSourceAlive: Bool = false,
         _ change: (inout Histories) -> Void
     ) throws -> StandbySyncPlan {
         var store = Histories()
@@ -18,8 +19,10 @@ import Testing
         let now = Timestamp(seconds: 5000)
         var order = StandbyFetchRequest(staged: StandbyPoint(base), stagedAt: now, asked: now)
         order.isFinal = isFinal
+        let waits: StandbySyncPlan.Patience =
+            isFinal ? .none : isSourceAlive ? .untilSourceIsSilent : .untilFirstBackup
         return try #require(
-            StandbySyncPlan(order, named: named, in: store.contents, saved: 0, waits: !isFinal)
+            StandbySyncPlan(order, named: named, in: store.contents, saved: 0, waits: waits)
         )
     }
 
@@ -65,31 +68,53 @@ import Testing
         }
     }
 
+    @Test func `a store without the standby's cluster asks which timeline to follow`() throws {
+        let found = try course { store in
+            store.contents.backups = []
+            store.backup("x-1", 500, at: 200)
+        }
+        #expect(found.base == nil && found.warning?.contains("spec.standby.timeline") == true)
+    }
+
     @Test func `a source that an earlier release restored is followed`() throws {
         let found = try course { $0.backup("b-2", 1020, at: 200) { $0.restores = ["new-site"] } }
         #expect(found.base?.uid == "b" && found.warning == nil)
     }
 
-    @Test func `a promoted cluster is followed even if its source is still written`() throws {
+    @Test func `a promoted cluster is followed, unless its source shows a sign of life`() throws {
         func promote(_ store: inout Histories) {
             store.begin("b-1", .promotion, at: 1000, from: ("a-1", 10))
             store.backup("b-1", 1010, at: 1001)
         }
         #expect(try course(promote).base?.uid == "b")
+        #expect(try course(isSourceAlive: true, promote).base == nil)
 
         func drill(_ store: inout Histories) {
             promote(&store)
             store.log("a-1", 11...12, at: 1020)
         }
         let contested = try course(drill)
-        #expect(contested.base?.uid == "b" && contested.notice?.contains("a-1") == true)
+        #expect(contested.base == nil && contested.segments.map(\.last) == [12])
+        #expect(contested.warning?.contains("spec.standby.timeline") == true)
+        let thrownAway = try course { store in
+            drill(&store)
+            store.contents.notes.deleted = ["b"]
+        }
+        #expect(thrownAway.base == nil && thrownAway.warning == nil)
         let named = try course(named: "a-1", drill)
         #expect(named.warning == nil && named.segments.map(\.last) == [12])
         let takenBack = try course { store in
             drill(&store)
             store.takeOver(by: "a-1")
         }
-        #expect(takenBack.base == nil && takenBack.notice == nil)
+        #expect(takenBack.base == nil && takenBack.warning == nil)
+    }
+
+    @Test func `the promotion of another standby is reported, whatever its name`() throws {
+        let found = try course { $0.promoteElsewhere("w-1", from: "a-1") }
+        #expect(found.base == nil && found.warning?.contains("default/west") == true)
+        let named = try course(named: "a-1") { $0.promoteElsewhere("w-1", from: "a-1") }
+        #expect(named.warning == nil && named.caveats.map(\.kind) == [.otherCluster])
     }
 
     @Test func `a reverted source's backup is loaded, although its revision is lower`() throws {
@@ -101,7 +126,7 @@ import Testing
             store.log("a-1", 11...20, at: 900)
             store.begin("a-2", .restore, at: 1000, from: ("a-1", 12))
         }
-        #expect(try course(restore).isPartial)
+        #expect(try course(restore).warning?.contains("has just begun") == true)
         #expect(try course(isFinal: true, restore).origin?.timeline.incarnation == 2)
         let fromFile = try course(isFinal: true) { $0.begin("a-2", .restore, at: 1000) }
         #expect(fromFile.origin == nil && fromFile.warning?.contains("no backup yet") == true)
@@ -120,7 +145,7 @@ import Testing
             store.contents.unsealed = [backup.name]
         }
         #expect(found.warning == nil && found.base == nil)
-        #expect((found.notice?.contains("not encrypted") == true) == isMentioned)
+        #expect(found.caveats.contains { $0.text.contains("not encrypted") } == isMentioned)
     }
 
     @Test func `newer data that cannot be used is reported`() throws {

@@ -13,6 +13,7 @@ import Testing
         var objects: [String: [UInt8]] = [:]
         var listings = 0
         var reads = 0
+        var isLocked = false
 
         init(_ place: String) { self.place = place }
 
@@ -22,6 +23,16 @@ import Testing
             {
                 StoredObject(name: $0, size: Int64($1.count), stored: Timestamp(seconds: 1))
             }
+        }
+
+        func page(_ request: ListRequest) -> ObjectPage {
+            let rest = list(request.folder).filter {
+                request.includes($0.name) && $0.name > request.token ?? ""
+            }
+            return ObjectPage(
+                Array(rest.prefix(200)),
+                next: rest.count > 200 ? rest[199].name : nil
+            )
         }
 
         func create(_ name: String, _ bytes: [UInt8]) -> CreateResult {
@@ -36,7 +47,11 @@ import Testing
             _ = receive(bytes)
         }
 
-        func remove(_ name: String) { objects[name] = nil }
+        func remove(_ name: String) throws(StoreError) {
+            if isLocked { throw StoreError(.denied, name) }
+            objects[name] = nil
+        }
+
         func store(_ file: any DiskFile, as name: String, progress: (Int64) -> Void) {}
         func abandonUploads(_ folder: String, before limit: Timestamp) {}
     }
@@ -87,7 +102,8 @@ import Testing
             _ state: Heartbeat.State = .logging,
             saved: Int64 = 20,
             naming segment: String? = nil,
-            in store: Int = 0
+            in store: Int = 0,
+            _ change: (inout Heartbeat) -> Void = { _ in }
         ) throws {
             var beat = Heartbeat(
                 state,
@@ -96,6 +112,7 @@ import Testing
                 at: .init(seconds: seconds)
             )
             beat.segments = segment.map { [$0] }
+            change(&beat)
             numbers[store] = try series.copies[store].add(beat, after: numbers[store])
         }
 
@@ -112,10 +129,13 @@ import Testing
                 if course == nil {
                     course = try poll.list(for: order, in: series, named: nil).course
                 }
-                (state, last) = (poll.sourceState(for: order), poll)
                 point.revision = course?.segments.last?.last ?? point.revision
+                state = poll.sourceState(for: order, at: point)
+                last = poll
             }
         }
+
+        var lag: Int64? { state?.behindSince.map { seconds + skew - $0.seconds } }
     }
 
     @Test func `a busy source costs its standby one listing a minute, and is pruned`() throws {
@@ -126,7 +146,7 @@ import Testing
         for revision in Int64(21)...140 {
             try pair.beat(saved: revision, naming: pair.upload(revision...revision))
             try pair.follow(for: 10)
-            #expect(pair.point.revision == revision && pair.state == SourceState())
+            #expect(pair.point.revision == revision && pair.lag == 10)
         }
         #expect(pair.stores[0].listings == 20)
         #expect(pair.stores[0].reads == 360)
@@ -139,14 +159,77 @@ import Testing
         try pair.beat()
         try pair.follow()
         pair.skew = step
-        try pair.follow(for: 85)
-        #expect(pair.state == SourceState())
+        try pair.follow(for: 95)
+        #expect(pair.lag == 100 && pair.state?.problem == nil)
         try pair.follow()
-        #expect(pair.state?.problem?.contains("no heartbeat") == true)
-        #expect(pair.state?.behindSince?.seconds == pair.seconds + step - 95)
+        #expect(pair.lag == 105 && pair.state?.problem?.contains("no heartbeat") == true)
+        pair.skew = 0
         try pair.beat()
         try pair.follow()
-        #expect(pair.state == SourceState())
+        #expect(pair.lag == 5 && pair.state?.problem == nil)
+    }
+
+    @Test func `a heartbeat that arrives late is as old as it says`() throws {
+        let pair = Pair()
+        try pair.follow(for: 400)
+        try pair.beat { $0.time = $0.time.advanced(by: .seconds(-320)) }
+        try pair.follow()
+        #expect(pair.lag == 325 && pair.state?.problem != nil)
+    }
+
+    @Test func `a heartbeat counts once the standby has the keys and users that it names`() throws {
+        let pair = Pair()
+        func beat(revision: Int64, authRevision: UInt64) throws {
+            try pair.beat { beat in
+                beat.flushSeconds = 900
+                beat.checked = .init(
+                    time: beat.time,
+                    revision: revision,
+                    authRevision: authRevision
+                )
+            }
+            try pair.follow(for: 60)
+        }
+        try beat(revision: 20, authRevision: 1)
+        try beat(revision: 21, authRevision: 1)
+        try beat(revision: 21, authRevision: 2)
+        #expect(pair.lag == 180 && pair.state?.problem == nil)
+        pair.point.revision = 21
+        try pair.follow()
+        #expect(pair.lag == 125)
+        pair.point.authRevision = 2
+        try pair.follow()
+        #expect(pair.lag == 70)
+    }
+
+    @Test func `a stop is not final without its users and its ledger`() throws {
+        let changes: [(inout Heartbeat) -> Void] = [
+            { $0.checked = .init(time: $0.time, revision: 20, authRevision: 2) },
+            { $0.ledgerNumber = 1 },
+        ]
+        for change in changes {
+            let pair = Pair()
+            try pair.beat(.stopped, change)
+            try pair.follow()
+            #expect(pair.lag != nil && pair.state?.finalRevision == nil)
+        }
+    }
+
+    @Test func `the old heartbeats of a locked bucket cost few listings`() throws {
+        let pair = Pair()
+        let store = pair.stores[0]
+        store.isLocked = true
+        for _ in 0..<4000 { try pair.beat() }
+        store.objects["default/orders/timelines/a-1"] = []
+        store.listings = 0
+        let contents = try pair.series.recentContents()
+        #expect(contents.notes.heartbeats == ["a": 4000] && contents.backups.count == 1)
+        #expect(try pair.series.heartbeatNumbers(of: "a").suffix(100) == ArraySlice(3901...4000))
+        try pair.series.pruneHeartbeats(of: "a", before: 4000)
+        #expect(store.listings == 7)
+        store.isLocked = false
+        try pair.series.pruneHeartbeats(of: "a", before: 4000)
+        #expect(try pair.series.heartbeatNumbers(of: "a") == Array(3901...4000))
     }
 
     @Test(arguments: [-7200, 7200] as [Int64])
@@ -170,11 +253,13 @@ import Testing
         #expect(pair.point.revision == 30 && pair.course?.warning == nil)
     }
 
-    @Test func `a stop holds until either store says otherwise`() throws {
+    @Test func `a stop ages, and ends when either store says otherwise`() throws {
         let pair = Pair(stores: 2)
         for store in 0..<2 { try pair.beat(.stopped, in: store) }
-        try pair.follow(for: 600)
+        try pair.follow(for: 90)
         #expect(pair.state?.finalRevision == 20 && pair.state?.problem == nil)
+        try pair.follow()
+        #expect(pair.lag == 95 && pair.state?.problem?.contains("since it stopped") == true)
         try pair.beat(.starting, in: 1)
         try pair.follow(for: 100)
         #expect(pair.state?.finalRevision == nil && pair.state?.problem != nil)
@@ -185,7 +270,7 @@ import Testing
         try pair.beat(.moved)
         try pair.beat(in: 1)
         try pair.follow()
-        #expect(pair.state == SourceState())
+        #expect(pair.lag == 5 && pair.state?.problem == nil)
         try pair.beat(.moved, in: 1)
         try pair.follow()
         #expect(pair.state?.problem?.contains("spec.standby.store") == true)
@@ -201,10 +286,10 @@ import Testing
         #expect(pair.state?.finalRevision == 20)
     }
 
-    @Test func `without heartbeats, overdue backups are lag`() throws {
+    @Test func `without heartbeats, the lag is the age of the last backup`() throws {
         let pair = Pair(schedule: "@every 5m")
         try pair.follow(for: 360)
-        #expect(pair.state == SourceState())
+        #expect(pair.lag == 360 && pair.state?.problem == nil)
         try pair.follow(for: 305)
         #expect(pair.state?.problem?.contains("overdue") == true)
     }

@@ -10,16 +10,60 @@ import Testing
         case .one(let chosen, let rivals): "\(chosen.id)" + rivals.map { " over \($0.id)" }.joined()
         case .contested(let chosen, let rivals):
             "\(chosen.id)" + rivals.map { " against \($0.id)" }.joined()
+        case .promoted(let source): "\(source.id) before \(source.successors.map(\.cluster))"
         case .ambiguous(let all): all.map { "\($0.id)" }.joined(separator: " or ")
         }
     }
 
-    @Test func `a later backup of the old primary does not hide its successor`() {
-        var store = Histories.failover
-        store.backup("a-1", 20, at: 2000)
+    /// An idle cluster `a`, whose clock is ahead, and a cluster `b` that was promoted from it.
+    private var drill: Histories {
+        var store = Histories()
+        store.backup("a-1", 10, at: 5000) { $0.counter = 1 }
+        store.heartbeat("a-1", at: 5060)
+        let ends = store.contents.ends
+        store.begin("b-1", .promotion, at: 1000, from: ("a-1", 10)) { $0.replacedAt = ends }
+        store.backup("b-1", 1010, at: 1005)
+        return store
+    }
+
+    @Test func `a heartbeat or a backup of a replaced cluster contests its successor`() {
+        #expect(latest(drill) == "b-1")
+        var (beating, saving, legacy) = (drill, drill, Histories.failover)
+        beating.heartbeat("a-1", at: 5120)
+        // Its clock was set back.
+        saving.backup("a-1", 10, at: 50) { $0.counter = 2 }
+        legacy.backup("a-1", 20, at: 2000)
+        for store in [beating, saving, legacy] {
+            #expect(latest(store) == "b-1 against a-1" && store.contents.backup("latest") == nil)
+            #expect(latest(store, .cluster("a")) == "a-1")
+        }
+    }
+
+    @Test func `a deleted cluster replaces no living one`() {
+        var store = drill
+        store.contents.notes.deleted = ["b"]
+        #expect(latest(store) == "b-1" && store.seen(by: "a-1").replacement == nil)
+        store.heartbeat("a-1", at: 5120)
+        #expect(latest(store) == "b-1 against a-1")
+        store.contents.notes.deleted = ["a", "b"]
+        #expect(latest(store) == "b-1 against a-1")
+        store.contents.notes.deleted = ["a"]
         #expect(latest(store) == "b-1")
-        #expect(store.contents.backup("latest")?.uid == "b")
+    }
+
+    @Test func `the word of a promotion counts until a deletion or a takeover`() {
+        var store = Histories()
+        store.backup("a-1", 10, at: 100)
+        store.promoteElsewhere("w-1", from: "a-1")
+        #expect(latest(store) == #"a-1 before ["default/west"]"#)
         #expect(latest(store, .cluster("a")) == "a-1")
+        #expect(store.seen(by: "a-1").replacement?.text.contains("default/west") == true)
+        var (deleted, takenBack) = (store, store)
+        deleted.contents.notes.withdrawn = [Histories.id("w-1")]
+        takenBack.takeOver(by: "a-1")
+        for store in [deleted, takenBack] {
+            #expect(latest(store) == "a-1" && store.seen(by: "a-1").replacement == nil)
+        }
     }
 
     @Test func `a clock that is ahead does not make the old primary a rival`() {

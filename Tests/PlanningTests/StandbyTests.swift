@@ -16,6 +16,17 @@ import Testing
 
     private static func ago(_ seconds: Int64) -> Timestamp { now.advanced(by: .seconds(-seconds)) }
 
+    private static func source(heardAgo seconds: Int64, interval: Int64? = 70) -> SourceState {
+        var state = SourceState()
+        (state.behindSince, state.lastWord) = (ago(seconds), ago(seconds))
+        state.intervalSeconds = interval
+        return state
+    }
+
+    private func caveats(_ seen: Observation) -> [Caveat.Kind]? {
+        StandbyView(seen)?.promotionReport.caveats.map(\.kind)
+    }
+
     private func declared() -> Observation {
         var seen = Orders.fresh()
         seen.spec.standby = ClusterSpec.Standby()
@@ -42,6 +53,7 @@ import Testing
         prepared.generation = seen.generation
         prepared.standby = StandbyUpdate(order)
         prepared.standby?.isComplete = true
+        prepared.standby?.source = Self.source(heardAgo: seconds)
         seen.prepared = prepared
         return seen
     }
@@ -77,33 +89,77 @@ import Testing
         #expect(report(seen).standby?.lagSeconds == 95)
         #expect(report(seen).condition(.ready)?.reason == "StandbyBehind")
         seen.promotionAsked = Self.ago(3)
-        #expect(plan(seen).steps == [.rebuild(.promoteStandby(caveat: "no heartbeat"))])
+        #expect(plan(seen).steps == [.rebuild(.promoteStandby)])
+        #expect(caveats(seen) == [.silentSource])
     }
 
-    @Test func `only a stop that was read for the promotion counts`() {
+    @Test(
+        arguments: [
+            (100, 70, true), (101, 70, false), (80_000, 172_800, true), (80_000, nil, true),
+        ]
+            as [(Int64, Int64?, Bool)]
+    )
+    func `Ready allows for the interval that the source states`(
+        lag: Int64,
+        interval: Int64?,
+        isReady: Bool
+    ) {
         var seen = following()
-        seen.prepared?.standby?.source = SourceState()
-        seen.prepared?.standby?.source?.finalRevision = 7
-        seen.promotionAsked = Self.ago(1)
-        #expect(!seen.hasSourceStoppedCleanly)
-        seen.promotionAsked = Self.ago(3)
-        #expect(seen.hasSourceStoppedCleanly)
+        seen.prepared?.standby?.source = Self.source(heardAgo: lag, interval: interval)
+        #expect(report(seen).standby?.lagSeconds == lag)
+        #expect((report(seen).condition(.ready)?.status == .true) == isReady)
     }
 
-    @Test(arguments: [true, false], [nil, "a store is away"])
-    func `a promotion that lost nothing says so, and keeps leases`(isClean: Bool, caveat: String?) {
+    @Test func `a word counts only once the fetched file is applied`() {
+        var seen = following()
+        var next = Self.point
+        next.revision = 9
+        seen.prepared?.standby?.point = next
+        seen.prepared?.standby?.order.source = Self.source(heardAgo: 50)
+        #expect(report(seen).standby?.lagSeconds == 50)
+        seen.staged?.point = next
+        #expect(report(seen).standby?.lagSeconds == 2)
+    }
+
+    @Test func `a stop counts only while it is fresh, and if it was read for the promotion`() {
+        func isLossless(stoppedAgo stop: Int64, askedAgo asked: Int64) -> Bool? {
+            var seen = following()
+            seen.prepared?.standby?.source = Self.source(heardAgo: stop, interval: 60)
+            seen.prepared?.standby?.source?.finalRevision = 7
+            let message = report(seen).standby?.message ?? ""
+            #expect(message.contains("stopped cleanly") == (stop <= 90))
+            seen.promotionAsked = Self.ago(asked)
+            return StandbyView(seen)?.promotionReport.isLossless
+        }
+        #expect(isLossless(stoppedAgo: 90, askedAgo: 3) == true)
+        #expect(isLossless(stoppedAgo: 91, askedAgo: 3) == false)
+        #expect(isLossless(stoppedAgo: 10, askedAgo: 1) == false)
+    }
+
+    @Test(arguments: [true, false], [nil, .unreadStore, .sourceNotTold] as [Caveat.Kind?])
+    func `a promotion that lost nothing says so, and keeps leases`(
+        isClean: Bool,
+        caveat: Caveat.Kind?
+    ) {
         var record = following().known
         record.accepted.spec.healing.leases = .revoke
-        record.beginPromotion(
-            from: Self.point,
-            asked: Self.now,
-            caveat: caveat,
-            afterCleanStop: isClean,
-            at: Self.now
-        )
-        let isLossless = isClean && caveat == nil
+        var report = PromotionReport()
+        (report.hasFreshStop, report.caveats) = (isClean, caveat.map { [Caveat($0, "x")] } ?? [])
+        record.beginPromotion(from: Self.point, asked: Self.now, report, at: Self.now)
+        let isLossless = isClean && caveat != .unreadStore
         #expect(record.restores?.last?.source.contains("nothing was lost") == isLossless)
         #expect((record.origin?.revokesLeases == nil) == isLossless)
+    }
+
+    @Test func `a promotion states its revision, and the source's last word with its age`() throws {
+        var seen = following()
+        seen.prepared?.standby?.source = Self.source(heardAgo: 45)
+        seen.promotionAsked = Self.ago(3)
+        var record = seen.known
+        let report = try #require(StandbyView(seen)).promotionReport
+        record.beginPromotion(from: Self.point, asked: Self.now, report, at: Self.now)
+        let text = try #require(record.restores?.last?.source)
+        #expect(text.contains("has revision 7") && text.contains("\(Self.ago(45)), 45s before"))
     }
 
     @Test func `with allMembers it is ready once the others have copies`() {
@@ -119,7 +175,7 @@ import Testing
         #expect(plan(seen).steps == [.rebuild(.keepOneSeed)])
     }
 
-    @Test func `over its quota it is not ready, but follows and can be promoted`() throws {
+    @Test func `over its quota it is not ready, but follows and can be promoted`() {
         var seen = following(fetchedAgo: 5)
         let quota = seen.spec.storage.quota.bytes
         seen.staged?.size = quota - 1
@@ -129,10 +185,7 @@ import Testing
         #expect(report(seen).standby?.message?.contains("spec.storage.quota") == true)
         #expect(plan(seen).jobs.map(\.kind) == [.fetching])
         seen.promotionAsked = Self.ago(6)
-        let step = try #require(plan(seen).steps.first)
-        var caveat: String?
-        if case .rebuild(.promoteStandby(let text)) = step { caveat = text }
-        #expect(caveat?.contains("spec.storage.quota") == true)
+        #expect(plan(seen).steps == [.rebuild(.promoteStandby)] && caveats(seen) == [.overQuota])
     }
 
     @Test func `a promotion waits for no copy`() {
@@ -141,7 +194,7 @@ import Testing
         seen.promotionAsked = Self.ago(3)
         #expect(plan(seen).steps == [.rebuild(.keepOneSeed)])
         seen.staged?.copies = ["orders-3", "orders-4"]
-        #expect(plan(seen).steps == [.rebuild(.promoteStandby(caveat: nil))])
+        #expect(plan(seen).steps == [.rebuild(.promoteStandby)])
         seen.otherSeedsAbsence = UnavailableReason("its Pod is starting", isTransient: true)
         #expect(plan(seen).steps == [.rebuild(.keepOneSeed)])
     }
@@ -163,7 +216,7 @@ import Testing
         #expect(plan(seen).steps.isEmpty && !plan(seen).jobs.isEmpty)
         #expect(report(seen).condition(.ready)?.reason == "StandbyPromoting")
         seen.promotionAsked = Self.ago(3)
-        #expect(plan(seen).steps == [.rebuild(.promoteStandby(caveat: nil))])
+        #expect(plan(seen).steps == [.rebuild(.promoteStandby)])
     }
 
     @Test func `a promotion gives up on a lost store, but never starts without data`() {
@@ -173,8 +226,8 @@ import Testing
         seen.promotionAsked = Self.ago(29)
         #expect(plan(seen).steps.isEmpty)
         seen.promotionAsked = Self.ago(30)
-        let caveat = "later changes may be missing: no route"
-        #expect(plan(seen).steps == [.rebuild(.promoteStandby(caveat: caveat))])
+        #expect(plan(seen).steps == [.rebuild(.promoteStandby)] && caveats(seen) == [.notCaughtUp])
+        #expect(plan(seen).reason.contains("later changes may be missing: no route"))
         seen.staged?.point = nil
         #expect(plan(seen).steps.isEmpty)
     }
@@ -184,9 +237,14 @@ import Testing
         seen.members[0].directory = .intact
         #expect(plan(seen).blockedBy == .bootstrapRefused)
         seen = seen.with { record in
-            record.beginPromotion(from: Self.point, asked: Self.now, caveat: nil, at: Self.now)
+            record.beginPromotion(
+                from: Self.point,
+                asked: Self.now,
+                PromotionReport(),
+                at: Self.now
+            )
         }
-        #expect(plan(seen).steps == [.rebuild(.promoteStandby(caveat: nil))])
+        #expect(plan(seen).steps == [.rebuild(.promoteStandby)])
     }
 
     @Test func `removing the field does not start an empty cluster`() {
@@ -199,7 +257,7 @@ import Testing
         var record = following().known
         record.accepted.spec.restore = ClusterSpec.Restore()
         record.accepted.spec.restore?.id = "copied"
-        record.beginPromotion(from: Self.point, asked: Self.now, caveat: nil, at: Self.now)
+        record.beginPromotion(from: Self.point, asked: Self.now, PromotionReport(), at: Self.now)
         record.finishPromotion()
         #expect(record.hasRestored("copied") && record.activity.hasBootstrapped)
     }
@@ -224,7 +282,7 @@ import Testing
         seen.prepared?.past = learned
         var record = seen.known
         record.apply(plan(seen).facts)
-        record.beginPromotion(from: Self.point, asked: Self.now, caveat: nil, at: Self.now)
+        record.beginPromotion(from: Self.point, asked: Self.now, PromotionReport(), at: Self.now)
         record.finishPromotion()
         #expect(record.restores?.map(\.id) == ["spring", ClusterRecord.promotionID])
         let origin = try #require(record.origin)

@@ -2110,7 +2110,7 @@ spec:
                     description: The source, whose backups the standby follows. Required for a standby.
                   store:
                     type: object
-                    description: The store that holds the source's backups. It is only read. Defaults to spec.backup.store.
+                    description: The store that holds the source's backups. Only a promotion writes to it, if it may. Defaults to spec.backup.store.
                     properties:
                       file:
                         type: object
@@ -2395,7 +2395,7 @@ spec:
                     properties:
                       store:
                         type: object
-                        description: It is only read. Defaults to spec.backup.secondary.store, unless spec.standby.store is set.
+                        description: Defaults to spec.backup.secondary.store, unless spec.standby.store is set.
                         properties:
                           file:
                             type: object
@@ -3258,11 +3258,11 @@ spec:
                   synced:
                     type: string
                     format: date-time
-                    description: When the standby last had all that its source had, by its heartbeats.
+                    description: Time of the source's last word that the standby has all of.
                   lagSeconds:
                     type: integer
                     format: int64
-                    description: Seconds since then. A silent source counts as lag.
+                    description: Seconds since then. Later writes may be missing.
                   message:
                     type: string
                     description: Why the standby lags, or what else to know before a promotion.

@@ -50,6 +50,8 @@ extension BackupJob {
         }
         // The status must show a backlog while it is being copied.
         try directory.save(memory)
+        // The first backup must not wait for a source's store that is lost.
+        if memory.hasBackedUp(record.timelineName) { cluster.renewWordOfPromotion(record) }
         guard series.secondary != nil, memory.areStoresDistinct != false else { return }
         tell("comparing the backup stores")
         CatchUp(record: record, directory: directory, series: series, contents: contents).run(

@@ -21,7 +21,7 @@ extension BackupJob {
         memory.succession = seen
         var replaced: [TimelineEnd] = []
         if takesOver {
-            replaced = all.ends.filter { $0.timeline != record.timeline }
+            replaced = all.ends(besides: record.timeline)
         } else if record.beganWithoutReadingStore, contents.origins[record.timeline] == nil {
             replaced = all.unorderedEnds
         }

@@ -183,6 +183,7 @@ package struct BackupJob: Sendable {
             memory.succession = try succession(of: record, series, contents, memory).seen
         }
         prune(series, targets, record, &memory)
+        if !precedesRestore { cluster.renewWordOfPromotion(record) }
         memory.problems.merge(unsaved) { _, new in new }
         return backup
     }

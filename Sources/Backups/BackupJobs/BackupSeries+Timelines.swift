@@ -42,12 +42,17 @@ extension BackupSeries {
     /// Throws if only a user can choose.
     func timeline(of choice: TimelineChoice) throws(OperatorError) -> Timeline? {
         guard let conflict = choice.conflict else { return choice.timeline }
-        throw OperatorError(
-            .refused,
-            conflict,
-            at: place,
-            remedy: "name one in spec.restore.from.timeline, or to a command in place of a backup"
-        )
+        var ways = choice.candidates.map { candidate in
+            "to restore \(candidate.id), run `etcd-operator restore \(cluster.argument) --to "
+                + "\(candidate.id)` or name it in spec.restore.from.timeline"
+        }
+        for promoted in choice.candidates.flatMap(\.successors) {
+            ways.append(
+                "to restore \(promoted.timeline), set spec.restore.from.cluster to "
+                    + "\(promoted.cluster), with that cluster's store"
+            )
+        }
+        throw OperatorError(.refused, conflict, at: place, remedy: ways.joined(separator: "; "))
     }
 
     /// The error for a timeline that has no backup, and whose initial data is not in the store.

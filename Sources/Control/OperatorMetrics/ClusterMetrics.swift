@@ -120,7 +120,7 @@ package enum ClusterMetrics {
             }
         },
         Metric("revision", "Latest revision of the key-value store.") { one($0.status.revision) },
-        Metric("standby_lag_seconds", "Time since a standby had all that its source has saved.") {
+        Metric("standby_lag_seconds", "Age of the last word of its source that a standby has.") {
             one($0.status.standby?.lagSeconds)
         },
         Metric("db_size_bytes", "Size of the largest member database.") {

@@ -60,18 +60,28 @@ struct Branch {
         return own > theirs
     }
 
-    /// Whether the other branch has saved anything since a user chose this branch over it.
+    /// Whether the other branch has shown any sign of life since a user chose this branch over it.
     func isContested(by other: Branch) -> Bool {
         // Several operators may back up one external etcd.
         if last.clusterID == other.last.clusterID, last.isAhead(of: other.last) == true {
             return false
         }
+        // To delete one of two clusters is to choose the other.
+        if other.tip.isDeleted, !tip.isDeleted { return false }
         let origins = timelines.compactMap(\.origin)
-        var ends = tip.takeovers.flatMap(\.replaces) + origins.flatMap { $0.replacedAt ?? [] }
-        if let start = promotionPoint { ends.append(start) }
-        let known = ends.filter { other.contains($0.timeline) }
-        return !known.isEmpty && (uid == other.uid || !other.tip.isDeleted)
-            && known.allSatisfy { ($0.timeline, $0.revision) < (other.tip.id, other.tip.revision) }
+        let takenOver = tip.takeovers.flatMap(\.replaces).filter { other.contains($0.timeline) }
+        let replaced = origins.flatMap { $0.replacedAt ?? [] } + [promotionPoint].compactMap(\.self)
+        let known = takenOver + replaced.filter { other.contains($0.timeline) }
+        guard let reached = known.map(\.timeline).max() else { return false }
+        let (then, now) = (known.filter { $0.timeline == reached }, other.tip.end)
+        if reached != now.timeline { return true }
+        if then.allSatisfy({ $0.revision < now.revision }) { return true }
+        if now.backups ?? 0 > then.compactMap(\.backups).max() ?? .max { return true }
+        // An earlier release recorded no sign, and neither does a promotion that cannot read the
+        // store. Comparing two clocks may then raise a false alarm.
+        let chosen = takenOver.isEmpty ? origins.first?.began : nil
+        guard let since = then.compactMap(\.lastSign).max() ?? chosen else { return false }
+        return now.lastSign ?? since > since
     }
 
     /// Whether this branch was promoted from the other, which has since saved more.

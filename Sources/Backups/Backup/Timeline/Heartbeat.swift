@@ -20,6 +20,18 @@ package struct Heartbeat: Hashable, Sendable, Codable {
         case moved = "Moved"
     }
 
+    /// At this time, the cluster had nothing beyond these revisions.
+    package struct Check: Hashable, Sendable, Codable {
+        package let time: Timestamp
+        package let revision: Int64
+        /// 0 for etcd 3.4, which reports none.
+        package let authRevision: UInt64
+
+        package init(time: Timestamp, revision: Int64, authRevision: UInt64) {
+            (self.time, self.revision, self.authRevision) = (time, revision, authRevision)
+        }
+    }
+
     /// How often an idle delta log writer stores a heartbeat.
     package static let interval = Duration.seconds(60)
 
@@ -41,6 +53,12 @@ package struct Heartbeat: Hashable, Sendable, Codable {
     package var users: UInt64?
     /// Changes with the stored `UserLedger`.
     package var ledger: Int?
+    /// With a stop: the number of the `StoredLedger`.
+    package var ledgerNumber: Int?
+    /// The last check of the cluster, or its stop. The store may not have those changes yet.
+    package var checked: Check?
+    /// The time between two checks; nil in the heartbeats of earlier releases, which have none.
+    package var flushSeconds: Int32?
     /// The time until the next heartbeat is due; nil if none is promised.
     package var nextSeconds: Int32?
     /// With `deleted`: true if this store has every write that the cluster acknowledged.

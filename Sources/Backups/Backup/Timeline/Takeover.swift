@@ -25,6 +25,11 @@ package struct TimelineNotes: Hashable, Sendable {
     package var heartbeats: [String: Int] = [:]
     /// The UIDs of the clusters that have reported their deletion.
     package var deleted: Set<String> = []
+    /// Each cluster's last heartbeat before any deletion, by UID.
+    package var lastSigns: [String: Heartbeat] = [:]
+    package var promotions: Set<Promotion> = []
+    /// The first timelines of the promoted clusters that have been deleted since.
+    package var withdrawn: Set<TimelineID> = []
     /// Each cluster's last ledger of users, by UID.
     package var ledgers: [String: StoredLedger] = [:]
 
@@ -33,6 +38,9 @@ package struct TimelineNotes: Hashable, Sendable {
         takeovers.formUnion(other.takeovers)
         resumed.merge(other.resumed, uniquingKeysWith: max)
         deleted.formUnion(other.deleted)
+        lastSigns.merge(other.lastSigns) { $0.time < $1.time ? $1 : $0 }
+        promotions.formUnion(other.promotions)
+        withdrawn.formUnion(other.withdrawn)
         ledgers.merge(other.ledgers, uniquingKeysWith: StoredLedger.later)
     }
 }
@@ -69,7 +77,14 @@ extension BackupSeries {
             guard path[2] == "timelines" else { continue }
             let words = path[3].split(separator: ".")
             guard let id = words.first.flatMap({ TimelineID($0) }) else { continue }
-            notes.listed.insert(id)
+            if words.last == "deleted" {
+                notes.withdrawn.insert(id)
+            } else if words.last == "promoted" {
+                let found = try decode(Promotion.self, at: object.name)
+                if let found, found.timeline == id { notes.promotions.insert(found) }
+            } else {
+                notes.listed.insert(id)
+            }
             guard words.count == 3, let number = Int32(words[1]).map(Int.init) else { continue }
             if words[2] == "resumed" { notes.resumed[id] = max(number, notes.resumed[id] ?? 0) }
             if words[2] == "takeover", let found = try decode(Takeover.self, at: object.name),
@@ -78,10 +93,16 @@ extension BackupSeries {
                 notes.takeovers.insert(found)
             }
         }
-        guard Set(notes.listed.map(\.uid)).count > 1 else { return notes }
-        for (uid, number) in notes.heartbeats.sorted(by: { $0.key < $1.key }) {
-            let last = try decode(Heartbeat.self, at: heartbeatName(number, of: uid))
-            if last?.state == .deleted { notes.deleted.insert(uid) }
+        for (uid, last) in notes.heartbeats.sorted(by: { $0.key < $1.key }) {
+            // A deletion is announced again if another store has failed.
+            for number in (max(1, last - Self.keptHeartbeats + 1)...last).reversed() {
+                let found = try decode(Heartbeat.self, at: heartbeatName(number, of: uid))
+                guard found?.state == .deleted else {
+                    notes.lastSigns[uid] = found
+                    break
+                }
+                notes.deleted.insert(uid)
+            }
         }
         return notes
     }

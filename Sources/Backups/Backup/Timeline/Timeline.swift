@@ -16,7 +16,12 @@ package struct Timeline: Hashable, Sendable {
     fileprivate(set) var takeovers: [Takeover] = []
     /// See `TimelineNotes.resumed`.
     fileprivate(set) var resumedDespite: Int?
-    fileprivate(set) var isDeleted = false
+    /// Whether its cluster has reported its deletion.
+    package fileprivate(set) var isDeleted = false
+    /// The time of its last heartbeat before any deletion.
+    fileprivate var heartbeat: Timestamp?
+    /// The standbys that have replaced its cluster, and save their data elsewhere.
+    package fileprivate(set) var successors: [Promotion] = []
     /// Whether this is the timeline in the reading cluster's own record.
     fileprivate(set) var isCurrent = false
 
@@ -46,7 +51,12 @@ package struct Timeline: Hashable, Sendable {
         }
     }
 
-    package var end: TimelineEnd { TimelineEnd(id, revision: revision) }
+    package var end: TimelineEnd {
+        var end = TimelineEnd(id, revision: revision)
+        end.lastSign = (backups.map(\.time) + [heartbeat].compactMap(\.self)).max()
+        end.backups = backups.compactMap(\.counter).max()
+        return end
+    }
 
     /// Whether the timeline has a backup, or started from data that can be fetched again.
     package var isRestorable: Bool { !backups.isEmpty || canRepeatOrigin }
@@ -83,7 +93,8 @@ extension Timeline: CustomStringConvertible {
     package var description: String {
         let cause = origin.map { "\($0.summary), " } ?? ""
         return "\(id) (\(cause)written from \(Timestamp(seconds: began.seconds)) to "
-            + "\(Timestamp(seconds: lastWrite.seconds)), at revision \(revision))"
+            + "\(Timestamp(seconds: lastWrite.seconds)), at revision \(revision)"
+            + "\(isDeleted ? ", deleted" : ""))"
     }
 }
 
@@ -115,6 +126,16 @@ extension BackupSeries.Contents {
             }.sorted { $0.number < $1.number }
             timeline.resumedDespite = notes.resumed[id]
             timeline.isDeleted = notes.deleted.contains(id.uid)
+            if let last = notes.lastSigns[id.uid], last.timeline == id {
+                timeline.heartbeat = last.isFinal ? last.checked?.time ?? last.time : last.time
+            }
+            let overruled = timeline.takeovers.flatMap(\.replaces).map(\.timeline.uid)
+            timeline.successors = notes.promotions.filter { promotion in
+                let uid = promotion.timeline.uid
+                return promotion.source.uid == id.uid && !overruled.contains(uid)
+                    && !notes.withdrawn.contains(promotion.timeline)
+                    && !ids.contains { $0.uid == uid }
+            }.sorted { $0.timeline < $1.timeline }
             timeline.isCurrent = id == current
             return timeline
         }

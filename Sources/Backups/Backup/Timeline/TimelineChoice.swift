@@ -22,28 +22,32 @@ package enum TimelineChoice: Hashable, Sendable {
     case nothing
     /// `rivals` have writes that a user has chosen to abandon.
     case one(Timeline, rivals: [Timeline])
-    /// The timeline has replaced `rivals`, but they have been written since.
+    /// The timeline has replaced `rivals`, but they have shown signs of life since.
     case contested(Timeline, rivals: [Timeline])
+    /// The timeline is the newest with this name, but its `successors` have replaced it.
+    case promoted(Timeline)
     /// No recorded decision orders these timelines.
     case ambiguous([Timeline])
 
     package init(_ scope: Scope, among timelines: [Timeline]) {
         let all = Branch.restorable(in: timelines)
         switch scope {
-        case .name: self.init(among: all)
+        case .name: self = TimelineChoice(among: all).heedingPromotions
         case .cluster(let uid):
             let own = all.filter { $0.uid == uid }
-            self.init(among: [own.filter(\.tip.isCurrent), own].first { !$0.isEmpty } ?? all)
+            let found = [own.filter(\.tip.isCurrent), own].first { !$0.isEmpty }
+            self = found.map(TimelineChoice.init(among:)) ?? TimelineChoice(.name, among: timelines)
         case .branch(let id):
             // A timeline that a reverted machine has resumed stands for that machine's branch.
             let next = TimelineID(uid: id.uid, incarnation: id.incarnation + 1)
             let own = all.filter { $0.contains(id) }
             let resumed = own.filter { !$0.contains(next) }
-            self.init(among: resumed.isEmpty ? own : resumed)
-        case .line(let id, let revision): self.init(among: all.related(to: id.uid, at: revision))
+            self = TimelineChoice(among: resumed.isEmpty ? own : resumed)
+        case .line(let id, let revision):
+            self = TimelineChoice(among: all.related(to: id.uid, at: revision))
         case .restored(let id):
             let own = all.filter { $0.timelines.contains { $0.restores.contains(id) } }
-            self.init(among: own)
+            self = TimelineChoice(among: own).heedingPromotions
             // Continuing a restored cluster is automatic, and so must not displace a later cluster.
             let others = TimelineChoice(among: all).leaders.filter { $0.origin != nil }
             if let chosen = timeline, others.contains(where: { $0.id != chosen.id }) {
@@ -67,6 +71,11 @@ package enum TimelineChoice: Hashable, Sendable {
             : .contested(winner.last, rivals: rivals)
     }
 
+    private var heedingPromotions: TimelineChoice {
+        guard let timeline, !timeline.successors.isEmpty else { return self }
+        return .promoted(timeline)
+    }
+
     /// The timeline that `latest` refers to; nil if there is none, or a user has to choose.
     package var timeline: Timeline? { if case .one(let chosen, _) = self { chosen } else { nil } }
 
@@ -74,9 +83,14 @@ package enum TimelineChoice: Hashable, Sendable {
     package var leaders: [Timeline] {
         switch self {
         case .nothing: []
-        case .one(let chosen, _), .contested(let chosen, _): [chosen]
+        case .one(let chosen, _), .contested(let chosen, _), .promoted(let chosen): [chosen]
         case .ambiguous(let candidates): candidates
         }
+    }
+
+    /// The timelines that a user has to choose from.
+    package var candidates: [Timeline] {
+        if case .contested(let chosen, let rivals) = self { [chosen] + rivals } else { leaders }
     }
 
     /// Why a user has to choose; nil if there is no conflict.
@@ -93,7 +107,10 @@ package enum TimelineChoice: Hashable, Sendable {
             return lines.joined(separator: "; ")
         case .contested(let successor, let rivals):
             let names = rivals.map(\.description).joined(separator: " and ")
-            return "timeline \(successor) has replaced \(names), which went on saving other writes"
+            return "timeline \(successor) has replaced \(names), which kept running"
+        case .promoted(let source):
+            let names = source.successors.map(\.description).joined(separator: " and ")
+            return "\(names) has replaced timeline \(source)"
         case .ambiguous(let candidates):
             let names = candidates.map(\.description).joined(separator: " or ")
             return "cannot tell which timeline has the newest data: \(names)"
@@ -108,6 +125,13 @@ extension BackupSeries.Contents {
 
     /// How far each branch of each cluster is saved.
     package var ends: [TimelineEnd] { Branch.all(in: timelines).map(\.tip.end) }
+
+    /// What a takeover by this timeline replaces.
+    package func ends(besides timeline: TimelineID) -> [TimelineEnd] {
+        let promoted = timelines.first { $0.id == timeline }?.successors ?? []
+        return ends.filter { $0.timeline != timeline }
+            + promoted.map { TimelineEnd($0.timeline, revision: 0) }
+    }
 
     /// The last timeline of the branch whose newest restorable timeline is `timeline`.
     package func tip(of timeline: Timeline) -> Timeline? {
@@ -126,10 +150,14 @@ extension BackupSeries.Contents {
             {
                 return false
             }
-            return other.supersedes(own)
+            // A deleted cluster replaces no living one.
+            return other.supersedes(own) && !other.tip.isDeleted
                 && (other.tip.origin != nil || !other.tip.takeovers.isEmpty)
         }
         if let successor { return ("timeline \(successor.tip) has replaced \(own.tip.id)", false) }
+        if let promoted = own.tip.successors.last {
+            return ("\(promoted) has replaced \(own.tip.id)", false)
+        }
         let forgotten = all.last { other in
             other.uid == own.uid && !own.contains(other.tip.id) && !own.supersedes(other)
         }

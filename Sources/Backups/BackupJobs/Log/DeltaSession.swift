@@ -168,8 +168,8 @@ struct DeltaSession: Sendable {
                         delta.authRevision = authRevision ?? writer.unknownAuthRevision
                         try writer.add(delta)
                     }
-                    if !deltas.isEmpty { uploadDue.ring() }
                     note(authRevision, after: read)
+                    if !deltas.isEmpty { uploadDue.ring() }
                     try writer.tell()
                 } else if writer.users.hasChangedLately, read != nil {
                     note(await client.authRevision(), after: read)
@@ -193,7 +193,7 @@ struct DeltaSession: Sendable {
     }
 
     private func note(_ authRevision: UInt64?, after read: ClusterRead?) {
-        guard let authRevision, authRevision > 0 else { return }
+        guard let authRevision else { return }
         writer.note(authRevision: authRevision, after: read?.moment)
         if writer.users.isCopyDue { usersChanged.ring() }
     }

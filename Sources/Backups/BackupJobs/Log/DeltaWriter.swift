@@ -407,11 +407,15 @@ final class DeltaWriter: Sendable {
 
     var lastAuthRevision: UInt64 { state.withLock { $0.seen.authRevision ?? 0 } }
 
-    /// Records the auth revision, which was requested after this read.
+    /// Records the auth revision, which was requested after this read. It is 0 before etcd 3.5.
     func note(authRevision: UInt64, after read: Moment?) {
-        state.withLock { $0.seen.authRevision = max($0.seen.authRevision ?? 0, authRevision) }
+        if authRevision > 0 {
+            state.withLock { $0.seen.authRevision = max($0.seen.authRevision ?? 0, authRevision) }
+        }
         guard let read else { return }
         let time = Timestamp(milliseconds: read.begun)
+        heartbeats.note(.init(time: time, revision: read.revision, authRevision: authRevision))
+        guard authRevision > 0 else { return }
         users.note(.init(authRevision: authRevision, revision: read.revision, time: time))
     }
 

@@ -23,6 +23,7 @@ final class LogHeartbeats: Sendable {
         var lanes: [PerStoreState]
         /// The last read of each revision, starting with the newest uploaded revision.
         var reads: [(revision: Int64, at: Duration)] = []
+        var checked: Heartbeat.Check?
         var timelinesChange: UInt32?
     }
 
@@ -62,6 +63,8 @@ final class LogHeartbeats: Sendable {
         }
     }
 
+    func note(_ check: Heartbeat.Check) { state.withLock { $0.checked = check } }
+
     func note(uploaded segment: DeltaObject, to store: Int) {
         guard segment.timelineName == "\(timeline)" else { return }
         state.withLock { state in
@@ -99,6 +102,8 @@ final class LogHeartbeats: Sendable {
         let saved = lane.segments.isEmpty ? known.lanes.map(\.saved).max() ?? 0 : lane.saved
         var heartbeat = Heartbeat(.logging, of: timeline, saved: saved, at: host.clocks.wallNow())
         heartbeat.revision = known.reads.last?.revision
+        heartbeat.checked = known.checked
+        heartbeat.flushSeconds = Int32(clamping: spec.continuous.flushInterval.components.seconds)
         heartbeat.backup = backup?.name
         (heartbeat.users, heartbeat.ledger) = (users.saved(in: store), memory.ledgerVersion)
         heartbeat.segments = lane.segments.isEmpty ? nil : lane.segments

@@ -32,6 +32,7 @@ package struct StopJob: Sendable {
             result = StopResult(order, problem: error.description, isFinal: false)
         }
         guard let result, try currentRecord() != nil else { return }
+        if order.state == .deleted { cluster.renewWordOfPromotion(record) }
         try onDisk { () throws(DiskError) in
             try log.disk.replace(cluster.backups.stopFile, with: StateFile.encode(result))
         }
@@ -188,6 +189,16 @@ package struct StopJob: Sendable {
         if state == .deleted { heartbeat.isComplete = problem == nil }
         guard try currentRecord() != nil else {
             throw OperatorError(.refused, "the stop of \(cluster.name) is over")
+        }
+        // A stop is announced again while a store fails, and at a deletion. It gets no newer.
+        if heartbeat.isFinal, let time = order.lastWrites?.time {
+            heartbeat.checked = .init(time: time, revision: saved, authRevision: users ?? 0)
+        }
+        if heartbeat.isFinal, let ledger = record.ledger {
+            let ring = try record.accepted.spec.backup.keyRing()
+            heartbeat.ledgerNumber = try storing { () throws(StoreError) in
+                try series.save(ledger, of: record.uid, ring, in: contents, own: contents)
+            }
         }
         _ = try storing { [heartbeat] () throws(StoreError) in try series.add(heartbeat) }
         return problem

@@ -1,15 +1,14 @@
 package import Backup
-package import ClusterAPI
+import ClusterAPI
 package import Planning
 
 /// Follows the heartbeats of a standby's source in one store. Times are
 /// `StandbyFetchRequest.uptime`.
 package struct HeartbeatReader: Codable {
-    /// How long after it is due a heartbeat may arrive.
-    private static let grace: Int64 = 30_000
     /// After a longer pause, the next heartbeat may have been pruned.
     private static let maxPause: Int64 = 60_000
     private static let maxSegments = 1000
+    private static let maxWords = 100
 
     /// The number of the last heartbeat that was read.
     private var number = 0
@@ -19,8 +18,10 @@ package struct HeartbeatReader: Codable {
     private(set) var last: Heartbeat?
     /// The last heartbeat that says what to expect next; nil for a source of an earlier release.
     private(set) var promise: Heartbeat?
-    /// The earliest time at which `promise` may have been written.
-    private var heard: Int64 = 0
+    /// When `promise` was written.
+    private(set) var heard: Int64 = 0
+    /// The last word that the standby has all of, and the later ones.
+    private(set) var words: [SourceWord] = []
     /// Whether a heartbeat has arrived while this reader was polling, which shows that the source
     /// still writes them.
     private(set) var hasHeardLive = false
@@ -56,6 +57,9 @@ package struct HeartbeatReader: Codable {
             }
         }
         polled = now
+        let held = order.staged.flatMap { point in words.lastIndex { $0.isHeld(by: point) } }
+        words.removeFirst(held ?? 0)
+        if words.count > Self.maxWords { words.removeSubrange(1...words.count - Self.maxWords) }
     }
 
     private mutating func findLast(
@@ -106,41 +110,15 @@ package struct HeartbeatReader: Codable {
             return
         }
         promise = brief
-        // The clocks may differ either way, and then only the next heartbeat shows a live source.
-        let age = abs(order.asked.since(heartbeat.time).milliseconds)
-        heard = max(order.now - age, polled ?? .min)
+        heard = order.now - abs(order.asked.since(heartbeat.time).milliseconds)
+        if let word = heartbeat.word, word != words.last?.check {
+            words.append(SourceWord(heartbeat.timeline, word, order))
+        }
     }
 
     func isOverdue(at now: Int64) -> Bool {
-        promise?.nextSeconds.map { now - heard > Int64($0) * 1000 + Self.grace } ?? false
-    }
-
-    /// The source's state according to its heartbeats; nil if it promises none.
-    package func state(of timeline: TimelineID, for order: StandbyFetchRequest) -> SourceState? {
-        guard let promise, promise.state != .unlogged else { return nil }
-        var state = SourceState()
-        let late = Int64(max(0, promise.lateSeconds ?? 0)) * 1000
-        var since = order.time(at: heard - late)
-        if promise.timeline != timeline, let known = order.source?.behindSince ?? order.synced {
-            since = min(since, known)
-        }
-        let stated = Timestamp(seconds: promise.time.seconds)
-        if promise.isFinal, promise.timeline == timeline { state.finalRevision = promise.saved }
-        if promise.state == .moved {
-            state.problem =
-                "the source has moved its backups out of this store at \(stated); put its new "
-                + "store in spec.standby.store"
-        } else if promise.state == .deleted {
-            state.problem = "the source was deleted at \(stated)"
-        } else if isOverdue(at: order.now) {
-            state.problem =
-                "the source has written no heartbeat since \(stated) by its clock: it is down, or "
-                + "its writes do not reach this store"
-        } else if promise.timeline != timeline {
-            state.problem = "the source has written no heartbeat for timeline \(timeline) lately"
-        }
-        if state.problem != nil || late > 0 { state.behindSince = since }
-        return state
+        guard let next = promise?.nextSeconds else { return false }
+        return .milliseconds(now - heard) > .seconds(next) + SourceState.grace
     }
 }
 

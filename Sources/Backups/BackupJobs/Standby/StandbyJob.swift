@@ -9,7 +9,8 @@ package import Planning
 import SwiftProtobuf
 
 /// Fetches what a standby lacks: a full backup, or the next delta log segments as one file. It
-/// only reads the source's store, and records its result as the fetch of a restore does.
+/// records its result as the fetch of a restore does, and writes nothing to the source's store but
+/// the word of a promotion.
 package struct StandbyJob: Sendable {
     /// Bytes of changes after which a file ends. They are applied in one transaction.
     private static let batchSize = 32 << 20
@@ -97,11 +98,32 @@ package struct StandbyJob: Sendable {
             series = try BackupSeries(of: source, spec)
             course = try self.course(in: series, standby, &poll)
         }
-        try StateFile.save(poll, at: pollPath, on: cluster.disk)
-        prepared.standby?.source = poll.sourceState(for: order)
+        // The heartbeats that were read count even if the download fails.
+        if course.hasDownload { try StateFile.save(poll, at: pollPath, on: cluster.disk) }
         prepared.past = course.inheritance
         prepared.standby?.warning = course.warning
-        prepared.standby?.notice = course.notice
+        var caveats = course.caveats
+        if order.isFinal, course.base == nil, course.origin == nil, let point = order.staged,
+            let error = cluster.leaveWordOfPromotion(from: point.timeline, record)
+        {
+            let text = "the source and its other standbys were not told of the promotion: \(error)"
+            caveats.append(Caveat(.sourceNotTold, text))
+        }
+        prepared.standby?.caveats = caveats
+        try await fetch(course, series, standby, spec, &poll, &prepared)
+        let point = prepared.standby?.point ?? order.staged
+        prepared.standby?.source = point.flatMap { poll.sourceState(for: order, at: $0) }
+        try StateFile.save(poll, at: pollPath, on: cluster.disk)
+    }
+
+    private func fetch(
+        _ course: StandbySyncPlan,
+        _ series: BackupSeries,
+        _ standby: ClusterSpec.Standby,
+        _ spec: ClusterSpec.Backup,
+        _ poll: inout StandbyPoll,
+        _ prepared: inout PreparedRestore
+    ) async throws(OperatorError) {
         let name = "restore/snapshot-\(order.asked.milliseconds)"
         let path = "\(cluster.path)/\(name)"
         if let base = course.base {
@@ -156,10 +178,17 @@ package struct StandbyJob: Sendable {
         _ poll: inout StandbyPoll,
         without damaged: DeltaObject? = nil
     ) throws(OperatorError) -> StandbySyncPlan {
-        let ring = try cluster.record()?.accepted.spec.standbySource?.keyRing() ?? .none
+        let record = try cluster.record()
+        let ring = try record?.accepted.spec.standbySource?.keyRing() ?? .none
         let (course, contents) = try storing { () throws(StoreError) in
-            let named = standby.timeline
-            return try poll.list(for: order, in: series, named: named, ring: ring, without: damaged)
+            try poll.list(
+                for: order,
+                in: series,
+                named: standby.timeline,
+                ring: ring,
+                reader: record?.uid,
+                without: damaged
+            )
         }
         try series.checkReadable("latest", in: contents, of: order.staged?.uid)
         if let course { return course }

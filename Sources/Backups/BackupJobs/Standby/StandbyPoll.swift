@@ -29,12 +29,19 @@ package struct StandbyPoll: Codable {
         /// Whether unencrypted segments are distrusted.
         var requiresEncryption: Bool
         var warning: String?
-        var notice: String?
-        var isPartial: Bool
+        var caveats: [Caveat]
+    }
+
+    /// The newest backup of the standby's timeline at the last listing.
+    private struct LastBackup: Codable {
+        /// Nil if the timeline has none.
+        var word: SourceWord?
+        /// The time until the next is overdue; nil without a schedule.
+        var seconds: Int64?
     }
 
     private static let minute: Int64 = 60_000
-    /// How long to wait for a new timeline's first backup, which saves loading its data twice.
+    /// How long a new timeline is waited for: see `StandbySyncPlan.Patience`.
     private static let firstBackupDelay = 2 * minute
 
     /// The generation of the spec, which names the stores, the keys and perhaps the timeline.
@@ -44,7 +51,11 @@ package struct StandbyPoll: Codable {
     private let uid: String?
     private var stores: [Store]
     private var listing: Listing?
-    private var cadence: BackupCadence?
+    private var backup: LastBackup?
+    /// The word of the standby's own data, for a source without heartbeats.
+    private var data: SourceWord?
+    /// The number of the source's ledger of users at the last listing.
+    private var ledger: Int?
     /// Since when the standby has been unable to apply everything in the store.
     private var unsettledSince: Int64?
 
@@ -60,7 +71,8 @@ package struct StandbyPoll: Codable {
         stores = places.map { _ in Store() }
         guard let last, last.places == places, last.operatorSince == operatorSince, last.uid == uid
         else { return }
-        (stores, cadence, unsettledSince) = (last.stores, last.cadence, last.unsettledSince)
+        (stores, unsettledSince) = (last.stores, last.unsettledSince)
+        (backup, data, ledger) = (last.backup, last.data, last.ledger)
         if last.generation == generation { listing = last.listing }
     }
 
@@ -119,12 +131,10 @@ package struct StandbyPoll: Codable {
         let hasAll = segments.last?.last ?? point.revision >= end(of: point.timeline)
         // A full listing will show why the rest cannot be used.
         guard hasAll || point.isDetached || known.warning != nil else { return nil }
-        if !segments.isEmpty { cadence?.saved = now }
         return StandbySyncPlan(
             segments: segments,
             warning: known.warning,
-            notice: known.notice,
-            isPartial: known.isPartial
+            caveats: known.caveats
         )
     }
 
@@ -132,12 +142,14 @@ package struct StandbyPoll: Codable {
     ///
     /// - Parameters:
     ///   - named: `spec.standby.timeline`.
+    ///   - reader: The standby's own UID.
     ///   - damaged: A segment that cannot be read.
     package mutating func list(
         for order: StandbyFetchRequest,
         in series: BackupSeries,
         named: String?,
         ring: KeyRing = .none,
+        reader: String? = nil,
         without damaged: DeltaObject? = nil
     ) throws(StoreError) -> (course: StandbySyncPlan?, contents: BackupSeries.Contents) {
         listing = nil
@@ -155,7 +167,14 @@ package struct StandbyPoll: Codable {
             contents.deltas += earlier.filter { $0.first < end && ($0.isSealed || !needsSeal) }
         }
         if let path = damaged?.path { contents.deltas.removeAll { $0.path == path } }
-        let waits = now - (unsettledSince ?? now) < Self.firstBackupDelay && !order.isFinal
+        contents.notes.promotions = contents.notes.promotions.filter { $0.timeline.uid != reader }
+        var waits = StandbySyncPlan.Patience.none
+        if now - (unsettledSince ?? now) < Self.firstBackupDelay, !order.isFinal {
+            let isAlive = stores.map(\.heartbeats).contains { reader in
+                reader.promise?.nextSeconds != nil && !reader.isOverdue(at: now)
+            }
+            waits = isAlive ? .untilSourceIsSilent : .untilFirstBackup
+        }
         let said = order.staged.map { saved(in: $0.timeline) } ?? 0
         var course = StandbySyncPlan(order, named: named, in: contents, saved: said, waits: waits)
         do throws(StoreError) {
@@ -167,7 +186,8 @@ package struct StandbyPoll: Codable {
             course?.note(unreadableUsers: error)
         }
         try course?.readLedger(in: series, contents, ring)
-        if let outage = contents.outage { course?.add(notice: outage.caveat) }
+        ledger = uid.flatMap { contents.notes.ledgers[$0]?.number }
+        if let outage = contents.outage { course?.note(.unreadStore, outage.caveat) }
         unsettledSince = course?.isComplete == true ? nil : unsettledSince ?? now
         for index in stores.indices {
             (stores[index].heartbeats.hasNews, stores[index].heartbeats.segments) = (false, [])
@@ -186,34 +206,75 @@ package struct StandbyPoll: Codable {
             compared: now,
             requiresEncryption: series.hasKey && contents.hasEncryptedBackup(of: point.uid),
             warning: found.warning,
-            notice: found.notice,
-            isPartial: found.isPartial
+            caveats: found.caveats
         )
         return (course, contents)
     }
 
-    /// The source's reported state for the standby's timeline.
-    package func sourceState(for order: StandbyFetchRequest) -> SourceState? {
-        guard let timeline = order.staged?.timeline else { return nil }
-        let used = stores.filter { $0.heartbeats.promise?.state != .moved }
-        let heard = (used.isEmpty ? stores : used).filter { $0.heartbeats.promise != nil }
-        let scheduled = cadence?.state(for: order) ?? SourceState()
-        guard !heard.isEmpty else {
-            let moved = stores.lazy.compactMap { $0.heartbeats.state(of: timeline, for: order) }
-            return moved.first ?? scheduled
-        }
-        let states = heard.map { $0.heartbeats.state(of: timeline, for: order) ?? scheduled }
+    /// What is known of the source, for a standby with this data; nil if that is another cluster's.
+    package mutating func sourceState(
+        for order: StandbyFetchRequest,
+        at point: StandbyPoint
+    ) -> SourceState? {
+        guard point.uid == uid, let backup else { return nil }
+        // A segment's time may be later than its changes, so it counts only as the last resort.
+        let time = hasHeartbeats || point.hasOldUsers ? point.backupTime : point.time
+        let own = Heartbeat.Check(time: time, revision: 0, authRevision: 0)
+        data = SourceWord(point.timeline, own, order, known: data)
+        let words = stores.flatMap(\.heartbeats.words) + [backup.word, data].compactMap(\.self)
+        let held = words.filter { $0.isHeld(by: point) }.max { $0.uptime < $1.uptime }
+        var state = SourceState()
+        state.behindSince = held.map { order.time(at: $0.uptime) }
+        state.lastWord = held.map { Timestamp(seconds: $0.check.time.seconds) }
+
+        let all = stores.map(\.heartbeats).filter { $0.promise != nil }
+        let used = all.filter { $0.promise?.state != .moved }
+        let promise = (used.isEmpty ? all : used).max { $0.heard < $1.heard }?.promise
+        state.intervalSeconds = promise?.wordInterval?.components.seconds ?? backup.seconds
         // One store may have missed that the source was started again.
-        let running = states.filter { $0.finalRevision == nil }
-        func rank(_ state: SourceState) -> (Int, Int64, Timestamp) {
-            (
-                state.problem == nil ? 1 : 0, state.finalRevision ?? 0,
-                state.behindSince ?? order.asked
-            )
+        let stops = used.compactMap(\.promise).filter(\.isFinal)
+        if stops.count == used.count,
+            let stop = stops.max(by: { ($0.saved, $0.time) < ($1.saved, $1.time) }),
+            let word = stop.word, SourceWord(stop.timeline, word, order).isHeld(by: point),
+            stop.saved >= end(of: point.timeline), ledger ?? 0 >= stop.ledgerNumber ?? 0
+        {
+            state.finalRevision = stop.saved
         }
-        var best = (running.isEmpty ? states : running).max { rank($0) < rank($1) }
-        if best?.finalRevision ?? .max < end(of: timeline) { best?.finalRevision = nil }
-        return best
+        let newest = words.max { $0.uptime < $1.uptime }
+        let isSilent = newest.map { state.isOverdue(after: .milliseconds(order.now - $0.uptime)) }
+        state.problem = Self.problem(
+            promise,
+            of: point.timeline,
+            silentSince: isSilent == true ? newest?.check.time : nil
+        )
+        return state
+    }
+
+    private static func problem(
+        _ promise: Heartbeat?,
+        of timeline: TimelineID,
+        silentSince: Timestamp?
+    ) -> String? {
+        if let promise, promise.state == .moved || promise.state == .deleted {
+            let time = Timestamp(seconds: promise.time.seconds)
+            guard promise.state == .moved else { return "the source was deleted at \(time)" }
+            return "the source has moved its backups out of this store at \(time); put its new "
+                + "store in spec.standby.store"
+        }
+        let hasLog = promise?.wordInterval != nil
+        guard let silentSince else {
+            guard hasLog, promise?.timeline != timeline else { return nil }
+            return "the source has written no heartbeat for timeline \(timeline) lately"
+        }
+        let since = "\(Timestamp(seconds: silentSince.seconds)) by its clock"
+        if promise?.state == .stopped {
+            return "the source has written no heartbeat since it stopped at \(since), and may "
+                + "have run again"
+        }
+        let what =
+            hasLog ? "the source has written no heartbeat" : "the source's backups are overdue"
+        return "\(what) since \(since): it is down, its writes reach this store late or not at "
+            + "all, or the clocks differ"
     }
 
     private mutating func remember(
@@ -229,7 +290,13 @@ package struct StandbyPoll: Codable {
             stores[index].others = own?.notes.heartbeats.filter { $0.key != point.uid } ?? [:]
         }
         guard let own = contents.timelines.first(where: { $0.id == point.timeline }) else { return }
-        cadence = BackupCadence(of: own, for: order, after: cadence)
+        let newest = own.backups.last
+        // A timeline's first backup is due at once.
+        let due: Duration? = if let newest { newest.twoPeriods } else { .zero }
+        backup = LastBackup(
+            word: newest.map { SourceWord(own.id, $0.word, order, known: backup?.word) },
+            seconds: due?.components.seconds
+        )
     }
 
     private var hasHeartbeats: Bool { stores.contains { $0.heartbeats.promise != nil } }

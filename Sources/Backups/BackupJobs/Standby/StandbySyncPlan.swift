@@ -4,6 +4,15 @@ package import Planning
 
 /// Decides how a standby catches up with what its source's store holds.
 package struct StandbySyncPlan: Hashable, Sendable {
+    /// How long a standby keeps its data when a new timeline appears.
+    package enum Patience {
+        case none
+        /// This saves loading the timeline's data twice.
+        case untilFirstBackup
+        /// Also until the source's next heartbeat shows whether it has really been replaced.
+        case untilSourceIsSilent
+    }
+
     /// The full backup to start over from.
     package private(set) var base: Backup?
     /// The timeline without a backup whose data to start over from.
@@ -14,20 +23,16 @@ package struct StandbySyncPlan: Hashable, Sendable {
     package private(set) var users: UsersObject?
     /// Describes data in the store that the standby cannot follow.
     package private(set) var warning: String?
-    /// See `StandbyUpdate.notice`.
-    package private(set) var notice: String?
-    /// The store may hold more, although nothing is wrong.
-    package private(set) var isPartial = false
+    package private(set) var caveats: [Caveat] = []
     /// Nil unless the whole store was listed.
     package private(set) var inheritance: InheritedMetadata?
     /// The UID of the cluster that `inheritance` describes.
     private var followed: String?
 
-    init(segments: [DeltaObject], warning: String?, notice: String?, isPartial: Bool) {
+    init(segments: [DeltaObject], warning: String?, caveats: [Caveat]) {
         self.segments = segments
         self.warning = warning
-        self.notice = notice
-        self.isPartial = isPartial
+        self.caveats = caveats
     }
 
     /// Nil if the store has nothing to follow.
@@ -35,13 +40,12 @@ package struct StandbySyncPlan: Hashable, Sendable {
     /// - Parameters:
     ///   - named: `spec.standby.timeline`.
     ///   - saved: The last revision of the standby's timeline that the source reports as uploaded.
-    ///   - waits: Whether to wait for the first backup of a new timeline.
     package init?(
         _ order: StandbyFetchRequest,
         named: String?,
         in contents: BackupSeries.Contents,
         saved: Int64,
-        waits: Bool
+        waits: Patience
     ) {
         let point = order.staged
         let all = contents.timelines
@@ -66,15 +70,17 @@ package struct StandbySyncPlan: Hashable, Sendable {
                     "the source was restored or recreated, and now writes timeline \(timeline); "
                     + "to give up the standby's data for it, name it in spec.standby.timeline"
                 guard let own else { return }
-                (timeline, isPartial) = (own, true)
-            } else if waits, timeline.backups.isEmpty {
-                add(notice: "timeline \(timeline.id) has just begun, and will be followed shortly")
-                isPartial = true
+                timeline = own
+            } else if waits != .none && timeline.backups.isEmpty
+                || waits == .untilSourceIsSilent && timeline.id.uid != point.uid && named == nil
+            {
+                warning =
+                    warning ?? "timeline \(timeline.id) has just begun, and is not followed yet"
                 guard let own else { return }
                 timeline = own
             }
         }
-        if !isPartial, let next = contents.tip(of: timeline), next.id != timeline.id {
+        if let next = contents.tip(of: timeline), next.id != timeline.id {
             warning = warning ?? "timeline \(next) has no backup yet"
         }
         warning = warning ?? contents.unrestorableWrites(after: timeline.id)
@@ -82,7 +88,7 @@ package struct StandbySyncPlan: Hashable, Sendable {
             let text =
                 "another cluster with that name may have other writes, but its newer backups are "
                 + "not encrypted, and so are not trusted"
-            add(notice: text)
+            note(.otherCluster, text)
         }
         (inheritance, followed) = (InheritedMetadata(of: timeline, among: all), timeline.id.uid)
         if order.isFinal { inheritance?.replace(contents.ends) }
@@ -98,9 +104,11 @@ package struct StandbySyncPlan: Hashable, Sendable {
     }
 
     /// Whether the standby has everything in the store once the segments are applied.
-    var isComplete: Bool { warning == nil && !isPartial }
+    var isComplete: Bool { warning == nil }
 
-    mutating func add(notice text: String) { notice = notice.map { "\($0); \(text)" } ?? text }
+    var hasDownload: Bool { base != nil || origin != nil || users != nil || !segments.isEmpty }
+
+    mutating func note(_ kind: Caveat.Kind, _ text: String) { caveats.append(Caveat(kind, text)) }
 
     /// Until the source's next full backup, the standby lacks the users in the delta log.
     mutating func note(unreadableUsers error: StoreError) {
@@ -117,7 +125,7 @@ package struct StandbySyncPlan: Hashable, Sendable {
         guard let followed else { return }
         let stored = try series.ledger(of: followed, for: nil, in: contents, ring)
         inheritance?.ledger = stored.ledger?.bounded
-        if let problem = stored.problem { add(notice: problem) }
+        if let problem = stored.problem { note(.oldUsers, problem) }
     }
 
     /// The timeline to follow. Records why there is none, or why it may be the wrong one.
@@ -136,38 +144,45 @@ package struct StandbySyncPlan: Hashable, Sendable {
         func line(of id: TimelineID, at revision: Int64) -> TimelineChoice {
             TimelineChoice(.line(of: id, revision: revision), among: all)
         }
+        func unrelated(_ other: Timeline) -> String {
+            "another cluster with that name writes timeline \(other), which does not continue the "
+                + "standby's data"
+        }
         if let named {
             guard let own = TimelineID(named).flatMap(newest) else {
                 warning = warning ?? "the store has no backup of spec.standby.timeline \(named)"
                 return nil
             }
             let leaders = line(of: own.id, at: own.revision).leaders
-            if let other = leaders.last, !leaders.contains(own) {
-                notice =
-                    "timeline \(other) has replaced the one in spec.standby.timeline; unless that "
-                    + "was a drill, remove that field"
+            let other = leaders.contains(own) ? nil : leaders.last.map { "timeline \($0)" }
+            if let other = other ?? own.successors.last?.description {
+                let text =
+                    "\(other) has replaced the one in spec.standby.timeline; unless that was a "
+                    + "drill, remove that field"
+                note(.otherCluster, text)
             }
             return own
         }
         let overall = TimelineChoice(.name, among: all)
         let choice = point.map { line(of: $0.timeline, at: $0.revision) } ?? overall
-        guard choice.leaders.count == 1, let chosen = choice.leaders.first else {
-            warning = choice.problem.map { "\($0); \(advice)" }
-            return warning == nil ? nil : point.flatMap { newest(continuing: $0.timeline) }
+        // While a user has to choose, the standby stays with its own cluster.
+        guard let chosen = choice.timeline ?? point.flatMap({ newest(continuing: $0.timeline) })
+        else {
+            let conflict = choice.conflict ?? overall.conflict ?? overall.timeline.map(unrelated)
+            warning = warning ?? conflict.map { "\($0); \(advice)" }
+            return nil
         }
-        // The standby may have the last copy of the data that a new, empty cluster has replaced.
-        if let other = overall.leaders.last(where: { $0.id != chosen.id }) {
+        if let promoted = chosen.successors.last {
             warning =
-                "another cluster with that name writes timeline \(other), which does not continue "
-                + "the standby's data; \(advice)"
-        } else if case .contested(_, let rivals) = overall, let conflict = overall.conflict {
-            guard rivals.allSatisfy({ line(of: $0.id, at: $0.revision).leaders == [chosen] }) else {
-                warning = "\(conflict); \(advice)"
-                return point == nil ? nil : chosen
-            }
-            notice =
-                "\(conflict); the standby stays with \(chosen.id), unless you name the other in "
-                + "spec.standby.timeline"
+                "\(promoted) has replaced the source; to follow it, put its name and store in "
+                + "spec.standby; if it is a drill, delete it or \(advice)"
+        } else if case .contested(let successor, [chosen]) = overall, successor.isDeleted {
+            // A deleted cluster replaces no living one.
+        } else if let conflict = choice.conflict ?? overall.conflict {
+            warning = "\(conflict); \(advice)"
+        } else if let other = overall.timeline, other.id != chosen.id {
+            // The standby may have the last copy of data that a new, empty cluster has replaced.
+            warning = "\(unrelated(other)); \(advice)"
         }
         return chosen
     }

@@ -3,7 +3,7 @@ extension ClusterSpec {
     package struct Standby: Hashable, Sendable {
         /// The source, as `name` or `namespace/name`.
         package var cluster = ""
-        /// Where the source's backups are; empty for `spec.backup.store`. It is only read.
+        /// Where the source's backups are; empty for `spec.backup.store`.
         @Shared package var store = Backup.Store()
         /// The source's second store. If both are empty, those of `spec.backup` apply.
         @Shared package var secondary = Backup.Store()

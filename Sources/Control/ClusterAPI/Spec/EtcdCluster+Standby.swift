@@ -15,8 +15,8 @@ extension EtcdCluster {
             FieldGroup(
                 standbyStore.path,
                 isAlternative: true,
-                "The store that holds the source's backups. It is only read. Defaults to "
-                    + "spec.backup.store."
+                "The store that holds the source's backups. Only a promotion writes to it, "
+                    + "if it may. Defaults to spec.backup.store."
             ),
             FieldGroup(
                 "spec.standby.secondary",
@@ -26,7 +26,7 @@ extension EtcdCluster {
             FieldGroup(
                 standbySecondStore.path,
                 isAlternative: true,
-                "It is only read. Defaults to spec.backup.secondary.store, unless "
+                "Defaults to spec.backup.secondary.store, unless "
                     + "spec.standby.store is set."
             ),
             FieldGroup(

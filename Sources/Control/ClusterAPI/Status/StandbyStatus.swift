@@ -19,8 +19,8 @@ package struct StandbyStatus: Hashable, Sendable, Codable {
         .text("backup", "Full backup that the data is based on."),
         .integer("revision", "Source's revision that the data has."),
         .time("time", "When the source saved that revision."),
-        .time("synced", "When the standby last had all that its source had, by its heartbeats."),
-        .integer("lagSeconds", "Seconds since then. A silent source counts as lag."),
+        .time("synced", "Time of the source's last word that the standby has all of."),
+        .integer("lagSeconds", "Seconds since then. Later writes may be missing."),
         .text("message", "Why the standby lags, or what else to know before a promotion."),
     ]
 }

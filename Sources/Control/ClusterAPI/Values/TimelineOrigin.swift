@@ -45,10 +45,14 @@ extension [TimelineID] {
     }
 }
 
-/// The last saved revision of a timeline when a user chose another timeline to replace it.
+/// How far a timeline was saved when a user chose another timeline to replace it.
 package struct TimelineEnd: Hashable, Sendable, Codable {
     package var timeline: TimelineID
     package var revision: Int64
+    /// The time of its last heartbeat or backup, by its own clock; nil if unknown.
+    package var lastSign: Timestamp?
+    /// The counter of its last backup, which also rises if that clock is set back.
+    package var backups: Int?
 
     package init(_ timeline: TimelineID, revision: Int64) {
         (self.timeline, self.revision) = (timeline, revision)

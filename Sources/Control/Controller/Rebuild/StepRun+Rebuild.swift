@@ -9,7 +9,7 @@ extension StepRun {
             return try await prepareSeed(from: prepared, like: model)
         case .stageStandby(let fetched): return try await stageStandby(fetched)
         case .copyStandby: return try await copyStandby()
-        case .promoteStandby(let caveat): return try await promoteStandby(caveat: caveat)
+        case .promoteStandby: return try await promoteStandby()
         case .keepOneSeed: return try await keepOneSeed()
         case .releaseSeed: return try await releaseSeed()
         case .beginRestore(let prepared): try await beginRestore(prepared)

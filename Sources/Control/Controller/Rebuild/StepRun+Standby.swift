@@ -113,7 +113,7 @@ extension StepRun {
         }
     }
 
-    func promoteStandby(caveat: String?) async throws(OperatorError) -> Outcome {
+    func promoteStandby() async throws(OperatorError) -> Outcome {
         guard record.activity.isStandby else { return .unchanged }
         // An earlier attempt may have built the data, for the address that the member has now.
         let isBuilt = seen.members.first?.directory == .intact
@@ -125,8 +125,7 @@ extension StepRun {
             next.beginPromotion(
                 from: point,
                 asked: seen.promotionAsked ?? now,
-                caveat: caveat,
-                afterCleanStop: seen.hasSourceStoppedCleanly,
+                StandbyView(seen)?.promotionReport ?? PromotionReport(),
                 at: now
             )
             try await records.commit(next)

@@ -52,8 +52,8 @@ package enum RebuildStep: Hashable, Sendable {
     /// Reserve names for the standby's other members, which keep copies of its data.
     case reserveStandbyCopies
     case copyStandby
-    /// Turn the standby's data into members' data. The caveat says what it may lack.
-    case promoteStandby(caveat: String?)
+    /// Turn the standby's data into members' data.
+    case promoteStandby
 
     var label: Step.Label {
         switch self {

@@ -8,22 +8,14 @@ extension ClusterRecord {
     package mutating func beginPromotion(
         from point: StandbyPoint,
         asked: Timestamp,
-        caveat: String?,
-        afterCleanStop: Bool = false,
+        _ report: PromotionReport,
         at now: Timestamp
     ) {
-        let isLossless = afterCleanStop && caveat == nil
-        let verdict =
-            afterCleanStop
-            ? "\(isLossless ? "nothing was lost: " : "")the source stopped cleanly at revision "
-                + "\(point.revision)"
-            : "the source did not report a clean stop, so writes after revision \(point.revision) "
-                + "may be missing"
         var entry = RestoreRecord(
             id: Self.promotionID,
             begun: now,
             source: "the standby data of \(point.source), saved at \(point.time)"
-                + " (\(verdict)\(caveat.map { "; \($0)" } ?? ""))",
+                + " (\(report.text(for: point.revision)))",
             revision: point.revision
         )
         entry.asked = asked
@@ -39,7 +31,7 @@ extension ClusterRecord {
         if point.source == "\(cluster)" {
             predecessors = Set((predecessors ?? []) + [point.uid]).sorted()
         }
-        beginTimeline(promoting: point, isLossless: isLossless, at: now)
+        beginTimeline(promoting: point, isLossless: report.isLossless, at: now)
     }
 
     /// What a promotion adds to the revision of the standby's data (safety rule 28, no revision

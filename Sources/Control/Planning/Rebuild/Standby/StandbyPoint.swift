@@ -70,16 +70,28 @@ package struct StandbyFetchRequest: Hashable, Sendable, Codable {
     }
 }
 
-/// The state of a standby's source, from its heartbeats or else its backup schedule.
+/// What a standby knows of its source, from the source's heartbeats and backups.
 package struct SourceState: Hashable, Sendable, Codable {
-    /// The store may lack the source's writes since then; nil if it is current.
+    /// How long after it is due a word of the source may arrive.
+    package static let grace = Duration.seconds(30)
+
+    /// The time of the source's last word that the standby has all of, by the standby's clock.
     package var behindSince: Timestamp?
+    /// The same by the source's clock.
+    package var lastWord: Timestamp?
+    /// The longest time between two words of a working source; nil if it states none.
+    package var intervalSeconds: Int64?
     /// Why the store cannot be relied on.
     package var problem: String?
-    /// The source has stopped, and acknowledged nothing after this revision.
+    /// The source has stopped at this revision, and the standby has all that it had then.
     package var finalRevision: Int64?
 
     package init() {}
+
+    /// Whether a word of this age should have been followed by another.
+    package func isOverdue(after age: Duration) -> Bool {
+        intervalSeconds.map { age > .seconds($0) + Self.grace } ?? false
+    }
 }
 
 /// What was fetched for a `StandbyFetchRequest`. It is part of a `PreparedRestore`, which names the
@@ -95,7 +107,10 @@ package struct StandbyUpdate: Hashable, Sendable, Codable {
     /// Why the standby cannot follow some of the store's data.
     package var warning: String?
     /// What a user should know before a promotion, although the standby follows.
-    package var notice: String?
+    package var caveats: [Caveat]?
+    /// What the jobs of earlier releases report in place of `caveats`.
+    var notice: String?
+    /// For the data with the file applied.
     package var source: SourceState?
 
     package init(_ order: StandbyFetchRequest) {

@@ -4,8 +4,8 @@ import ClusterAPI
 package final class StandbyView {
     /// How often the source's store is read.
     static let interval = Duration.seconds(5)
-    /// Beyond this lag, the standby is not ready.
-    package static let maxLag = Duration.seconds(300)
+    /// A standby that has not caught up with the store for this long is not ready.
+    private static let maxSyncAge = Duration.seconds(300)
     private static let checkInterval = Duration.seconds(3600)
     /// How long a promotion waits for a store that does not respond.
     private static let storeTimeout = Duration.seconds(30)
@@ -60,20 +60,30 @@ package final class StandbyView {
         return times.compactMap(\.self).filter { $0 <= now }.max()
     }
 
-    private var sourceState: SourceState? { seen.prepared?.standby?.source }
+    /// A fetch's result holds only once its file is applied.
+    private var sourceState: SourceState? {
+        guard let point, let update = seen.prepared?.standby else { return nil }
+        if update.point ?? update.order.staged == point { return update.source }
+        return update.order.staged == point ? update.order.source : nil
+    }
 
-    /// When the standby last had all of its source's writes, according to the source's reports.
-    private var current: Timestamp? { synced.map { min($0, sourceState?.behindSince ?? $0) } }
+    /// The age of the source's last word that the data has all of; nil if unknown.
+    package var lag: Duration? {
+        guard let time = sourceState?.behindSince, time <= now else { return nil }
+        return now.since(time)
+    }
 
-    package var lag: Duration? { current.map { now.since($0) } }
+    /// The lag is unknown, or more than the source's stated interval explains.
+    package var isBehind: Bool {
+        guard let lag, let synced, let sourceState else { return true }
+        return sourceState.isOverdue(after: lag) || now.since(synced) > Self.maxSyncAge
+    }
 
     /// Why the store may lack the source's writes. A promotion does not wait for those.
     package var sourceProblem: String? { point == nil ? nil : sourceState?.problem }
 
-    /// A fetch since the promotion request has shown that the data has the source's last write.
-    var hasFinalRevision: Bool {
-        isCaughtUp && failure == nil && sourceState?.finalRevision != nil
-    }
+    /// The revision at which the source has stopped, while that is news.
+    private var freshStop: Int64? { isBehind ? nil : sourceState?.finalRevision }
 
     /// Why the standby cannot follow its source.
     package var failure: String? {
@@ -83,7 +93,12 @@ package final class StandbyView {
 
     private var warning: String? { seen.prepared?.standby?.warning }
 
-    private var notice: String? { seen.prepared?.standby?.notice }
+    private var caveats: [Caveat] {
+        let update = seen.prepared?.standby
+        let notice = [update?.notice].compactMap(\.self).map { Caveat(.otherCluster, $0) }
+        let quota = [quotaShortfall].compactMap(\.self).map { Caveat(.overQuota, $0) }
+        return (update?.caveats ?? notice) + quota
+    }
 
     /// Why a promoted cluster could not serve the data. The standby keeps following regardless.
     package var quotaShortfall: String? {
@@ -149,13 +164,21 @@ package final class StandbyView {
 
     package var mayPromote: Bool { point != nil && (isCaughtUp || reasonNotToWait != nil) }
 
-    /// What a promoted cluster would lack; nil if nothing is known.
-    package var caveat: String? {
-        let users = point?.hasOldUsers == true ? "the last changes to users are missing" : nil
-        let silence = hasFinalRevision ? nil : sourceProblem
-        let all = [isCaughtUp ? nil : reasonNotToWait, silence, notice, users, quotaShortfall]
-            .compactMap(\.self)
-        return all.isEmpty ? nil : all.joined(separator: "; ")
+    /// What a promotion would say of its data now.
+    package var promotionReport: PromotionReport {
+        var report = PromotionReport()
+        (report.lag, report.lastWord) = (lag, sourceState?.lastWord)
+        // Only a fetch since the request shows that the source has not started again.
+        report.hasFreshStop = isCaughtUp && failure == nil && freshStop != nil
+        if !isCaughtUp, let text = reasonNotToWait { report.caveats = [Caveat(.notCaughtUp, text)] }
+        if !report.hasFreshStop, let text = sourceProblem {
+            report.caveats.append(Caveat(.silentSource, text))
+        }
+        if point?.hasOldUsers == true {
+            report.caveats.append(Caveat(.oldUsers, "the last changes to users are missing"))
+        }
+        report.caveats += caveats
+        return report
     }
 
     /// A warning that `spec.restore` has no effect; nil if the source has already run that restore.
@@ -170,21 +193,16 @@ package final class StandbyView {
     var status: StandbyStatus {
         var status = StandbyStatus(source: source)
         status.timeline = point?.timeline.description
-        let stop = sourceState?.finalRevision.map { "the source stopped cleanly at revision \($0)" }
-        let notes = [sourceProblem ?? stop, quotaShortfall, notice].compactMap(\.self)
+        let stop = freshStop.map { "the source stopped cleanly at revision \($0)" }
+        let notes = [sourceProblem ?? stop].compactMap(\.self) + caveats.map(\.text)
         status.message = failure ?? (notes.isEmpty ? nil : notes.joined(separator: "; "))
         status.backup = point?.backup
         status.revision = point?.revision
         status.time = point?.time
-        status.synced = current
+        status.synced = lag == nil ? nil : sourceState?.behindSince
         status.lagSeconds = lag?.components.seconds
         return status
     }
-}
-
-extension Observation {
-    /// A promotion now would have every write that the standby's source has acknowledged.
-    package var hasSourceStoppedCleanly: Bool { StandbyView(self)?.hasFinalRevision ?? false }
 }
 
 extension ClusterView {

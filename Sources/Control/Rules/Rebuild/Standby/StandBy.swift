@@ -24,7 +24,7 @@ extension ClusterView {
             return [awaitReachable(member).during(.standby)]
         }
         if member.directory == .intact, case .rebuilding(.promoting) = record.activity {
-            return [.act(.promoteStandby(caveat: nil), because: "its data is built", .standby)]
+            return [.act(.promoteStandby, because: "its data is built", .standby)]
         }
         guard member.directory.isBlank, !member.isRunning else {
             let why = "cannot stand by: \(member.name) was never started, but has a data directory"
@@ -53,9 +53,8 @@ extension ClusterView {
         if seen.staged?.checked != nil {
             if lack == nil, standby.mayPromote {
                 if let why = obstacleToCopies { return .act(.keepOneSeed, because: why, .standby) }
-                let caveat = standby.caveat
-                let why = purpose + (caveat.map { "; \($0)" } ?? "")
-                return .act(.promoteStandby(caveat: caveat), because: why, .standby)
+                let why = [purpose] + standby.promotionReport.caveats.map(\.text)
+                return .act(.promoteStandby, because: why.joined(separator: "; "), .standby)
             }
             if let pending = standby.pending {
                 return .act(.stageStandby(pending), because: purpose, .standby)
@@ -81,7 +80,7 @@ extension ClusterView {
             findings.note(.underway, .standbyPromoting, what)
         } else if let problem = standby.sourceProblem, standby.failure == nil {
             findings.note(.degraded, .standbyBehind, problem)
-        } else if standby.lag.map({ $0 > StandbyView.maxLag }) ?? true {
+        } else if standby.isBehind {
             let what = seen.fetching ?? "catching up with \(standby.source)"
             findings.note(.underway, .standbyBehind, what)
         } else {
