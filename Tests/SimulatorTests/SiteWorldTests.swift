@@ -79,6 +79,13 @@ import Testing
         _ = try await expectNoViolation(["--first", seed, "--seeds", "1"])
     }
 
+    /// A stop is announced again after a switchover; a standby is sent to a timeline that has no
+    /// backup yet.
+    @Test(arguments: ["4206165", "4207012"])
+    func `a second standby claims only what it knows`(seed: String) async throws {
+        _ = try await expectNoViolation(["--first", seed, "--seeds", "1"])
+    }
+
     /// `FRESH_SITE_SEEDS=n` runs so many.
     @Test(.enabled(if: Fuzz.fresh != nil))
     func `a batch of fresh seeds breaks no rule`() async throws {

@@ -95,16 +95,19 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
     private var undeclaredUntil: Int?
     static let specFile = "/specs/world.yaml"
 
-    static let name = ClusterName(namespace: "default", name: "world")
-    let root = "/state/clusters/default/world"
+    let name: ClusterName
+    let root: String
     var membersFolder: String { root + "/members" }
     var trash: String { membersFolder + "/trash" }
 
     init(
         _ stage: SimulationScheduler,
         _ taskExecutor: DeterministicExecutor,
-        _ options: OperatorOptions
+        _ options: OperatorOptions,
+        cluster: String = "world"
     ) {
+        name = ClusterName(namespace: "default", name: cluster)
+        root = "/state/clusters/\(name)"
         self.stage = stage
         self.taskExecutor = taskExecutor
         self.options = options
@@ -173,7 +176,7 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
                 if next.isDead { break }
                 if await worker.isFinished {
                     // Mirrors `LocalOperator`.
-                    next.catalog.forget(Self.name)
+                    next.catalog.forget(name)
                     next.worker = makeWorker(next, directory, ports, progress)
                 }
                 let micros = Int(wait / .microseconds(1))
@@ -191,7 +194,7 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
         let runtime = SimulatedRuntime(self, next)
         let members = SimulatedMembers(self, next)
         let tools = tools(on: SimulatedDisk(self, next))
-        let cluster = directory.cluster(Self.name)
+        let cluster = directory.cluster(name)
         next.cluster = cluster
         var uids = stage.seed.generator(for: 1_000 + UInt64(next.number))
         let firstUID = uids.next()
@@ -363,7 +366,7 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
     }
 
     var directory: ClusterDirectory? {
-        try? StateDirectory(existing: "/state", on: disk).cluster(Self.name)
+        try? StateDirectory(existing: "/state", on: disk).cluster(name)
     }
 
     /// Whether the next request is lost in transit.

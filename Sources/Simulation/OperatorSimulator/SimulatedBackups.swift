@@ -35,10 +35,10 @@ struct SimulatedBackups: BackupWork {
 
     private func run(_ job: BackgroundJob, on disk: SimulatedDisk) async throws(OperatorError) {
         let state = try StateDirectory(existing: "/state", on: disk)
-        let cluster = state.cluster(OperatorWorld.name)
+        let cluster = state.cluster(world.name)
         let tools = world.tools(on: disk)
         let restore = RestoreJob(
-            of: OperatorWorld.name,
+            of: world.name,
             in: state,
             clocks: world.clocks,
             tools: tools,
@@ -80,7 +80,7 @@ extension OperatorWorld {
                 let state = try StateDirectory(existing: "/state", on: SimulatedDisk(self, process))
                 var order = BackupJob.BackupOptions()
                 order.seizes = takingOver
-                let job = try BackupJob(of: state.cluster(Self.name), memberBinary: nil) { _ in }
+                let job = try BackupJob(of: state.cluster(name), memberBinary: nil) { _ in }
                 return try await job.run(order)
             } catch {
                 note(.answer, "\(command) failed: \(error)")

@@ -8,6 +8,13 @@ package struct SiteOptions: Hashable, Sendable, CustomStringConvertible {
     package var hasStandby = false
     /// Whether a promoted standby writes its backups to its source's store, under the same name.
     package var sharesStore = false
+    /// Whether each standby has a name of its own, rather than its source's.
+    package var hasOwnNames = false
+    package var hasSecondStandby = false
+    /// The seconds by which the replica that the second standby reads is late; 0 for no replica.
+    package var replicaDelay = 0
+    /// Whether clients write so seldom that mostly heartbeats show a cluster to be alive.
+    package var isQuiet = false
     package var hasAuthentication = false
     package var isEncrypted = false
     package var stagesAllMembers = false
@@ -20,6 +27,10 @@ package struct SiteOptions: Hashable, Sendable, CustomStringConvertible {
         if isExternal { parts.append("an external etcd") }
         if hasSecondStore { parts.append("two stores") }
         if hasStandby { parts.append(sharesStore ? "a standby on the same store" : "a standby") }
+        if hasSecondStandby { parts.append("a second standby") }
+        if hasOwnNames { parts.append("own names") }
+        if replicaDelay > 0 { parts.append("a replica that is \(replicaDelay)s late") }
+        if isQuiet { parts.append("few writes") }
         if hasAuthentication { parts.append("authentication") }
         if isEncrypted { parts.append("encryption") }
         if let bug { parts.append("injected bug \(bug.rawValue)") }
@@ -107,6 +118,13 @@ extension Options {
             let isOn = succession.chance([.oldPrimary, .switchover].contains(fault) ? 0.7 : 0.35)
             let interval = succession.pick(fault == .hibernation ? [200_000] : [40_000, 120_000])
             if isOn { faults[fault] = interval }
+        }
+        var standbys = seed.generator(for: 12)
+        if sites.hasStandby {
+            sites.hasOwnNames = standbys.chance(0.4)
+            sites.hasSecondStandby = standbys.chance(0.5)
+            sites.replicaDelay = sites.hasSecondStandby ? standbys.pick([0, 0, 50, 200]) : 0
+            sites.isQuiet = standbys.chance(0.2)
         }
         // Whole thousands, such as 5000 to 5999, so that a batch can consist of them.
         if seed.value / 1_000 % 6 == 5 { drawExternal(seed) }

@@ -61,8 +61,9 @@ extension SiteWorld {
             write(during: stop, times: 40)
         case .stopping:
             guard site.machine.status?.phase == Plan.Phase.hibernated.rawValue else { return }
-            // The longest pause exceeds the time for which a standby trusts an ordinary heartbeat.
+            // The longest pause exceeds the time for which a standby trusts a heartbeat.
             let pause: Int = stop.generator.pick([0, 0, 0, 20, 110])
+            if pause > 60 { stop.isUndisturbed = false }
             stop.phase = .stopped(until: stage.now + pause * 1_000_000)
             continueStop()
         case .stopped(let end):
@@ -103,11 +104,12 @@ extension SiteWorld {
         let recently = stage.now - 45_000_000
         guard let timeline = primary.timeline, timeline.revert == nil, timeline.beganAt < recently,
             standby?.spec.follows == primary.spec.stores,
+            standby?.replicaDelay == 0, standby?.machine.wallOffset == primary.machine.wallOffset,
             standby?.spec.isEncrypted == primary.spec.isEncrypted,
             primary.buckets.allSatisfy({ $0.downUntil < recently && $0.lostSegmentAt == nil })
         else { return false }
         return living.allSatisfy { site in
-            site.unsettled == nil && site.machine.run?.changesLeft == nil
+            (site.unsettled == nil || site.replicaDelay > 0) && site.machine.run?.changesLeft == nil
                 && (site.isStandby || site.machine.lostAnswers == 0)
         }
     }
@@ -125,9 +127,10 @@ extension SiteWorld {
 extension Site {
     /// Checks that a promotion claims "nothing was lost" only when true, and always after an
     /// undisturbed switchover.
-    func checkCleanStop(_ data: Replica.AppliedState, of source: Site, saying text: String) {
-        guard text.contains("nothing was lost") else {
+    func checkCleanStop(_ data: Replica.AppliedState, of source: Site) {
+        guard let (claim, _) = promotion, claim.isLossless else {
             guard expectsCleanStop else { return }
+            let text = machine.record?.restores?.last?.source ?? ""
             return report(SiteChecker.stop, "an undisturbed switchover promoted \(text)")
         }
         stage.count(.lossRuledOut)
@@ -135,6 +138,15 @@ extension Site {
         let last = timeline?.acknowledged(asOf: foundedAt) ?? 0
         let users = timeline?.states.first { $0.revision == last }?.users ?? 0
         if timeline?.held(data, since: last) == true, data.auth.revision >= users { return }
+        // The manual's exception: the source has started again within 90 seconds of its stop, and
+        // could not tell the store that the standby reads.
+        let stopped = completeUntil(foundedAt - 90_000_000, of: source)
+        let stores = (spec.follows ?? []).map(world.bucket)
+        if replicaDelay > 0 || stores.allSatisfy({ $0.downUntil > stopped }),
+            timeline?.held(data, since: timeline?.acknowledged(asOf: stopped) ?? 0) == true
+        {
+            return
+        }
         report(
             SiteChecker.stop,
             "the promotion of revision \(data.revision) said that nothing was lost, but site "

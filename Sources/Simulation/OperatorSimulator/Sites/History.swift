@@ -25,6 +25,8 @@ final class TrueTimeline {
     /// For each revision: the hash of the keyspace, when it was first applied, and the auth
     /// revision at that time.
     private(set) var states: [(revision: Int64, hash: UInt32, at: Int, users: UInt64)] = []
+    /// Each auth revision, and when it was first seen.
+    private(set) var authChanges: [(revision: UInt64, at: Int)] = []
     /// The revisions of the writes that clients saw succeed.
     var acknowledgements: [(revision: Int64, at: Int)] = []
     /// Set if this is the branch that a machine took after it was reverted.
@@ -62,6 +64,7 @@ final class TrueTimeline {
         commands = other.commands
         changes = other.changes
         states = other.states
+        authChanges = other.authChanges
         acknowledgements = other.acknowledgements
     }
 
@@ -78,6 +81,9 @@ final class TrueTimeline {
             if story.revision != states.last?.revision {
                 states.append((story.revision, story.hash, now, story.auth.revision))
             }
+        }
+        if story.auth.revision != authChanges.last?.revision {
+            authChanges.append((story.auth.revision, now))
         }
     }
 

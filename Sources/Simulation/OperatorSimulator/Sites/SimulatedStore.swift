@@ -2,6 +2,7 @@ import Adapters
 import Backup
 import ClusterAPI
 import DiskIO
+import Planning
 import SimulationKit
 
 /// A simulated backup store, shared by all sites.
@@ -27,8 +28,6 @@ final class Bucket {
     private(set) var manifests: [String: Backup] = [:]
     /// The segments of each timeline, in order of their names.
     private var logs: [String: [(name: String, segment: DeltaObject, storedAt: Int)]] = [:]
-    /// The times of each site's heartbeats, by site name.
-    private(set) var heartbeats: [String: [Int]] = [:]
     /// The ownership decisions that have reached this store.
     var decisions: [OwnershipDecision] = []
 
@@ -54,9 +53,7 @@ final class Bucket {
             let content = String(decoding: shown.filter { $0 > 32 }, as: UTF8.self)
             return "site \(site.name): stores \(path)/\(name) \(content)"
         }
-        if folder == "heartbeats" {
-            heartbeats[site.name, default: []].append(now)
-        } else if folder == "timelines" {
+        if folder == "timelines" {
             // A cluster that started empty has no data to offer before its first backup.
             if site.source != nil { learn(of: site) }
         } else if world.abandonedObjects.contains(name) {
@@ -141,7 +138,8 @@ final class Bucket {
     }
 
     func hasOrigin(of timeline: TrueTimeline, asOf time: Int) -> Bool {
-        objects["default/world/timelines/\(timeline.timelineName)"]?.storedAt ?? .max <= time
+        guard let name = world.owner(of: timeline.timelineName)?.machine.name else { return false }
+        return objects["\(name)/timelines/\(timeline.timelineName)"]?.storedAt ?? .max <= time
     }
 
     func segments(of timelineName: String, asOf time: Int) -> [DeltaObject] {
@@ -156,6 +154,11 @@ struct SimulatedStore: ObjectStore {
     let process: OperatorRun
 
     var place: String { bucket.path }
+
+    /// A replica shows each object late, and cannot be written.
+    private var isReplica: Bool {
+        site.replicaDelay > 0 && site.machine.record?.activity.isStandby != false
+    }
 
     private func connect() throws(StoreError) {
         guard process.isDead || bucket.isDown else { return }
@@ -175,7 +178,8 @@ struct SimulatedStore: ObjectStore {
     }
 
     private func hides(_ object: Bucket.Object) -> Bool {
-        switch site.bug {
+        if isReplica, object.storedAt > bucket.world.stage.now - site.replicaDelay { return true }
+        return switch site.bug {
         case .hidesSuccessor: object.writer !== site && object.writer.source != nil
         case .hidesForgotten: site.forgottenTime?.contains(object.storedAt) == true
         default: false
@@ -193,6 +197,7 @@ struct SimulatedStore: ObjectStore {
 
     func create(_ name: String, _ bytes: [UInt8]) throws(StoreError) -> CreateResult {
         try connect()
+        if isReplica { throw StoreError(.denied, "\(place) is a read-only replica") }
         guard bucket.objects[name] == nil else { return .refused }
         bucket.add(bytes, as: name, from: site)
         return .made
@@ -200,7 +205,7 @@ struct SimulatedStore: ObjectStore {
 
     func read(_ name: String, _ receive: ([UInt8]) -> Bool) throws(StoreError) {
         try connect()
-        guard let object = bucket.objects[name] else {
+        guard let object = bucket.objects[name], !isReplica || !hides(object) else {
             throw StoreError(.notFound, "\(place)/\(name) does not exist")
         }
         _ = receive(object.bytes)

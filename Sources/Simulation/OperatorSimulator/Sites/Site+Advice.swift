@@ -36,20 +36,21 @@ extension Site {
     }
 
     private func editStandby() {
+        followSuccessor()
         guard let source, let message = machine.status?.standby?.message else { return }
         if message.contains("remove the encryption keys") { spec.isEncrypted = false }
         if source.isDestroyed { return }
-        // The successor is gone, and wrote to no store in which the primary could see it.
-        let isStranded =
-            message.contains("unless you name the other") && world.rival == nil
-            && source.successor == nil && followed !== source && !isTrue(.ready)
+        if message.contains("the clocks differ") {
+            let skew = source.machine.wallOffset - machine.wallOffset
+            if skew != .zero { stepClock(by: skew) }
+        }
         if message.contains("has moved its backups") || message.contains("no heartbeat"),
             spec.follows?.first != source.spec.stores.first
         {
             machine.note(.fault, "it is sent to \(source.spec.stores): \(message)")
             stage.count(.standbyRedirected)
             spec.follows = source.spec.stores
-        } else if message.contains("name the one to follow") || isStranded,
+        } else if message.contains("name the one to follow"),
             let timeline = source.timeline
         {
             machine.note(.fault, "it is sent to timeline \(timeline.timelineName): \(message)")
@@ -63,6 +64,21 @@ extension Site {
         } else if message.contains("create the standby again"), world.hibernation == nil {
             destroy()
         }
+    }
+
+    /// After a promotion of the other standby, sends this one there once it is not Ready.
+    private func followSuccessor() {
+        let primary = world.primary
+        guard source !== primary, primary.timeline != nil, followed === primary || !isTrue(.ready)
+        else { return }
+        source = primary
+        guard followed !== primary else { return }
+        machine.note(.fault, "it is sent to site \(primary.name)")
+        if spec.sourceName != primary.spec.name { stage.count(.standbyRenamed) }
+        var next = spec
+        (next.sourceName, next.follows) = (primary.spec.name, primary.spec.stores)
+        (next.timeline, next.isEncrypted) = (nil, primary.spec.isEncrypted)
+        spec = next
     }
 
     private func says(_ words: String) -> Bool {

@@ -9,6 +9,12 @@ extension Site {
         if step != .zero { machine.note(.fault, "its clock is off by \(machine.wallOffset)") }
     }
 
+    /// The offsets that the clock has had since a time, in microseconds.
+    func offsets(since time: Int) -> [Int] {
+        let first = clockSteps.lastIndex { $0.at <= time } ?? 0
+        return clockSteps[first...].map { Int($0.offset / Duration.microseconds(1)) }
+    }
+
     /// The simulation time at which this site's clock first showed `time`; 0 if it never did.
     func trueTime(of time: Timestamp) -> Int {
         let ends: [Int] = clockSteps.dropFirst().map(\.at) + [stage.now]

@@ -8,8 +8,7 @@ extension Site {
     /// - Parameter data: The data that the cluster's seeds were built from.
     func checkLeases(ofRebuilt replica: Replica, from data: Replica.AppliedState) {
         let isLossless =
-            machine.record?.origin?.cause == .promotion
-            && machine.record?.restores?.last?.source.contains("nothing was lost") == true
+            machine.record?.origin?.cause == .promotion && promotion?.report.isLossless == true
         let keepsLeases = seedKeepsLeases || isLossless
         let (found, wanted) = (replica.story.leases.count, keepsLeases ? data.leases.count : 0)
         if found != wanted {

@@ -28,7 +28,7 @@ extension Site {
             stage.count(.promotionChecked)
             inheritedUsers = Set(data.auth.users.keys)
             machine.note(.answer, "it was promoted with \(restore.source)")
-            checkPromoted(data, from: stores.map(world.bucket), saying: restore.source)
+            checkPromoted(data, from: stores.map(world.bucket))
         } else if restore.origin == .requested {
             report(SiteChecker.data, "the source's restore \(restore.id) ran again")
         } else {
@@ -44,8 +44,8 @@ extension Site {
     /// promotion began.
     private func checkRecovered(_ data: Replica.AppliedState, asOf time: Int, _ id: String) {
         if isUnstartedRestore(data) { return }
-        // After an outage, the status warns that the unreachable store may have newer data.
-        let hadOutage = buckets.contains { $0.downUntil > time - 60_000_000 }
+        // The status warns that an unreachable store may have newer data.
+        let buckets = buckets.filter { $0.path != unreadStore }
         for timeline in timeline?.line ?? [] {
             var saved = buckets.compactMap { $0.reach(of: timeline.clusterID, asOf: time) }.max()
             if saved == nil, timeline.origin == .store, let first = timeline.states.first?.revision
@@ -54,36 +54,43 @@ extension Site {
                     .max()
                 stage.count(.originRepeated)
             }
-            if timeline.held(data, since: hadOutage ? 0 : saved ?? 0) { return }
+            if timeline.held(data, since: saved ?? 0) { return }
             if timeline.revert?.abandoned.first?.held(data) == true,
-                hadOutage || !timeline.isBranchSaved(in: buckets, asOf: time)
+                !timeline.isBranchSaved(in: buckets, asOf: time)
             {
                 return
             }
-            guard let saved, !hadOutage || timeline.origin == .store else { continue }
+            guard let saved else { continue }
             let text = "\(id) brought revision \(data.revision), although \(saved) was saved"
             return report(SiteChecker.data, text)
         }
         report(SiteChecker.data, "\(id) brought data that this cluster never held")
     }
 
-    /// Checks that a promotion without a caveat has everything that the last chosen cluster
-    /// uploaded.
-    private func checkPromoted(
-        _ data: Replica.AppliedState,
-        from stores: [Bucket],
-        saying text: String
-    ) {
-        let hasCaveat = Self.hasCaveat(text)
-        if hasCaveat { stage.count(.promotionWarned) }
+    /// Checks that a promotion has all that its lag claims, and all that the last chosen cluster
+    /// uploaded. Each kind of caveat excuses only what it warns of.
+    private func checkPromoted(_ data: Replica.AppliedState, from all: [Bucket]) {
+        guard let (claim, promotedAt) = promotion else { return }
+        let kinds = claim.caveats.map(\.kind)
+        let lacksSaved = kinds.contains(.notCaughtUp)
+        if lacksSaved { stage.count(.promotionWarned) }
+        let stores = all.filter { !kinds.contains(.unreadStore) || $0.downUntil < foundedAt }
         let uid = machine.record?.origin?.parent?.timeline.uid
         guard let owner = world.sites.first(where: { $0.uid == uid }) else {
             return report(SiteChecker.data, "the promotion names no cluster as its source")
         }
         predecessor = owner
-        checkCleanStop(data, of: owner, saying: text)
-        let time = foundedAt
-        if !hasCaveat, spec.timeline == nil,
+        checkCleanStop(data, of: owner)
+        if let lag = claim.lag, let parent = machine.record?.origin?.parent,
+            let lack = owner.acknowledged(
+                beyond: ("\(parent.timeline)", parent.revision, data.auth.revision),
+                asOf: completeUntil(promotedAt - Int(lag / .microseconds(1)), of: owner)
+            ), world.owner(of: "\(parent.timeline)") != nil
+        {
+            report(SiteChecker.lag, "the promotion stated a lag of \(lag), but lacks \(lack)")
+        }
+        let time = foundedAt - replicaDelay
+        if !lacksSaved, !kinds.contains(.otherCluster), spec.timeline == nil,
             let later = stores.flatMap({ $0.laterDecisions(than: owner) })
                 .first(where: { $0.toldAt < time })
         {
@@ -106,33 +113,19 @@ extension Site {
         }
         for timeline in owner.timeline?.line ?? [] {
             let saved = stores.compactMap { $0.lastSaved(of: timeline, asOf: time) }.max()
-            if timeline.held(data, since: hasCaveat ? 0 : saved ?? 0) { return }
+            if timeline.held(data, since: lacksSaved ? 0 : saved ?? 0) { return }
             if timeline.revert?.abandoned.contains(where: { $0.held(data) }) == true,
-                hasCaveat || !timeline.isBranchSaved(in: stores, asOf: time)
+                lacksSaved || !timeline.isBranchSaved(in: stores, asOf: time)
             {
                 return
             }
             let isKnown =
                 timeline.origin == .store
                 && stores.contains { $0.hasOrigin(of: timeline, asOf: time) }
-            if !hasCaveat, saved != nil || isKnown { break }
+            if !lacksSaved, saved != nil || isKnown { break }
         }
         let what = "revision \(data.revision) of site \(owner.name)"
         report(SiteChecker.data, "the promotion brought \(what), and did not say what it lacks")
-    }
-
-    /// Whether a promotion's message warns of missing data. The first remark (clean stop or not)
-    /// and remarks on a silent source, a competing cluster or users do not excuse missing keys that
-    /// reached a store.
-    private static func hasCaveat(_ text: String) -> Bool {
-        let routine = [
-            "no heartbeat since", "has moved its backups", "put its new store", "was deleted at",
-            "went on saving", "the standby stays with", "changes to users", "are overdue since",
-        ]
-        return text.split(separator: ";").dropFirst().contains { remark in
-            remark.contains("later changes may be missing")
-                || !routine.contains(where: { remark.contains($0) })
-        }
     }
 
     /// Whether the data is that of a requested restore whose timeline began but never ran a member.

@@ -12,9 +12,12 @@ struct OwnershipDecision {
 }
 
 extension Bucket {
-    /// The decisions in favor of other sites made since `site` was last chosen.
+    /// The decisions in favor of other sites made since `site` was last chosen. A deleted cluster
+    /// replaces none.
     func laterDecisions(than site: Site) -> [OwnershipDecision] {
-        decisions.filter { $0.site !== site && $0.madeAt > site.chosenAt }
+        decisions.filter {
+            $0.site !== site && $0.site.deletionAskedAt == nil && $0.madeAt > site.chosenAt
+        }
     }
 }
 
@@ -98,6 +101,6 @@ extension Site {
         else { return [] }
         // The standby lists timelines once a minute, and waits two more for a first backup.
         let sites = "site \(owner.name), although site \(later.site.name) was chosen later"
-        return untruth("was Ready with the data of \(sites)", bound: 200)
+        return untruth("was Ready with the data of \(sites)", bound: 200 + replicaDelay / 1_000_000)
     }
 }

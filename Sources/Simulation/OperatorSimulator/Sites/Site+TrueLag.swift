@@ -1,40 +1,52 @@
 import ClusterAPI
 import SimulationKit
 
-/// Checks that a standby does not understate its lag.
+/// Checks that a standby lacks no acknowledged write that is older than its lag and one poll.
 extension Site {
-    /// The maximum lag of a Ready standby, in seconds.
-    private static let readyLag = 300
+    private static let poll = 5_000_000
 
-    /// How long a standby may be unaware of a write, in seconds. It trusts a heartbeat for 90 s,
-    /// and the heartbeat may be a flush and a poll old. Without a delta log, two scheduled backups
-    /// must be overdue.
-    private var blindTime: Int { spec.isContinuous ? 110 : 3 * 240 + 20 }
+    /// The maximum lag of a Ready standby, in seconds: a heartbeat and a flush, or two scheduled
+    /// backups, and the grace period.
+    private var readyLag: Int { (spec.isContinuous ? 70 : 480) + 30 }
 
     func falseLagClaims(of standby: StandbyStatus, isReady: Bool) -> [FalseClaim] {
         if lastClaim?.status != standby { lastClaim = (standby, stage.now - 5_000_000) }
-        func untruth(_ text: String, _ detail: String?) -> FalseClaim {
-            FalseClaim(text: text, bound: 10, checker: SiteChecker.lag, detail: detail)
+        func untruth(_ text: String, _ detail: String?) -> [FalseClaim] {
+            [FalseClaim(text: text, bound: 10, checker: SiteChecker.lag, detail: detail)]
         }
         guard let lag = standby.lagSeconds, let written = lastClaim?.after else {
-            return isReady ? [untruth("the standby was Ready without a lag", nil)] : []
+            return isReady ? untruth("the standby was Ready without a lag", nil) : []
         }
         // A timeline can reach the store before its first member runs.
         guard let owner = world.owner(of: standby.timeline) else { return [] }
+        if replicaDelay > 0 { stage.count(.lateLagChecked) }
         var synced = written - (Int(lag) + 1) * 1_000_000
-        if isReady { synced = max(synced, stage.now - Self.readyLag * 1_000_000) }
-        let claim = "with a lag of \(lag)s at revision \(standby.revision ?? 0), it lacks"
-        var found: [FalseClaim] = []
-        if let lack = owner.acknowledged(beyond: standby, asOf: synced - blindTime * 1_000_000) {
-            found.append(untruth("the lag left out acknowledged writes", "\(claim) \(lack)"))
-        }
-        if let store = spec.follows?.map(world.bucket).first(where: { $0.downUntil < synced }),
-            let heard = store.heartbeats[owner.name]?.last(where: { $0 < synced }),
-            let lack = owner.saved(beyond: standby, in: store, asOf: heard)
+        if isReady { synced = max(synced, stage.now - readyLag * 1_000_000) }
+        let time = completeUntil(synced, of: owner)
+        let held = (standby.timeline, standby.revision ?? 0, stagedUsers)
+        var lack = owner.acknowledged(beyond: held, asOf: time)
+        // Once the source has stopped, clients write to its successor.
+        let next = world.primary
+        if next.predecessor === owner, owner.leader == nil, owner.timeline?.beganAt ?? 0 < time,
+            let first = next.timeline?.acknowledgements.first, first.at < time,
+            owner.isDestroyed || owner.spec.isStopped, owner.lastServedAt < first.at
         {
-            found.append(untruth("the lag left out data before a heartbeat", "\(claim) \(lack)"))
+            lack = lack ?? "the writes of site \(next.name)"
         }
-        return found
+        guard let lack else { return [] }
+        let claim = "with a lag of \(lag)s at revision \(standby.revision ?? 0), it lacks \(lack)"
+        return untruth("the lag left out acknowledged writes", claim)
+    }
+
+    /// The time up to which data must be complete, if it is claimed to be up to `claimed`. A source
+    /// whose clock is ahead hides that much of the age of its word, unless the word then still
+    /// seems to be from the future. So does a step back of the standby's clock.
+    func completeUntil(_ claimed: Int, of source: Site) -> Int {
+        let since = claimed - 900_000_000
+        let own = offsets(since: since)
+        let leads = (source.offsets(since: since) + own).flatMap { other in own.map { other - $0 } }
+        let hidden = leads.filter { $0 <= 2 * (stage.now - since) }.max() ?? 0
+        return claimed - Self.poll - max(0, hidden)
     }
 
     /// The position in `timelines` of the cluster that ran at a time.
@@ -42,29 +54,24 @@ extension Site {
         timelines.lastIndex { ($0.revert?.at ?? $0.beganAt) <= time }
     }
 
-    /// Describes data that this site had acknowledged by `time` and the standby lacks.
-    private func acknowledged(beyond standby: StandbyStatus, asOf time: Int) -> String? {
+    /// Describes data that this site had acknowledged by `time` and a standby lacks.
+    func acknowledged(
+        beyond held: (timeline: String?, revision: Int64, users: UInt64?),
+        asOf time: Int
+    ) -> String? {
         guard let index = position(asOf: time),
-            !timelines[(index + 1)...].contains(where: { $0.timelineName == standby.timeline })
+            !timelines[(index + 1)...].contains(where: { $0.timelineName == held.timeline })
         else { return nil }
-        let (timeline, held) = (timelines[index], standby.revision ?? 0)
-        guard timeline.timelineName == standby.timeline else {
+        let timeline = timelines[index]
+        guard timeline.timelineName == held.timeline else {
             return "timeline \(timeline.timelineName)"
         }
-        if timeline.revert != nil, held > timeline.story.revision {
+        if timeline.revert != nil, held.revision > timeline.story.revision {
             return "the branch that site \(name) took after its revert"
         }
         let wanted = timeline.acknowledged(asOf: time)
-        return held < wanted ? "revision \(wanted) of site \(name)" : nil
-    }
-
-    /// Describes data that this site had uploaded by `time` and the standby lacks.
-    private func saved(beyond standby: StandbyStatus, in store: Bucket, asOf time: Int) -> String? {
-        guard let line = timeline?.line,
-            let own = line.firstIndex(where: { $0.timelineName == standby.timeline }),
-            let saved = line[...own].compactMap({ store.lastSaved(of: $0, asOf: time) }).first,
-            saved > standby.revision ?? 0
-        else { return nil }
-        return "revision \(saved) in \(store.path)"
+        if held.revision < wanted { return "revision \(wanted) of site \(name)" }
+        let users = timeline.authChanges.last { $0.at <= time }?.revision ?? 0
+        return held.users ?? .max < users ? "auth revision \(users) of site \(name)" : nil
     }
 }

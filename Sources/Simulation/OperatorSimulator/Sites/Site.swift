@@ -10,7 +10,7 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
     let machine: OperatorWorld
     unowned let world: SiteWorld
     /// The site that this one is or was a standby of.
-    let source: Site?
+    var source: Site?
     /// Set if the site's cluster is an etcd that the world runs on this machine.
     var external: ExternalEtcd?
     private(set) var isDestroyed = false
@@ -37,6 +37,8 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
     var checked: Set<String> = []
     /// When each false status claim was first observed.
     var untrueSince: [String: Int] = [:]
+    /// When the cluster was last seen with a leader.
+    var lastServedAt = 0
     var hasLostMember = false
     /// Bytes added to the reported size of the standby's database file.
     var standbyPadding: Int64 = 0
@@ -46,6 +48,14 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
     var tookOverAt: Int?
     /// The site whose data this one was promoted with.
     weak var predecessor: Site?
+    /// What the operator knew when it promoted the standby, and when that was.
+    var promotion: (report: PromotionReport, at: Int)?
+    /// The store that the last restore has reported as unreachable.
+    var unreadStore: String?
+    /// The auth revision of the standby's data.
+    var stagedUsers: UInt64?
+    /// How late the replica of its source's stores is, in microseconds; 0 if it reads the stores.
+    var replicaDelay = 0
     /// Whether the site was promoted in a switchover without faults.
     var expectsCleanStop = false
     /// The site whose data the standby last legitimately followed.
@@ -161,8 +171,8 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
         declaredUsers.formUnion(spec.users.keys)
         if spec.text != old?.text { machine.declare(spec.text) }
         for user in Set(spec.users.keys).union((old?.users ?? [:]).keys).sorted() {
-            let text = spec.users[user]?.text(name: user)
-            if text == old?.users[user]?.text(name: user) { continue }
+            let text = spec.text(ofUser: user)
+            if text == old?.text(ofUser: user) { continue }
             if text == nil {
                 seenPasswords[user] = nil
                 withdrawnUsers.insert(user)
@@ -195,6 +205,10 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
     func decides(_ plan: Plan, _ seen: Observation) {
         if case .read(let record) = seen.record { uid = record.uid }
         external?.checker.decides(plan, seen)
+        stagedUsers = seen.staged?.point?.authRevision
+        if case .read(let record) = seen.record, let restore = record.activity.recovery?.restore {
+            unreadStore = restore.unreadStore
+        }
         if case .read(let record) = seen.record, let id = UInt64(record.clusterID, radix: 16),
             seeds[id] != nil, world.history.timelines[id] == nil,
             requests[record.restores?.last?.id ?? ""] != nil
@@ -207,6 +221,7 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
             switch step {
             case .promoteStandby where seen.members.first?.directory == .intact: continue
             case .buildSeed, .usePreparedSeed, .promoteStandby:
+                if let view = StandbyView(seen) { promotion = (view.promotionReport, stage.now) }
                 seedNeedsAuthentication = seen.spec.auth.enabled == true
                 seedKeepsLeases = seen.spec.healing.leases == .keep
                 seedsChosenAt = seen.users.isComplete ? stage.now : 0

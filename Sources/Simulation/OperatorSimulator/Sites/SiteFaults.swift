@@ -72,8 +72,8 @@ extension SiteWorld {
 
     /// The standby, if it has data and the run has room for another site.
     var promotable: Site? {
-        guard let standby, standby.machine.status?.standby?.revision != nil, sites.count < 5,
-            rival == nil
+        guard let standby, standby.machine.status?.standby?.revision != nil, rival == nil,
+            standby.source === primary, sites.count < (options.hasSecondStandby ? 6 : 5)
         else { return nil }
         return standby
     }
@@ -107,11 +107,13 @@ extension SiteWorld {
         let delay = generator.seconds(20...200)
         switch fault {
         case .splitBrain:
+            // If the standby is the rival, it is a drill that is thrown away.
             // A concurrent take-over would be a second decision, unordered with this one.
             guard old.successor == nil, old.actsAt == nil else { return false }
             let rival = generator.pick([old, standby])
             rival.machine.note(.fault, "it becomes a rival")
             rival.isRival = true
+            if rival === standby { stage.count(.drillPromoted) }
             promote()
             retire(rival, in: delay, &generator)
         case .recreation:
@@ -199,7 +201,7 @@ extension Site {
             let last = bucket.segments(of: timeline.timelineName, asOf: stage.now).last
         else { return false }
         machine.note(.fault, "\(bucket.path) loses revisions \(last.first) to \(last.last)")
-        bucket.remove("default/world/\(last.path)")
+        bucket.remove("\(machine.name)/\(last.path)")
         bucket.lostSegmentAt = stage.now
         return true
     }
@@ -254,7 +256,7 @@ extension Site {
     /// Makes a user's file invalid or empty for a while, or removes it briefly.
     fileprivate func breakUserFile(_ generator: inout Generator) -> Bool {
         let name = generator.pick(SiteWorld.userNames)
-        guard let text = spec.users[name]?.text(name: name), brokenUsers.insert(name).inserted
+        guard let text = spec.text(ofUser: name), brokenUsers.insert(name).inserted
         else { return false }
         let typos = [text.replacing("permissions", with: "permisions"), text + "  - [", "", nil]
         let broken = generator.pick(typos)
@@ -263,7 +265,7 @@ extension Site {
         stage.plan(in: broken == nil ? 500_000 : generator.seconds(2...150)) { [self] in
             guard brokenUsers.remove(name) != nil else { return }
             mendedAt = stage.now
-            machine.declare(user: name, spec.users[name]?.text(name: name))
+            machine.declare(user: name, spec.text(ofUser: name))
         }
         return true
     }

@@ -59,7 +59,11 @@ package final class SiteSimulation {
         world.run(for: options.duration / 1_000)
         stage.note(.phase, -1) { "--- faults stop" }
         schedule.stop()
-        for site in world.living { site.machine.run?.changesLeft = nil }
+        world.replicaDelay = 0
+        for site in world.living {
+            site.machine.run?.changesLeft = nil
+            if site.isStandby { site.replicaDelay = 0 }
+        }
         checkConvergence()
         for site in world.living where !stage.isViolated && site.unsettled == nil {
             site.checkPoints { seconds, condition in world.run(for: seconds, until: condition) }
@@ -71,7 +75,8 @@ package final class SiteSimulation {
     }
 
     private func write() {
-        stage.plan(in: clients.within(500_000...12_000_000)) { [unowned self] in
+        let longestPause = options.sites.isQuiet ? 400_000_000 : 12_000_000
+        stage.plan(in: clients.within(500_000...longestPause)) { [unowned self] in
             defer { write() }
             let rival = clients.chance(0.3) ? world.rival : nil
             world.write(to: rival ?? world.primary, &clients)
@@ -85,6 +90,7 @@ package final class SiteSimulation {
                 for replica in site.machine.processes.compactMap(\.active) {
                     world.history.observe(replica)
                 }
+                if site.leader != nil { site.lastServedAt = stage.now }
                 site.traceStatus()
                 if let asked = site.deletionAskedAt {
                     site.continueDeletion(askedAt: asked)
@@ -97,7 +103,8 @@ package final class SiteSimulation {
                 site.followAdvice()
             }
             world.continueStop()
-            if options.sites.hasStandby, world.standby == nil, world.primary.timeline != nil {
+            let wanted = [options.sites.hasStandby, options.sites.hasSecondStandby].count { $0 }
+            if world.living.count(where: \.isStandby) < wanted, world.primary.timeline != nil {
                 world.addStandby()
             }
         }
@@ -148,7 +155,9 @@ extension Site {
         if awaitsRevert || actsAt != nil { return "a revert or a user's command is due" }
         if formerStore != nil { return "the change of stores has not ended" }
         if let successor { return "\(successor) has replaced the cluster" }
-        if isStandby, followed !== source { return "the standby does not follow the primary" }
+        if isStandby, followed !== world.primary {
+            return "the standby does not follow the primary"
+        }
         if isStandby { return record.activity.isStandby ? nil : "the standby was promoted unasked" }
         guard let leader, record.activity == .serving, record.rollout == nil,
             leader.roster.voters.count == spec.replicas

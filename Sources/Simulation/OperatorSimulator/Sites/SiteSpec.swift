@@ -24,14 +24,14 @@ struct SiteSpec {
         var rotation = 0
         var rewind: Request?
 
-        func text(name: String) -> String {
+        func text(name: String, of cluster: String) -> String {
             let extra = reads.map { ", { prefix: /\($0)/, access: Read }" } ?? ""
             return """
                 apiVersion: etcd-operator.dev/v1alpha1
                 kind: EtcdUser
                 metadata: { name: \(name) }
                 spec:
-                  cluster: world
+                  cluster: \(cluster)
                   permissions: [{ prefix: /\(name)/, access: ReadWrite }\(extra)]
                   rotatePassword: "\(rotation)"
                   \(rewind.map { "restore: { \($0.text) }" } ?? "# no rewind")
@@ -47,6 +47,7 @@ struct SiteSpec {
         }
     }
 
+    var name = "world"
     var replicas: Int
     var minor: Int
     var isContinuous: Bool
@@ -60,6 +61,8 @@ struct SiteSpec {
     var isEncrypted = false
     /// Whether the cluster may bootstrap empty although the store has backups under its name.
     var startsEmpty = false
+    /// The name of a standby's source.
+    var sourceName = "world"
     /// The stores of a standby's source.
     var follows: [String]?
     /// The timeline that a standby is told to follow.
@@ -73,12 +76,14 @@ struct SiteSpec {
     /// Derived from `restarts`, so that it also changes while seeds are being built.
     private var keepsLeases: Bool { restarts % 2 == 1 }
 
+    func text(ofUser user: String) -> String? { users[user]?.text(name: user, of: name) }
+
     var text: String {
         func store(_ path: String) -> String { "store: { file: { path: \(path) } }" }
         let base = restore?.backup == nil ? ", from: { backup: latest }" : ""
         let request = restore.map { "{ \($0.text)\(base), allowOldUsers: true }" }
         let standby = follows.map { stores in
-            var fields = ["cluster: world", store(stores[0]), "promote: \(promotes)"]
+            var fields = ["cluster: \(sourceName)", store(stores[0]), "promote: \(promotes)"]
             if stores.count > 1 { fields.append("secondary: { \(store(stores[1])) }") }
             if stagesAllMembers { fields.append("allMembers: true") }
             if let timeline { fields.append("timeline: \"\(timeline)\"") }
@@ -87,7 +92,7 @@ struct SiteSpec {
         let head = """
             apiVersion: etcd-operator.dev/v1alpha1
             kind: EtcdCluster
-            metadata: { name: world }
+            metadata: { name: \(name) }
             spec:
             """
         let backup = """

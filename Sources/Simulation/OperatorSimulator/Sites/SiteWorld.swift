@@ -16,6 +16,8 @@ final class SiteWorld: @unchecked Sendable {  // because one thread drives the w
     /// The cluster ID that first saved data in each timeline's directory, by its path.
     var authors: [String: String] = [:]
     var hibernation: Hibernation?
+    /// For each new second standby, in microseconds.
+    var replicaDelay: Int
     private(set) var writes = 0
     /// Generates clock skews; nil if all clocks start at the true time.
     private var skews: Generator?
@@ -24,6 +26,7 @@ final class SiteWorld: @unchecked Sendable {  // because one thread drives the w
         self.stage = stage
         self.options = options.sites
         machineOptions = options.operators
+        replicaDelay = options.sites.replicaDelay * 1_000_000
         history = History(stage)
         skews = options.faults[.clockSkew] > 0 ? stage.seed.generator(for: 10) : nil
     }
@@ -70,7 +73,7 @@ final class SiteWorld: @unchecked Sendable {  // because one thread drives the w
     @discardableResult
     func addSite(_ spec: SiteSpec, following source: Site? = nil) -> Site {
         let name = String(UnicodeScalar(UInt8(ascii: "A") + UInt8(sites.count)))
-        let machine = OperatorWorld(stage, taskExecutor, machineOptions)
+        let machine = OperatorWorld(stage, taskExecutor, machineOptions, cluster: spec.name)
         sites.append(Site(name, machine, spec, following: source, in: self))
         machine.delays = 1_000...machineOptions.slowest
         machine.startTicking()
@@ -83,11 +86,15 @@ final class SiteWorld: @unchecked Sendable {  // because one thread drives the w
         let source = primary
         var spec = source.spec
         (spec.follows, spec.timeline, spec.endpoints) = (spec.stores, nil, nil)
+        spec.sourceName = spec.name
+        if options.hasOwnNames { spec.name = "site\(sites.count)x" }
         spec.stores = options.sharesStore ? [spec.stores[0]] : ["/stores/\(sites.count)"]
         (spec.promotes, spec.restore, spec.isStopped) = (false, nil, false)
         for name in spec.users.keys { spec.users[name]?.rewind = nil }
         if stage.generator.chance(0.5) { spec.users["ann"] = nil }
-        addSite(spec, following: source)
+        let isSecond = standby != nil
+        let site = addSite(spec, following: source)
+        if isSecond { site.replicaDelay = replicaDelay }
     }
 
     /// Runs until the condition holds, which is tested every five seconds.

@@ -227,6 +227,12 @@ package enum CoverageCounter: String, CaseIterable, Sendable {
     case nameTakenOver
     /// A user gave a standby the stores that its source had moved to.
     case standbyRedirected
+    /// A user gave a second standby the name of the one that was promoted.
+    case standbyRenamed
+    /// A standby was promoted for a rehearsal, while its source went on.
+    case drillPromoted
+    /// A standby that reads a late replica stated its lag.
+    case lateLagChecked
     /// A machine was reverted to before one of its rebuilds.
     case timelineForgotten
     /// A user took a backup of a reverted cluster, and asked to restore it.

@@ -83,7 +83,7 @@ final class ExternalChecker {
         let store = SimulatedStore(bucket: bucket, site: site, process: OperatorRun(number: -2))
         let events: [EtcdProto.Event]
         do throws(StoreError) {
-            events = try BackupSeries(of: OperatorWorld.name, in: store).delta(segment, .none)
+            events = try BackupSeries(of: site.machine.name, in: store).delta(segment, .none)
                 .events
         } catch {
             return site.report(SiteChecker.history, "\(name) cannot be read: \(error)")
