@@ -443,6 +443,7 @@ import Testing
         var past = InheritedMetadata(uids: ["u0"], restores: ["back"], revision: 7)
         past.replaces = [TimelineID(uid: "u0", incarnation: 1)]
         past.replacedAt = past.replaces?.map { TimelineEnd($0, revision: 7) }
+        past.replacedAt?[0].lastSign = Timestamp(seconds: 1_800_000_000)
         #expect(try desk.prepared().past == past)
     }
 

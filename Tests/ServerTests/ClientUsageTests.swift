@@ -95,7 +95,12 @@ extension RunningMembers {
                 try await anonymous.enableAuth()
                 let user = try await anonymous.logIn("u")
                 _ = try? await anonymous.logIn("u", password: "outdated")
-                for key in ["b/hot/1", "b/hot/2/x", "b/hot/3", "a"] { _ = try await user.put(key) }
+                // A request's time adds to its weight, so these must outweigh a slow put of "a".
+                let value = #"value:"\#(String(repeating: "x", count: 1 << 20))""#
+                for key in ["b/hot/1", "b/hot/2/x", "b/hot/3"] {
+                    _ = try await user.put(key, value)
+                }
+                _ = try await user.put("a")
                 for id in 1...2 {
                     let lease = "TTL:60 ID:\(id)"
                     _ = try await user.outcome("Lease/LeaseGrant", LeaseGrantRequest.self, lease)
