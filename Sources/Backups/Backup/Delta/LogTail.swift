@@ -57,6 +57,11 @@ package struct LogTail: Hashable, Sendable, Codable {
 }
 
 extension Delta {
+    fileprivate func contradicts(_ other: Delta) -> Bool {
+        let (start, end) = (max(first, other.first), min(last, other.last))
+        return changes(from: start, to: end) != other.changes(from: start, to: end)
+    }
+
     fileprivate func changes(from start: Int64, to end: Int64) -> [LogTail.Change] {
         var found = Array(repeating: LogTail.Change(), count: Int(max(0, end - start + 1)))
         for event in events where start <= event.kv.modRevision && event.kv.modRevision <= end {
@@ -88,11 +93,20 @@ extension BackupSeries {
         _ ring: KeyRing
     ) throws(StoreError) -> Bool {
         guard let content = try? unpack(packed, of: queued, ring),
-            let own = try? Delta(serializedBytes: content),
-            let other = try usableDelta(stored, ring)
+            let own = try? Delta(serializedBytes: content)
         else { return false }
-        let (start, end) = (max(own.first, other.first), min(own.last, other.last))
-        return own.changes(from: start, to: end) != other.changes(from: start, to: end)
+        return try usableDelta(stored, ring)?.contradicts(own) == true
+    }
+
+    /// As above, for a segment of another store.
+    package func contradicts(
+        _ segment: DeltaObject,
+        of source: BackupSeries,
+        stored: DeltaObject,
+        _ ring: KeyRing
+    ) throws(StoreError) -> Bool {
+        guard let own = try source.usableDelta(segment, ring) else { return false }
+        return try usableDelta(stored, ring)?.contradicts(own) == true
     }
 
     /// Nil if the segment is gone or damaged, or its key is missing.

@@ -281,8 +281,8 @@ final class DeltaWriter: Sendable {
         if isNews { try tell() }
     }
 
-    /// The evidence of a revert, set once a store has contradicted the queued segments.
-    var revert: String? { queueCheck == nil ? nil : directory.revert(of: timelineName) }
+    /// The evidence of a revert, set once a store has contradicted the queue or the other store.
+    var revert: String? { directory.revert(of: timelineName) }
 
     var hasFailingStore: Bool { pair?.hasFailingStore ?? false }
 

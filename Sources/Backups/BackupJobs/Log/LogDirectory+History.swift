@@ -8,7 +8,7 @@ import Planning
 /// harm:
 ///
 ///     <timeline>.tail        LogTail
-///     <timeline>.reverted    why queued segments were dropped
+///     <timeline>.reverted    which store has other changes for the same revisions
 ///     divergence.json        why an external etcd needs a new timeline
 extension LogDirectory {
     /// The saved tail; empty if it cannot be read.
@@ -27,7 +27,7 @@ extension LogDirectory {
         )
     }
 
-    /// The evidence of a revert; nil unless a store has contradicted the queue.
+    /// The evidence of a revert; nil unless a store has contradicted the queue or the other store.
     func revert(of timelineName: String) -> String? {
         let bytes = try? disk.read("\(path)/\(timelineName).reverted", maxSize: 1 << 16)
         return bytes.map { String(decoding: $0, as: UTF8.self) }
@@ -44,7 +44,12 @@ extension LogDirectory {
 
     private var divergencePath: String { path + "/divergence.json" }
 
-    func noteRevert(of timelineName: String, _ evidence: String) throws(DiskError) {
-        try disk.replace("\(path)/\(timelineName).reverted", with: Array(evidence.utf8))
+    /// Records that a store has other changes than this segment, and returns the evidence.
+    func noteRevert(shownBy segment: DeltaObject, in place: String) throws(DiskError) -> String {
+        let evidence =
+            "\(place) has other changes for revisions \(segment.first) to \(segment.last)"
+        try disk.createDirectory(path)
+        try disk.replace("\(path)/\(segment.timelineName).reverted", with: Array(evidence.utf8))
+        return evidence
     }
 }

@@ -26,17 +26,15 @@ final class QueueCheck: Sendable {
     ) throws(OperatorError) {
         for segment in waiting {
             guard try isContradicted(segment, in: series, ring) else { continue }
-            let evidence =
-                "\(series.store.place) has other changes for revisions \(segment.first) to "
-                + "\(segment.last)"
-            try onDisk { () throws(DiskError) in
-                try directory.noteRevert(of: segment.timelineName, evidence)
+            let evidence = try onDisk { () throws(DiskError) in
+                let evidence = try directory.noteRevert(shownBy: segment, in: series.store.place)
                 // Remove from the end, so that after a crash the contradicted segment is still
                 // there to be found.
                 for later in try directory.waiting(of: segment.timelineName).reversed()
                 where later.first >= segment.first {
                     try directory.remove(later)
                 }
+                return evidence
             }
             throw OperatorError(.store, "cannot upload the delta log: \(evidence)")
         }

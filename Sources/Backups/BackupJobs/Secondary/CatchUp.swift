@@ -83,7 +83,9 @@ struct CatchUp {
         switch item {
         case .segment(let segment):
             directory.tell("copying delta log segments to \(place)")
-            try target.copy(segment, from: source, into: own, try keyRing())
+            let ring = try keyRing()
+            try checkHistory(of: segment, in: source, against: target, own, ring)
+            try target.copy(segment, from: source, into: own, ring)
         case .backup(let backup):
             directory.tell("copying \(backup.name) to \(place)")
             let (disk, path) = (directory.disk, directory.spool + "/copy.object")
@@ -104,6 +106,27 @@ struct CatchUp {
                 try? disk.remove(path)
             }
             try target.copy(backup, from: source, into: own, through: spool)
+        }
+    }
+
+    /// Throws if the target has other changes for the segment's revisions. That reveals a machine
+    /// that was reverted while the only store with its earlier changes was down.
+    private func checkHistory(
+        of segment: DeltaObject,
+        in source: BackupSeries,
+        against target: BackupSeries,
+        _ own: BackupSeries.Contents,
+        _ ring: KeyRing
+    ) throws(StoreError) {
+        guard segment.timelineName == record.timelineName else { return }
+        for other in own.deltas where other.first <= segment.last && segment.first <= other.last {
+            guard other.timelineName == segment.timelineName, other.hash != segment.hash,
+                try target.contradicts(segment, of: source, stored: other, ring)
+            else { continue }
+            let evidence = try target.store.onDisk { () throws(DiskError) in
+                try LogDirectory(of: directory).noteRevert(shownBy: segment, in: target.store.place)
+            }
+            throw StoreError(.other, evidence)
         }
     }
 
