@@ -43,8 +43,8 @@ package struct SpecCatalog: Sendable {
     private var texts: [String: [UInt8]] = [:]
     /// By path: the users of the file's last text that was neither invalid nor empty.
     private var acceptedUsers: [String: [UserResource]] = [:]
-    /// The users that a file has stopped declaring.
-    private var formerUsers: Set<UserResource> = []
+    /// The users that a file has stopped declaring, with that file's path.
+    private var formerUsers: [UserResource: String] = [:]
     private var declared: [ClusterName: AcceptedSpec] = [:]
     private var vanishedAt: [ClusterName: Duration] = [:]
     /// The times of the last scan, and of the first scan since the last long gap.
@@ -122,19 +122,25 @@ package struct SpecCatalog: Sendable {
         brokenFiles.isEmpty && !isSettling && closed.isEmpty && unreadable.isEmpty
     }
 
-    /// The former users that have not moved to a file which is broken, or still being read.
+    /// The former users that cannot be meant by a file which is broken, or still being read.
     private var withdrawnUsers: Set<UserResource> {
         guard !formerUsers.isEmpty else { return [] }
-        let doubtful = brokenFiles.compactMap { texts[$0] } + candidates.values.map(\.bytes)
+        let broken = brokenFiles
+        let doubtful = broken.compactMap { texts[$0] } + candidates.values.map(\.bytes)
         let sources = doubtful.map { String(decoding: SourceText.utf8($0), as: UTF8.self) }
-        return formerUsers.filter { user in !sources.contains { $0.contains(user.name) } }
+        let withdrawn = formerUsers.filter { user, path in
+            !broken.contains(path) && !sources.contains { $0.contains(user.name) }
+        }
+        return Set(withdrawn.keys)
     }
 
     private mutating func accept(_ users: [UserResource]?, in path: String) {
-        formerUsers.formUnion(acceptedUsers[path] ?? [])
+        for user in acceptedUsers[path] ?? [] { formerUsers[user] = path }
         acceptedUsers[path] = users
         let current = Set(allUsers.map { [$0.cluster.description, $0.name] })
-        formerUsers = formerUsers.filter { !current.contains([$0.cluster.description, $0.name]) }
+        formerUsers = formerUsers.filter { user, _ in
+            !current.contains([user.cluster.description, user.name])
+        }
     }
 
     /// Incomplete while the cluster's own declaration is missing, as its files may just be lost.
