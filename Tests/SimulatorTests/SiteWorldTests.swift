@@ -73,8 +73,9 @@ import Testing
     }
 
     /// A machine without a delta log is reverted; the advertised range begins where the clock was
-    /// set back; a promoted source without a delta log cannot take its first backup.
-    @Test(arguments: ["8800122", "8800158", "8800248"])
+    /// set back; a promoted source without a delta log cannot take its first backup; each of two
+    /// stores gets one branch of a reverted machine.
+    @Test(arguments: ["8800122", "8800158", "8800248", "880002212"])
     func `reverts and wrong clocks break no rule`(seed: String) async throws {
         _ = try await expectNoViolation(["--first", seed, "--seeds", "1"])
     }
@@ -84,6 +85,10 @@ import Testing
     @Test(arguments: ["4206165", "4207012"])
     func `a second standby claims only what it knows`(seed: String) async throws {
         _ = try await expectNoViolation(["--first", seed, "--seeds", "1"])
+    }
+
+    @Test func `a user whose file is removed and comes back empty is kept`() async throws {
+        _ = try await expectNoViolation(["--first", "990003071", "--seeds", "1"])
     }
 
     /// `FRESH_SITE_SEEDS=n` runs so many.

@@ -111,12 +111,12 @@ extension Site {
                 && machine.status?.condition(.ready)?.status == .false
         }
         standbyPadding = 16 << 20
-        machine.declare(spec.text + "  storage: { quota: 16Mi }\n")
+        spec.hasSmallQuota = true
         // The next operator measures the data, even if no segment arrives.
         machine.operatorDies("by SIGKILL")
         wait(120) { isRefused() }
         expect(isRefused(), "the standby did not report that its data exceeds its quota")
-        machine.declare(spec.text)
+        spec.hasSmallQuota = false
         wait(120) { !isRefused() }
         expect(!isRefused(), "the standby still reported its quota after that was raised")
     }

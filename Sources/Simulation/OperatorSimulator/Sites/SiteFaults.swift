@@ -164,7 +164,8 @@ extension Site {
     }
 
     /// Wipes all data before or just after the new timeline's first backup. Skipped if a store has
-    /// lost a segment, since the operator then leaves the decision to a user.
+    /// lost a segment, or a standby was promoted with the data of a source that it no longer
+    /// followed. The operator then leaves the decision to a user.
     func loseDataSoon() {
         isDoomed = false
         let stores = buckets + (spec.follows ?? []).map(world.bucket)
@@ -174,7 +175,8 @@ extension Site {
         if stage.generator.chance(0.7) { delaysBackupsUntil = stage.now + delay + 1_000_000 }
         stage.plan(in: delay) { [self] in
             guard !isDestroyed, canDecryptAll, let record = machine.record else { return }
-            wipe(record.members)
+            let donor = record.origin?.parent.flatMap { world.owner(of: "\($0.timeline)") }
+            if donor == nil || donor === self || donor === source { wipe(record.members) }
         }
     }
 

@@ -69,6 +69,7 @@ struct SiteSpec {
     var timeline: String?
     var promotes = false
     var stagesAllMembers = false
+    var hasSmallQuota = false
     var users: [String: User] = [:]
     /// The declared endpoints of an external etcd.
     var endpoints: [String]?
@@ -89,6 +90,7 @@ struct SiteSpec {
             if let timeline { fields.append("timeline: \"\(timeline)\"") }
             return "{ \(fields.joined(separator: ", ")) }"
         }
+        let quota = hasSmallQuota ? "\n  storage: { quota: 16Mi }" : ""
         let head = """
             apiVersion: etcd-operator.dev/v1alpha1
             kind: EtcdCluster
@@ -110,7 +112,7 @@ struct SiteSpec {
               replicas: \(isStopped ? 0 : replicas)
               restartedAt: "\(restarts)"
               engine: { type: embedded, embedded: { compatibility: "3.\(minor)" } }
-              auth: { enabled: \(hasAuthentication) }
+              auth: { enabled: \(hasAuthentication) }\(quota)
               healing:
                 \(keepsLeases ? "leases: Keep" : "# leases are revoked")
                 quorumLoss: { after: 10s }
