@@ -14,6 +14,8 @@ package enum Remedy: Hashable, Sendable, Codable {
     case provideVolume(storageClass: String?)
     /// The Pod would fit the node of this member, which it is to replace, if that left first.
     case makeRoom(String)
+    /// The Pod would fit another node without this PVC, which its member has never used.
+    case deleteUnusedClaim(String)
     case placeWorkPod
     /// The API server refuses the Pod.
     case admitPod
@@ -57,6 +59,9 @@ package enum Remedy: Hashable, Sendable, Codable {
             "there is no default storage class: set spec.storage.storageClassName"
         case .makeRoom(let member):
             "add a node that fits the Pod, or to remove \(member) first, \(replace(member))"
+        case .deleteUnusedClaim(let claim):
+            "its unused volume is on a node that does not fit: run `kubectl delete pvc \(claim) "
+                + "-n \(cluster.namespace)`"
         case .placeWorkPod: "add a node that fits the Pod and its PVCs, or set spec.workPod"
         case .admitPod: "provide what the Pod lacks, or correct spec.pod"
         case .inspectPod(let pod):

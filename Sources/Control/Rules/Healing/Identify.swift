@@ -72,6 +72,15 @@ extension ClusterView {
                 note.needsUser =
                     absence.needsUser == true || absence.cause == .blank && !voters.hasQuorum
                 note.remedy = note.isForUser ? absence.remedy : remedy(for: absence, of: member)
+                // No edit of spec.pod reaches it while the API server refuses the new Pod.
+                if !member.record.launched, record.podForNewMembers != spec.pod,
+                    let refusal = seen.successorRefusal, !refusal.isTransient
+                {
+                    note.message +=
+                        "; it has the previous spec.pod, because the new one is refused: "
+                        + refusal.message
+                    note.remedy = .admitPod
+                }
                 findings.add(note)
             }
         case .intact, .empty, .damaged, .gone, .aside: return
@@ -79,6 +88,12 @@ extension ClusterView {
     }
 
     func remedy(for absence: UnavailableReason, of member: MemberView) -> Remedy {
+        // Once the cluster has started, the operator replaces such a member itself.
+        if record.activity == .planned, absence.isTiedToVolume == true,
+            let claim = member.observed.claim
+        {
+            return .deleteUnusedClaim(claim.name)
+        }
         switch absence.remedy ?? absence.remedyForPod {
         case .makeRoom where !VoterSet.toleratesFailure(voters.count): return .addCapacity
         case .declareLost, nil:

@@ -48,9 +48,8 @@ extension ClusterView {
     /// Why a member cannot run in a Pod that the spec no longer asks for. A bad template can pass
     /// its probation, as a tight memory limit does, and then has no rollback.
     private func failureInPod(_ member: MemberView) -> String? {
-        // A removal needs a quorum, which may need the vote of the member that leaves.
-        let isNeeded =
-            !member.isLeaving || member.votes && !voters.hasQuorum && member.absence != nil
+        // A removal needs a quorum, which may need the vote or the data of the member that leaves.
+        let isNeeded = !member.isLeaving || !voters.hasQuorum && member.absence != nil
         guard isNeeded, [.current, .rollingBack].contains(member.update),
             !member.isRunning, member.record.launched,
             let launch = member.record.next ?? member.record.launch,

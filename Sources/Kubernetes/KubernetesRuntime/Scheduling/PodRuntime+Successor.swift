@@ -48,7 +48,8 @@ extension PodRuntime {
         guard let rollout = record.rollout, rollout.halted == nil else { return [] }
         let objects = ClusterObjects(record, owner: context.owner)
         return record.managedMembers.compactMap { member in
-            guard member.isVoter, record.hasOutdatedConfig(member),
+            // A learner's data counts too: it may have been promoted without the record knowing.
+            guard member.isVoter || member.hasLog, record.hasOutdatedConfig(member),
                 !record.cannotUpdateInPlace(member)
             else { return nil }
             var updated = member

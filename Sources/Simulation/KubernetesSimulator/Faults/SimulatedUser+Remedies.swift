@@ -37,6 +37,9 @@ extension SimulatedUser {
             guard let id = record.member(name)?.id else { return }
             world.stage.count(.predecessorRemovedFirst)
             requestReplacement(of: id)
+        case .deleteUnusedClaim(let name):
+            world.note(.ask, "the user deletes PVC \(name), which was never used")
+            world.store.delete(.claims, name)
         case .provideVolume(let name): provideVolume(of: name ?? KubernetesWorld.defaultClass)
         case .admitPod:
             for name in world.missingAccounts.sorted() where wait.message.contains("\"\(name)\"") {

@@ -57,8 +57,10 @@ extension ClusterView {
         guard absence.isTransient else {
             let message = "cannot start restore \(restore) without \(absence.message)"
             var note = Note(.unmet, .restoreFailed, message)
-            // The message of a lack of room has its own advice.
-            if absence.cause == .podCannotRun { note.remedy = absence.remedyForPod }
+            // The message of a full quota has its own advice.
+            if absence.cause == .podCannotRun || absence.awaits == .node {
+                note.remedy = absence.remedyForPod
+            }
             return findings.add(note)
         }
         let message = "restore \(restore) is waiting for \(absence.message)"
