@@ -2,6 +2,7 @@
 #define CLIBCURL_SHIM_H
 
 #include <curl/curl.h>
+#include <stdbool.h>
 #include <string.h>
 
 /* curl's functions with variable arguments, one for each type, since Swift cannot call those. */
@@ -30,6 +31,25 @@ static inline CURLcode ccurl_set_receiver(CURL *handle, ccurl_receiver function,
     return code != CURLE_OK ? code : curl_easy_setopt(handle, CURLOPT_WRITEDATA, context);
 }
 
+static inline CURLcode ccurl_set_header_receiver(
+    CURL *handle, ccurl_receiver function, void *context) {
+    CURLcode code = curl_easy_setopt(handle, CURLOPT_HEADERFUNCTION, function);
+    return code != CURLE_OK ? code : curl_easy_setopt(handle, CURLOPT_HEADERDATA, context);
+}
+
+/* Allows only HTTP and HTTPS, and for a redirect perhaps only HTTPS. */
+static inline void ccurl_set_protocols(CURL *handle, bool redirects_to_http) {
+#if CURL_AT_LEAST_VERSION(7, 85, 0)
+    const char *both = "http,https";
+    curl_easy_setopt(handle, CURLOPT_PROTOCOLS_STR, both);
+    curl_easy_setopt(handle, CURLOPT_REDIR_PROTOCOLS_STR, redirects_to_http ? both : "https");
+#else
+    long https = CURLPROTO_HTTPS, both = CURLPROTO_HTTP | https;
+    curl_easy_setopt(handle, CURLOPT_PROTOCOLS, both);
+    curl_easy_setopt(handle, CURLOPT_REDIR_PROTOCOLS, redirects_to_http ? both : https);
+#endif
+}
+
 typedef size_t (*ccurl_sender)(char *bytes, size_t size, size_t count, void *context);
 typedef int (*ccurl_seeker)(void *context, curl_off_t offset, int origin);
 
@@ -45,6 +65,15 @@ static inline CURLcode ccurl_set_sender(
 static inline CURLcode ccurl_set_blob(CURL *handle, CURLoption option, const char *text) {
     struct curl_blob blob = {(void *)text, strlen(text), CURL_BLOB_COPY};
     return curl_easy_setopt(handle, option, &blob);
+}
+
+/* Only the controller and its agents need this, and their image has a recent curl. */
+static inline CURLcode ccurl_set_trusted_text(CURL *handle, const char *text) {
+#if CURL_AT_LEAST_VERSION(7, 77, 0)
+    return ccurl_set_blob(handle, CURLOPT_CAINFO_BLOB, text);
+#else
+    return CURLE_UNKNOWN_OPTION;
+#endif
 }
 
 typedef int (*ccurl_progress)(void *context, curl_off_t, curl_off_t, curl_off_t, curl_off_t);

@@ -2,7 +2,9 @@
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "config.h"
 
@@ -16,9 +18,29 @@ bool ctls_config_trust(struct ctls_config *config, const uint8_t *bytes, long co
     return ctls_trust(SSL_CTX_get_cert_store(config->context), bytes, count);
 }
 
+const char *ctls_system_bundle(void) {
+    const char *paths[] = {
+        getenv("SSL_CERT_FILE"),
+        "/etc/ssl/certs/ca-certificates.crt",  // Debian, Ubuntu, Flatcar, Alpine and the image
+        "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",  // Red Hat and Amazon Linux
+        "/etc/pki/tls/certs/ca-bundle.crt",
+        "/etc/ssl/ca-bundle.pem",  // SUSE
+        X509_get_default_cert_file(),
+    };
+    for (size_t index = 0; index < sizeof paths / sizeof *paths; index++) {
+        struct stat file;
+        if (paths[index] && stat(paths[index], &file) == 0 && file.st_size > 0) return paths[index];
+    }
+    return NULL;
+}
+
 bool ctls_config_trust_system(struct ctls_config *config) {
     ERR_clear_error();
-    return SSL_CTX_set_default_verify_paths(config->context) ||
+    const char *bundle = ctls_system_bundle();
+    if (bundle && !SSL_CTX_load_verify_file(config->context, bundle)) {
+        return ctls_fail(bundle, "it is not a bundle of certificates");
+    }
+    return SSL_CTX_set_default_verify_dir(config->context) ||
            ctls_fail_openssl("OpenSSL rejected them");
 }
 

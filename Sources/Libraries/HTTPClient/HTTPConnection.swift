@@ -1,5 +1,6 @@
 // The only file that touches libcurl.
 private import CLibCurl
+private import CTLS
 
 /// A blocking HTTP client that sends one request at a time and keeps its connections open in
 /// between.
@@ -130,6 +131,11 @@ package final class HTTPConnection {
                 take,
                 Unmanaged.passUnretained(reception).toOpaque()
             )
+            unsafe ccurl_set_header_receiver(
+                handle,
+                takeHeader,
+                Unmanaged.passUnretained(reception).toOpaque()
+            )
             unsafe ccurl_set_progress(
                 handle,
                 progress,
@@ -144,7 +150,7 @@ package final class HTTPConnection {
         }
         return HTTPResponse(
             status: unsafe ccurl_status(handle),
-            headers: answeredHeaders(),
+            headers: reception.head.fields,
             body: reception.body
         )
     }
@@ -153,15 +159,13 @@ package final class HTTPConnection {
         setMethod(request)
         unsafe ccurl_set_text(handle, CURLOPT_URL, request.url)
         unsafe ccurl_set_text(handle, CURLOPT_USERAGENT, "etcd-operator")
-        unsafe ccurl_set_text(handle, CURLOPT_PROTOCOLS_STR, "http,https")
+        // Never redirect from HTTPS to HTTP.
+        unsafe ccurl_set_protocols(handle, !request.url.hasPrefix("https:"))
         unsafe ccurl_set_number(handle, CURLOPT_NOSIGNAL, 1)
         if !configuration.usesProxy { unsafe ccurl_set_text(handle, CURLOPT_PROXY, "") }
         guard request.followsRedirects else { return }
         unsafe ccurl_set_number(handle, CURLOPT_FOLLOWLOCATION, 1)
         unsafe ccurl_set_number(handle, CURLOPT_MAXREDIRS, 5)
-        // Never redirect from HTTPS to HTTP.
-        let allowed = request.url.hasPrefix("https:") ? "https" : "http,https"
-        unsafe ccurl_set_text(handle, CURLOPT_REDIR_PROTOCOLS_STR, allowed)
     }
 
     private func setTimeouts(_ request: HTTPRequest) {
@@ -189,19 +193,27 @@ package final class HTTPConnection {
             unsafe ccurl_set_text(handle, CURLOPT_CAINFO, file)
             // Otherwise the system's CAs would be trusted too.
             unsafe ccurl_set_pointer(handle, CURLOPT_CAPATH, nil)
+        } else {
+            // On macOS, curl asks the keychain.
+            #if os(Linux)
+            if let bundle = unsafe ctls_system_bundle() {
+                unsafe ccurl_set_text(handle, CURLOPT_CAINFO, bundle)
+            }
+            #endif
         }
         var codes: [CURLcode] = []
         if let text = configuration.trustedCertificatesPEM {
             unsafe ccurl_set_pointer(handle, CURLOPT_CAINFO, nil)
             unsafe ccurl_set_pointer(handle, CURLOPT_CAPATH, nil)
-            unsafe codes.append(ccurl_set_blob(handle, CURLOPT_CAINFO_BLOB, text))
+            unsafe codes.append(ccurl_set_trusted_text(handle, text))
         }
         if let identity = configuration.clientIdentity {
             unsafe codes.append(ccurl_set_blob(handle, CURLOPT_SSLCERT_BLOB, identity.certificate))
             unsafe codes.append(ccurl_set_blob(handle, CURLOPT_SSLKEY_BLOB, identity.key))
         }
         if codes.allSatisfy({ $0 == CURLE_OK }) { return }
-        let problem = "libcurl cannot use certificates from memory; install its OpenSSL build"
+        let problem =
+            "libcurl cannot use certificates from memory; install its OpenSSL build, 7.77 or later"
         throw HTTPError(kind: .other, description: "\(request.address): \(problem)")
     }
 
@@ -218,17 +230,6 @@ package final class HTTPConnection {
             unsafe ccurl_set_size(handle, CURLOPT_POSTFIELDSIZE_LARGE, curl_off_t(bodyCount))
             unsafe ccurl_set_text(handle, CURLOPT_CUSTOMREQUEST, method.rawValue)
         }
-    }
-
-    private func answeredHeaders() -> [String: String] {
-        var headers: [String: String] = [:]
-        var header = unsafe curl_easy_nextheader(handle, UInt32(CURLH_HEADER), -1, nil)
-        while let found = unsafe header {
-            let name = unsafe String(cString: found.pointee.name).lowercased()
-            headers[name] = unsafe String(cString: found.pointee.value)
-            unsafe header = curl_easy_nextheader(handle, UInt32(CURLH_HEADER), -1, found)
-        }
-        return headers
     }
 
     private func failure(
@@ -267,6 +268,7 @@ package final class HTTPConnection {
     private final class ResponseBodySink {
         private let handle: UnsafeMutableRawPointer
         private let receive: Receiver?
+        var head = ResponseHead()
         private(set) var body: [UInt8] = []
         private(set) var isTooLarge = false
         var isCanceled: () -> Bool = { false }
@@ -337,6 +339,14 @@ package final class HTTPConnection {
         guard let context = unsafe context else { return 0 }
         let reception = unsafe Unmanaged<ResponseBodySink>.fromOpaque(context).takeUnretainedValue()
         return reception.isCanceled() ? 1 : 0
+    }
+
+    private let takeHeader: ccurl_receiver = { bytes, size, count, context in
+        guard let bytes = unsafe bytes, let context = unsafe context else { return 0 }
+        let line = unsafe UnsafeRawBufferPointer(start: bytes, count: size * count)
+        let reception = unsafe Unmanaged<ResponseBodySink>.fromOpaque(context).takeUnretainedValue()
+        reception.head.add(unsafe Array(line))
+        return line.count
     }
 
     private let take: ccurl_receiver = { bytes, size, count, context in

@@ -31,6 +31,9 @@ void ctls_config_verify(struct ctls_config *_Nonnull config, bool requires_certi
 /// Trusts every certificate in the PEM text, whether or not it is a root.
 bool ctls_config_trust(struct ctls_config *_Nonnull config, const uint8_t *_Nonnull bytes,
                        long count);
+/// The file with the system's CAs: `SSL_CERT_FILE`, or else the first of the usual paths that
+/// exists. The libraries know only the path of the system that built them.
+const char *_Nullable ctls_system_bundle(void);
 bool ctls_config_trust_system(struct ctls_config *_Nonnull config);
 /// Refuses the serial numbers in revocation lists, DER or PEM. As in etcd, the lists' issuers,
 /// signatures and dates are not checked.
