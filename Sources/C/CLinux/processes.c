@@ -10,7 +10,6 @@
 #include <spawn.h>
 #include <stddef.h>
 #include <string.h>
-#include <sys/pidfd.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
@@ -19,18 +18,21 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+// glibc has the pidfd functions and P_PIDFD only from 2.36.
+enum { by_pidfd = 3 };
+
 int clinux_pidfd_open(int32_t pid) {
-    int fd = pidfd_open(pid, 0);  // close-on-exec by definition
+    int fd = (int)syscall(SYS_pidfd_open, pid, 0);  // close-on-exec by definition
     return fd < 0 ? -errno : fd;
 }
 
 int clinux_pidfd_signal(int pidfd, int number) {
-    return pidfd_send_signal(pidfd, number, NULL, 0) < 0 ? -errno : 0;
+    return syscall(SYS_pidfd_send_signal, pidfd, number, NULL, 0) < 0 ? -errno : 0;
 }
 
 int clinux_pidfd_reap(int pidfd, struct clinux_exit *result) {
     siginfo_t info = {0};
-    if (waitid(P_PIDFD, (id_t)pidfd, &info, WEXITED | WNOHANG) < 0) return -errno;
+    if (waitid((idtype_t)by_pidfd, (id_t)pidfd, &info, WEXITED | WNOHANG) < 0) return -errno;
     if (info.si_pid == 0) return 0;
     result->by_signal = info.si_code != CLD_EXITED;
     result->value = info.si_status;

@@ -27,4 +27,16 @@ static inline int cnghttp2_set_slot(nghttp2_session *session, int32_t stream, in
     return nghttp2_session_set_stream_user_data(session, stream, (void *)((intptr_t)slot + 1));
 }
 
+/* Before 1.49, nghttp2 has only RFC 7540's priorities, which interleave all streams. */
+static const nghttp2_settings_id cnghttp2_no_rfc7540_priorities = (nghttp2_settings_id)9;
+
+static inline int cnghttp2_interleave(nghttp2_session *session, int32_t stream) {
+#if NGHTTP2_VERSION_NUM >= 0x013100
+    nghttp2_extpri priority = {.urgency = NGHTTP2_EXTPRI_DEFAULT_URGENCY, .inc = 1};
+    return nghttp2_session_change_extpri_stream_priority(session, stream, &priority, 1);
+#else
+    return 0;
+#endif
+}
+
 #endif

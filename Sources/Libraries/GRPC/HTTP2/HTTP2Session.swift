@@ -64,7 +64,7 @@ import NIOCore
             entry(NGHTTP2_SETTINGS_MAX_HEADER_LIST_SIZE, settings.maxHeaderListSize),
         ]
         if settings.isServer {
-            entries.append(entry(NGHTTP2_SETTINGS_NO_RFC7540_PRIORITIES, 1))
+            entries.append(entry(cnghttp2_no_rfc7540_priorities, 1))
             if settings.maxConcurrentStreams < UInt32.max {
                 let limit = Int(settings.maxConcurrentStreams)
                 entries.append(entry(NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, limit))
@@ -155,9 +155,8 @@ import NIOCore
     /// Interleaves a response's frames with those of others. By default, each response is sent in
     /// full before any later one. For servers only.
     final func interleave(_ stream: Int32) {
-        var priority = nghttp2_extpri(urgency: UInt32(NGHTTP2_EXTPRI_DEFAULT_URGENCY), inc: 1)
         // Fails harmlessly if the stream is closed.
-        _ = unsafe nghttp2_session_change_extpri_stream_priority(session, stream, &priority, 1)
+        _ = unsafe cnghttp2_interleave(session, stream)
     }
 
     /// Ends a stream at once with RST_STREAM.
