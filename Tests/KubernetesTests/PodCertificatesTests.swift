@@ -111,7 +111,8 @@ import Testing
         bench.record.accepted.spec.clusterDomain = "corp.test"
         bench.record.accepted.spec.service.type = "LoadBalancer"
         bench.record.accepted.spec.service.annotations = [
-            "external-dns.alpha.kubernetes.io/hostname": "etcd.example.com., not a/name"
+            "external-dns.alpha.kubernetes.io/hostname": "etcd.example.com., not a/name",
+            "external-dns.kubernetes.io/hostname": "new.example.com",
         ]
         try await bench.reconcile()
         bench.server.state.withLock { state in
@@ -122,7 +123,8 @@ import Testing
         }
         try await bench.reconcile()
         let certificate = try Certificate(pem: try file("server.pem", bench))
-        for host in ["orders.default.svc.corp.test", "etcd.example.com", "192.0.2.7"] {
+        let names = ["orders.default.svc.corp.test", "etcd.example.com", "new.example.com"]
+        for host in names + ["192.0.2.7"] {
             #expect(certificate.covers(host: host), "\(host)")
         }
     }

@@ -92,8 +92,10 @@ extension ClusterObjects {
     /// The names and addresses by which clients outside Kubernetes reach this Service.
     func externalNames(of service: Object) -> [String] {
         let settings = record.accepted.spec.service
-        let listed = settings.annotations["external-dns.alpha.kubernetes.io/hostname"] ?? ""
-        var names = listed.split { $0 == "," || $0.isWhitespace }.map(String.init)
+        // ExternalDNS reads the second annotation from 0.22.
+        var names = ["external-dns.alpha.kubernetes.io", "external-dns.kubernetes.io"]
+            .compactMap { settings.annotations["\($0)/hostname"] }
+            .flatMap { $0.split { $0 == "," || $0.isWhitespace }.map(String.init) }
         if settings.isLoadBalancer {
             for entry in service["status", "loadBalancer", "ingress"].items {
                 names += [entry["ip"], entry["hostname"]].compactMap { $0.stringValue }
