@@ -90,7 +90,9 @@ import Testing
         #expect(try await bench.roll().rotation == nil)
         bench.tls.rotateCA = "1"
         let warned = try await bench.roll()
-        #expect(warned.clients.warnings.first?.contains("not cross-signed") == true)
+        for words in ["not cross-signed", "`-client` Secret", "spec.tls.caGracePeriod"] {
+            #expect(warned.clients.warnings.first?.contains(words) == true)
+        }
         #expect(warned.clients.restartBy?.seconds == bench.now + 7 * CertificateBench.day)
     }
 

@@ -13,6 +13,7 @@ spec:
       operator: {secretName: ledger-operator-tls}
 ---
 # Clients and peers get separate CAs, so that no client certificate opens the peer port.
+# The CAs keep their keys: a new key would lock out renewed clients for tls.caGracePeriod.
 apiVersion: cert-manager.io/v1
 kind: Issuer
 metadata: {name: ledger-self-signed, namespace: default}

@@ -67,9 +67,17 @@ extension ClientImpact {
         guard let rotation = changes.rotation, rotation.concernsClients, rotation.stage != .dropping
         else { return }
         if !rotation.isCrossSigned {
+            var clients =
+                "each client that has not loaded the ca.crt with both CAs, from the cluster's "
+                + "`-client` Secret or from `etcd-operator credentials`"
+            if rotation.stage != .reissuing {
+                clients +=
+                    ". One that trusts only the new CA is locked out until then; to end that "
+                    + "sooner, lower spec.tls.caGracePeriod"
+            }
             advice.announce(
                 "the new CA is not cross-signed by the old one",
-                restart: "each client that has not loaded the new ca.crt (most read it only once)",
+                restart: clients,
                 by: rotation.graceEnd
             )
         }
