@@ -1,0 +1,12 @@
+import Machine
+import Testing
+
+@Suite struct SecretFileTests {
+    @Test func `only a credential from systemd may have mode 440`() {
+        let credential = "/run/credentials/etcd-operator.service/backup.key"
+        #expect(isPrivate(mode: 0o440, at: credential))
+        #expect(!isPrivate(mode: 0o444, at: credential))
+        #expect(!isPrivate(mode: 0o440, at: "/etc/etcd-operator/backup.key"))
+        #expect(isPrivate(mode: 0o600, at: "/etc/etcd-operator/backup.key"))
+    }
+}
