@@ -1,6 +1,6 @@
 import Glibc
 
-/// The process's environment and working directory, read without Foundation.
+/// The process's environment and working directory, without Foundation.
 enum Environment {
     static var variables: [String: String] {
         var variables: [String: String] = [:]
@@ -16,6 +16,9 @@ enum Environment {
         }
         return variables
     }
+
+    /// Unless it runs as root, libdispatch tells syslog of each priority that it cannot set.
+    static func silenceDispatch() { unsafe setenv("LIBDISPATCH_LOG", "NO", 0) }
 
     /// An absolute path; `/` if the directory no longer exists.
     static var workingDirectory: String {

@@ -6,6 +6,7 @@ import Server
 @main
 enum EtcdMember {
     static func main() {
+        Environment.silenceDispatch()
         Launcher.run(
             arguments: Array(CommandLine.arguments.dropFirst()),
             environment: Environment.variables,

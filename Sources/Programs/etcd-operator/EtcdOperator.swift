@@ -1,6 +1,7 @@
 import ArgumentParser
 import Essentials
 import KubectlPlugin
+import Libc
 import Machine
 import Verbs
 
@@ -95,6 +96,8 @@ struct EtcdOperator: AsyncParsableCommand {
 
     static func main() async {
         shareMallocArenas()
+        // Unless it runs as root, libdispatch tells syslog of each priority that it cannot set.
+        unsafe setenv("LIBDISPATCH_LOG", "NO", 0)
         if Plugin.isInvoked { return await Plugin.main() }
         await Program(Self.self, .local).main()
     }
