@@ -323,6 +323,19 @@ tests:
         exp_samples:
           - {labels: '{alertname="EtcdCertificateExpiring",namespace="n",cluster="c"}', value: 1}
 
+  - name: a certificate that lasts an hour is renewed once
+    interval: 1m
+    input_series:
+      - *operator
+      - series: 'etcd_operator_certificate_expiry_timestamp_seconds{namespace="n",cluster="c"}'
+        values: 900x4 3900x70
+    promql_expr_test:
+      - {expr: *firing, eval_time: 60m}
+      - expr: *firing
+        eval_time: 67m
+        exp_samples:
+          - {labels: '{alertname="EtcdCertificateExpiring",namespace="n",cluster="c"}', value: 1}
+
   - name: a client keeps its old certificate
     interval: 1m
     input_series:

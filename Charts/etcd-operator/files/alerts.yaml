@@ -326,10 +326,22 @@ groups:
           summary: Backups of {{ $labels.namespace }}/{{ $labels.cluster }} may not be restorable.
           runbook_url: Troubleshooting.md#backups-or-drills-fail
 
+      # Certificates that last a week or less are always in their last week. Once they have been
+      # renewed, this waits until a quarter is left of the longest time that they had.
       - alert: EtcdCertificateExpiring
         expr: |
           min by (site, namespace, cluster) (etcd_operator_certificate_expiry_timestamp_seconds)
           - time() < 7 * 86400
+          unless (
+            min by (site, namespace, cluster) (etcd_operator_certificate_expiry_timestamp_seconds)
+            - time() > max_over_time((
+              min by (site, namespace, cluster) (etcd_operator_certificate_expiry_timestamp_seconds)
+              - time()
+            )[7d:5m]) / 4
+            and changes((
+              min by (site, namespace, cluster) (etcd_operator_certificate_expiry_timestamp_seconds)
+            )[7d:5m]) > 0
+          )
         for: 15m
         labels: {severity: warning}
         annotations:

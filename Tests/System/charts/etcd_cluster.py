@@ -121,7 +121,8 @@ class ClusterChart(unittest.TestCase):
         for name, alert in found.items():
             rest, count = re.subn(r'\w+\{namespace="shop", cluster="c"[^}]*\}', "", alert["expr"])
             self.assertGreater(count, 0, name)
-            self.assertNotRegex(rest, r"[{:]|etcd_|\bup\b", name)
+            # A colon is in a recorded metric's name, unless it is in a subquery's range.
+            self.assertNotRegex(rest, r"{|:(?!\w+\])|etcd_|\bup\b", name)
             self.assertRegex(alert["annotations"]["runbook_url"], "^https://docs#")
 
     def test_an_external_etcd_gets_no_field_or_alert_that_needs_members(self) -> None:
