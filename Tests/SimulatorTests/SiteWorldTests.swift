@@ -74,8 +74,8 @@ import Testing
 
     /// A machine without a delta log is reverted; the advertised range begins where the clock was
     /// set back; a promoted source without a delta log cannot take its first backup; each of two
-    /// stores gets one branch of a reverted machine.
-    @Test(arguments: ["8800122", "8800158", "8800248", "880002212"])
+    /// stores gets one branch of a reverted machine; the clock is set back while the log fails.
+    @Test(arguments: ["8800122", "8800158", "8800248", "880002212", "990003220"])
     func `reverts and wrong clocks break no rule`(seed: String) async throws {
         _ = try await expectNoViolation(["--first", seed, "--seeds", "1"])
     }

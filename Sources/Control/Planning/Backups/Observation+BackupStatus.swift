@@ -161,7 +161,9 @@ extension Observation {
     /// The store lags by more than a minute plus three flush intervals.
     private func isOld(_ log: LogObservation) -> Bool {
         guard let time = log.time else { return true }
-        return now.wall.since(time) > mostAge
+        let age = now.wall.since(time)
+        // After the clock was set back, a failing log's last success stays in the future.
+        return age > mostAge || age < .zero && log.failure != nil
     }
 
     private var mostAge: Duration { spec.backup.continuous.flushInterval * 3 + .seconds(60) }
