@@ -88,12 +88,6 @@ extension ClusterView {
     }
 
     func remedy(for absence: UnavailableReason, of member: MemberView) -> Remedy {
-        // Once the cluster has started, the operator replaces such a member itself.
-        if record.activity == .planned, absence.isTiedToVolume == true,
-            let claim = member.observed.claim
-        {
-            return .deleteUnusedClaim(claim.name)
-        }
         switch absence.remedy ?? absence.remedyForPod {
         case .makeRoom where !VoterSet.toleratesFailure(voters.count): return .addCapacity
         case .declareLost, nil:

@@ -64,6 +64,7 @@ final class MemberAgents: Sendable {
         evidence.isLaunched = member?.launched ?? false
         evidence.hasLeft =
             member?.departure.map { $0.unlistedAt != nil || member?.id == nil } == true
+        evidence.isUnused = record.activity == .planned
         evidence.isHibernating = record.wantsNoPod(for: name)
         evidence.isPaused = record.accepted.spec.paused
         evidence.upkeepFailure = self[name].upkeepFailure

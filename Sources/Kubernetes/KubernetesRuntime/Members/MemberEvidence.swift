@@ -43,6 +43,8 @@ package struct MemberEvidence: Sendable {
     package var isDeclaredLost = false
     /// The member is meant to have no Pod.
     package var isHibernating = false
+    /// No member of the cluster has run yet, so its volume is empty.
+    package var isUnused = false
     package var isPaused = false
 
     static let memoryRemedy = "raise spec.pod.resources.limits.memory"
@@ -214,6 +216,10 @@ package struct MemberEvidence: Sendable {
             absence.awaits = .node
             if obstacle?.isTiedToVolume == true { absence.isTiedToVolume = true }
             absence.remedy = (obstacle?.hasLostNode == true ? lossRemedy : nil) ?? obstacle?.remedy
+            // Once the cluster has started, the operator replaces such a member itself.
+            if isUnused, absence.isTiedToVolume == true, let claim {
+                absence.remedy = .deleteUnusedClaim(claim.name)
+            }
             // After a node has changed, the scheduler gets time to try before a voter is given up.
             if case .makeRoom = absence.remedy, obstacleFor < Self.shortDelay {
                 absence.remedy = .addCapacity
