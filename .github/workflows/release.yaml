@@ -55,7 +55,7 @@ jobs:
         runner: [ubuntu-24.04, ubuntu-24.04-arm]
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 120
-    # Debian 12 sets the oldest glibc that the packages run on.
+    # The programs are linked statically to Debian 12's libraries.
     container:
       image: swift:6.3.1-bookworm
       options: --init

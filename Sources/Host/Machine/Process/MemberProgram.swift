@@ -191,8 +191,6 @@ package final class MemberProgram: BinaryStore {
         let pinned = pinnedBinary(try sha256(temporary), source)
         let path = "\(folder)/\(pinned.program)"
         try disk.createDirectory(path.parent)
-        // Copy the libraries first: the binary's presence marks the copy as complete.
-        try BundledRuntime(of: source, on: disk).copy(into: path.parent)
         try disk.rename(temporary, to: path)
         try disk.syncDirectory(path.parent)
         if let status = try disk.status(path) {
