@@ -88,7 +88,7 @@ extension ScenarioTests {
 }
 
 extension ScenarioCluster {
-    fileprivate func backUp(to server: S3Server) async throws {
+    func backUp(to server: S3Server) async throws {
         try await namespace.apply(
             """
             apiVersion: v1
@@ -123,7 +123,7 @@ extension ScenarioCluster {
     }
 
     /// Writes a marker, and waits until the delta log has saved it.
-    fileprivate func putAndAwaitLog(_ marker: String) async throws {
+    func putAndAwaitLog(_ marker: String) async throws {
         var request = PutRequest()
         request.key = Data("marker/\(marker)".utf8)
         var revision: Int64 = 0
@@ -141,7 +141,7 @@ extension ScenarioCluster {
     }
 
     /// Waits until a restore has rebuilt the cluster with exactly these markers, in key order.
-    fileprivate func awaitIncarnation(_ number: Int, markers: [String]) async throws {
+    func awaitIncarnation(_ number: Int, markers: [String]) async throws {
         try await pollKubernetes("the cluster is in incarnation \(number)") {
             try await get("{.status.incarnation}") == String(number)
         }
