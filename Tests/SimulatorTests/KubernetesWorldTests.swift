@@ -62,6 +62,7 @@ import Testing
             (99_001_296, "a refused Pod, while a new member needs the edit that lets it share"),
             (99_101_128, "a lost image on a removed member whose data a recovery must see"),
             (99_101_135, "a new cluster's unused volume on another member's node"),
+            (99_201_152, "a restore whose first volume is on a node that has filled up since"),
             (1_798_843_244, "a bad sidecar on the only member of a cluster that must grow"),
             (1_798_846_067, "the loss of the node that has the work Pod's unused volume"),
             (1_798_911_690, "a restore whose seed cannot run, beside a successor without a node"),

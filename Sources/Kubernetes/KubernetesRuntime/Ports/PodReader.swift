@@ -78,9 +78,8 @@ struct PodReader: VolumeReader, PodPort {
         )
         if known.evidence.lacksRoom { absence.cause = .noRoom }
         (absence.awaits, absence.remedy) = (known.absence.awaits, known.absence.remedy)
-        if absence.isTransient || absence.cause == .noRoom && absence.awaits == .node {
-            return absence
-        }
+        let needsNode = absence.awaits == .node && known.absence.isTiedToVolume != true
+        if absence.isTransient || absence.cause == .noRoom && needsNode { return absence }
         // Another volume would not help to pull an image.
         if known.evidence.pod?.container.waitingReason?.contains("Image") == true { return absence }
         let (claim, place) = (known.evidence.claim, runtime.volumes.memberData.location(of: seed))
