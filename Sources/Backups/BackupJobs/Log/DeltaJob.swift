@@ -74,7 +74,9 @@ package struct DeltaJob: Sendable {
         let session: DeltaSession
         let ended: Timestamp
 
-        func saveRest() async throws(OperatorError) { try await session.saveRest(ended: ended) }
+        nonisolated(nonsending) func saveRest() async throws(OperatorError) {
+            try await session.saveRest(ended: ended)
+        }
     }
 
     private func follow(

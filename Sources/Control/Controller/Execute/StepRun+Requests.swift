@@ -56,7 +56,8 @@ extension StepRun {
             ? seen.healthyVoters(record, confirmingVoteOf: member)
             : seen.healthyVoters(record).filter { $0.id != id }
         do throws(MemberError) {
-            func check() async throws(MemberError) -> String {
+            // Swift 6.2 does not infer this isolation for a local function.
+            nonisolated(nonsending) func check() async throws(MemberError) -> String {
                 let now = try await confirmed(by: voters)
                 guard now.list.entry(id).map({ !$0.isLearner }) ?? false == votes else {
                     throw MemberError(.refused, "the membership of \(name) changed during the step")

@@ -170,12 +170,11 @@ package struct MemberLaunchConfig: Hashable, Sendable, Codable {
         spec: ClusterSpec,
         trustHash: String?
     ) {
-        self.init(
-            program: program,
-            sha256: sha256,
-            arguments: arguments,
-            restartedAt: spec.restartedAt
-        )
+        // Delegating to the other initializer crashes Swift 6.2, at the assignment to `pod`.
+        self.program = program
+        self.sha256 = sha256
+        self.arguments = arguments
+        restartedAt = spec.restartedAt
         pod = spec.pod.isDefault ? nil : spec.pod
         tls = MemberTLSConfig(spec.tls, trustHash: trustHash)
     }
