@@ -58,10 +58,14 @@ CHARTS = (
 IMAGE = ".ci/image .ci/packaging/components .ci/packaging/copy-executable.c Manifests/debian"
 PACKAGE = (
     f"{PROGRAMS} {IMAGE} .ci/package .ci/packaging/generate-man .ci/version LICENSE "
+    ".ci/packaging/build-curl .ci/packaging/link-static .ci/packaging/name-services.c "
     "Manifests/monitoring Manifests/samples Manifests/systemd"
 )
 HOSTS = f"{PACKAGE} Tests/System/vm-lab Tests/System/record-writes"
-LAB = f"{PROGRAMS} {CHARTS} {IMAGE} .ci/kubernetes .ci/kube-lab .ci/kube-lab-services"
+LAB = (
+    f"{PROGRAMS} {CHARTS} {IMAGE} .ci/kubernetes .ci/kube-lab .ci/kube-lab-policies "
+    ".ci/kube-lab-services"
+)
 SCENARIOS = f"{LAB} {TEST_KIT} {MOCKS} Tests/KubernetesTests"
 # A page is no input if .ci/run makes the same checks of it.
 MANUAL = "Sources/Docs.docc"
@@ -112,6 +116,11 @@ def system(
 ) -> Part:
     script = f"Tests/System/test-{name}"
     return Part(name, script, limit, f"{script} {inputs}", needs, lab)
+
+
+def platforms(name: str, limit: int, names: str) -> Part:
+    script = "Tests/System/test-platforms"
+    return Part(name, f"{script} {names}", limit, f"{PACKAGE} {script} Tests/System/platforms")
 
 
 PARTS = (
@@ -182,7 +191,13 @@ PARTS = (
         "tutorial", ".ci/kubernetes tutorial", 60,
         f"{LAB} Tests/System/follow-tutorial {MANUAL}/Tutorial.md", lab=True,
     ),
-    Part("kubernetes", ".ci/kubernetes all", 300, SCENARIOS, lab=True),
+    Part("kubernetes", ".ci/kubernetes all", 300, f"{SCENARIOS} {MANUAL}/Kubernetes.md", lab=True),
+    Part("ipv6", "KUBE_LAB_FAMILY=IPv6 .ci/kubernetes core", 30, SCENARIOS, lab=True),
+    Part(
+        "oldest-kubernetes",
+        "KUBE_LAB_KUBERNETES=1.29.4 KUBE_LAB_TOOLS=~/.cache/kube-lab-1.29 .ci/kubernetes core",
+        30, SCENARIOS, lab=True,
+    ),
     Part(
         "walk", "WALK_SEED=$FIRST_SEED .ci/kubernetes walk", 90,
         f"{LAB} Tests/System/test-walk Tests/System/walk", lab=True,
@@ -203,7 +218,11 @@ PARTS = (
         f"{SCENARIOS} .ci/packaging/build-image .dockerignore LICENSE Manifests/Dockerfile",
         lab=True,
     ),
-    system("package", 120, f"{HOSTS} {MANUAL}/Install.md", lab=True),
+    system("package", 180, f"{HOSTS} Tests/System/previous-release {MANUAL}/Install.md", lab=True),
+    platforms("distributions", 60, "debian-11 debian-13 glibc-2.34 image"),
+    platforms("old-headers", 60, "old-headers"),
+    platforms("cgroup-v2", 60, "cgroup-v2"),
+    platforms("arm64", 180, "arm64"),
     system("ansible", 120, f"{HOSTS} Manifests/ansible", lab=True),
     system("vagrant", 120, f"{HOSTS} Manifests/vagrant", lab=True),
     system(
