@@ -27,21 +27,6 @@ import Testing
         }
     }
 
-    @Test(arguments: Subject.allCases)
-    func `updating a copy repairs what has changed and appends what is new`(subject: Subject) throws
-    {
-        try withDisk(subject) { disk, folder in
-            let source = try disk.open(folder + "/source", .create)
-            let copy = try disk.open(folder + "/copy", .create)
-            try source.write([UInt8](repeating: 1, count: 200_001), at: 0)
-            try copy.fill(from: source)
-            for offset: Int64 in [0, 70_000, 200_000, 300_000] { try source.write([2], at: offset) }
-            try copy.update(from: source)
-            let isSame = try disk.read(copy.path) == disk.read(source.path)
-            #expect(isSame)
-        }
-    }
-
     private func kind(_ body: () throws -> Void) -> DiskError.Kind? {
         do {
             try body()

@@ -54,12 +54,12 @@ extension Disk {
 }
 
 extension DiskFile {
-    /// Appends the part of `source` that lies beyond this file's end, as a clone where the file
-    /// system can. Not durable until `sync`.
+    /// Copies all of `source` into this file, as a clone where the file system can. Not durable
+    /// until `sync`.
     package func fill(from source: any DiskFile) throws(DiskError) {
-        var offset = try size()
+        var offset: Int64 = 0
         if let target = self as? FileHandle, let source = source as? FileHandle {
-            offset = target.copyInKernel(from: source, at: offset)
+            offset = target.copyInKernel(from: source)
         }
         while true {
             let piece = try source.read(at: offset, count: 1 << 20)
@@ -67,16 +67,5 @@ extension DiskFile {
             try write(piece, at: offset)
             offset += Int64(piece.count)
         }
-    }
-
-    /// Makes this file equal to `source`, which is at least as long, and writes only the parts that
-    /// differ. Not durable until `sync`.
-    package func update(from source: any DiskFile) throws(DiskError) {
-        for offset in stride(from: 0, to: try size(), by: 1 << 16) {
-            let own = try read(at: offset, count: 1 << 16)
-            let wanted = try source.read(at: offset, count: own.count)
-            if !own.hasSameBytes(as: wanted) { try write(wanted, at: offset) }
-        }
-        try fill(from: source)
     }
 }

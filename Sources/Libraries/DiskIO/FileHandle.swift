@@ -88,10 +88,10 @@ final class FileHandle: DiskFile, DiskLock {
         }
     }
 
-    /// Copies a file from `start` on inside the kernel, and returns the offset reached. It stops at
-    /// any error: a file system may not support this, and a plain copy reports the others.
-    func copyInKernel(from source: FileHandle, at start: Int64) -> Int64 {
-        var offset = start
+    /// Copies the start of a file inside the kernel, and returns the bytes copied. It stops at any
+    /// error: a file system may not support this, and a plain copy reports the others.
+    func copyInKernel(from source: FileHandle) -> Int64 {
+        var offset: Int64 = 0
         while true {
             let copied = cwriteback_copy(
                 source.descriptor.load(ordering: .relaxed),

@@ -22,7 +22,6 @@ struct Restore {
     private let walDirectory: String?
     private let rewriting: Startup.RestoreRewrites
     private let form: DatabaseFormat
-    private let copies: DatabaseCopies
 
     enum DatabaseFormat: String, CaseIterable {
         /// etcd-member's format.
@@ -113,7 +112,6 @@ struct Restore {
         form = DatabaseFormat(rawValue: flags.value("backend")) ?? .lmdb
         rewriting.raisesIndex = form == .bbolt && rewriting.bumpRevision > 0
         self.rewriting = rewriting
-        copies = DatabaseCopies(of: form.folder, in: first, for: others, on: call.disk)
     }
 
     private var targets: [RestoreTarget] { [first] + others }
@@ -138,7 +136,7 @@ struct Restore {
 
     /// - Parameters:
     ///   - isCompared: Whether `fill` reads back the whole database.
-    ///   - fill: Creates the database in the given data directory, and starts its copies.
+    ///   - fill: Creates the database in the given data directory, and its copies.
     private func build(
         isCompared: Bool,
         _ fill: (String) throws(Fatal) -> SnapshotSummary
@@ -152,10 +150,8 @@ struct Restore {
         let summary: SnapshotSummary
         do throws(Fatal) {
             summary = try fill(first.work)
-            try copies.wait()
         } catch {
             // Free the space now. The next restore removes what is left, or reports why it cannot.
-            try? copies.wait()
             for target in others { try? call.disk.removeAll(target.work) }
             throw error
         }
@@ -285,7 +281,7 @@ struct Restore {
             try Startup.restore(backend, loaded: summary, as: cluster, rewriting: rewriting)
         }
         guard form == .bbolt else {
-            copies.complete()
+            try copyDatabase().get()
             return summary
         }
         let source = try inBackend { () throws(BackendError) in try backend.openView() }
@@ -313,9 +309,7 @@ struct Restore {
         do throws(Fatal) {
             summary = try load(file, into: backend) { bytes in
                 progress.reached(bytes)
-                guard isKept else { return }
-                data.startWriteback()
-                copies.follow()
+                if isKept { data.startWriteback() }
             }
         } catch {
             // Free the space now. The next restore removes what is left, or reports why it cannot.
@@ -330,9 +324,10 @@ struct Restore {
         if form == .lmdb {
             // The comparison comes first, so that the disk writes in the meantime.
             data.startWriteback()
-            copies.complete()
-            try compare(try? backend.openView(), with: source, upTo: summary.revision)
-            try inBackend { () throws(BackendError) in try backend.resumeSyncs() }
+            _ = try inParallel(copyDatabase) { () throws(Fatal) in
+                try compare(try? backend.openView(), with: source, upTo: summary.revision)
+                try inBackend { () throws(BackendError) in try backend.resumeSyncs() }
+            }
         } else {
             try convert(backend, in: work, matching: source, upTo: summary.revision)
         }
@@ -353,7 +348,18 @@ struct Restore {
         try compare(try? SnapshotView(of: database), with: source, upTo: revision)
         backend.close()
         try onDisk { () throws(DiskError) in try call.disk.removeAll(work + "/member/store") }
-        copies.complete()
+        try copyDatabase().get()
+    }
+
+    /// A job that copies the finished database for the other members.
+    private var copyDatabase: @Sendable () -> Result<Void, Fatal> {
+        let (first, others, folder, disk) = (first, others, form.folder, call.disk)
+        return {
+            Result { () throws(DiskError) in
+                try first.copyDatabase(in: folder, to: others, on: disk)
+            }
+            .mapError(Fatal.disk)
+        }
     }
 
     /// etcd 3.6 refuses the storage version 3.7, although the schema is the same. etcd 3.7 raises

@@ -77,6 +77,35 @@ struct RestoreTarget: Sendable {
         try disk.createDirectory(work + "/member")
     }
 
+    /// Gives each of `targets` a durable copy of the database that was built for this member. The
+    /// first members of a cluster differ only in their WALs.
+    func copyDatabase(
+        in folder: String,
+        to targets: [RestoreTarget],
+        on disk: any Disk
+    ) throws(DiskError) {
+        guard let target = targets.first else { return }
+        let copy: @Sendable () -> Result<Void, DiskError> = {
+            Result { () throws(DiskError) in try target.copy(folder, from: self, on: disk) }
+        }
+        _ = try inParallel(copy) { () throws(DiskError) in
+            try copyDatabase(in: folder, to: Array(targets.dropFirst()), on: disk)
+        }
+    }
+
+    private func copy(
+        _ folder: String,
+        from source: RestoreTarget,
+        on disk: any Disk
+    ) throws(DiskError) {
+        try disk.createDirectory(work + folder)
+        for name in try disk.list(source.work + folder) where name != "lock.mdb" {
+            let file = try disk.open("\(work)\(folder)/\(name)", .create)
+            try file.fill(from: try disk.open("\(source.work)\(folder)/\(name)", .read))
+            try file.sync()
+        }
+    }
+
     /// Moves the finished directory into place.
     ///
     /// - Parameter folder: The one that has the database.
