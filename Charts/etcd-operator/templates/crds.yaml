@@ -1163,7 +1163,7 @@ spec:
                     maximum: 70368744177664
                     pattern: ^\+?(([0-9]+(\.[0-9]*)?|\.[0-9]+)(k|Ki|[MGTPE]i?|[eE][+-]?[0-9]{1,2})?|[1-9][0-9]{6,}m)$
                     maxLength: 32
-                    description: Fixed size of the work Pod's volume, which must hold the database twice for a backup and three times for a drill. By default it is sized like a member's.
+                    description: Fixed size of the work Pod's volume, which must hold the database twice for a restore and three times for a drill. By default it is sized like a member's.
                     x-kubernetes-validations:
                     - rule: type(self) == int || (quantity(self).compareTo(quantity('64Mi')) >= 0 && quantity(self).compareTo(quantity('64Ti')) <= 0)
                       message: must be a number of bytes from 64Mi to 64Ti, such as 8Gi or 500M

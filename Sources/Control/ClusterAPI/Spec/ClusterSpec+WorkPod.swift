@@ -98,8 +98,8 @@ extension EtcdCluster {
             "spec.workPod.volumeSize",
             optional: \.spec.workPod.volumeSize,
             in: volumeSizes,
-            "Fixed size of the work Pod's volume, which must hold the database twice for a backup "
-                + "and three times for a drill. By default it is sized like a member's."
+            "Fixed size of the work Pod's volume, which must hold the database twice for a "
+                + "restore and three times for a drill. By default it is sized like a member's."
         ),
     ]
 }
