@@ -68,6 +68,7 @@ struct DirectoryReplacedData: ReplacedData, DirectoryPort {
         guard let recovery = record.activity.recovery else { return }
         let now = clocks.wallNow()
         let survivor = recovery.source?.survivor
+        // The `--undo` of 0.3.0 and earlier finds the directory by these words and those of `note`.
         let rebuilt =
             recovery.restore.map { "was built anew by restore \($0.id)" }
             ?? "was recovered from \(survivor ?? "a surviving member")"
