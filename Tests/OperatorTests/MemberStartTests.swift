@@ -110,7 +110,9 @@ import Testing
     }
 
     @Test(arguments: [false, true])
-    func `the installed binary replaces a lost pinned binary`(isEmbedded: Bool) async throws {
+    func `a member starts with the installed binary if its previous binary is missing`(
+        isEmbedded: Bool
+    ) async throws {
         let stopped = try await StoppedCluster(running: "3.5.1", members: 3, isEmbedded: isEmbedded)
         try stopped.saveStatus(version: "3.5.1")
         let outcome = try await stopped.start(installed: "3.5.30")
@@ -126,7 +128,7 @@ import Testing
     }
 
     @Test(arguments: ["3.4.23", "3.7.0"], [true, false])
-    func `a lost pinned binary is not replaced by an older one or by skipping a minor`(
+    func `a missing member binary is not replaced by an older minor or one two minors ahead`(
         installed: String,
         hasStatus: Bool
     ) async throws {
@@ -165,7 +167,7 @@ import Testing
         #expect(cause().saysDataIsLost)
     }
 
-    @Test func `a rollout whose pinned binary is lost continues with the installed binary`()
+    @Test func `a rollout whose target binary is missing continues with the installed binary`()
         async throws
     {
         let stopped = try await StoppedCluster(running: "3.5.1")
@@ -191,7 +193,7 @@ import Testing
     }
 
     @Test(arguments: ["3.5.1", "3.5.30"], [1, 3])
-    func `a database ahead of its WAL is damage only for a sole voter on a recent etcd`(
+    func `a database ahead of its WAL blocks startup only for a sole voter on a recent etcd`(
         release: String,
         members: Int
     ) async throws {

@@ -87,7 +87,7 @@ import Testing
         for (text, kind) in kinds { #expect(MemberError.kind(of: text) == kind, "\(text)") }
     }
 
-    @Test func `new members rotate through the port slots instead of reusing the last one`()
+    @Test func `new members cycle through the free ports instead of reusing the last one freed`()
         async throws
     {
         let desk = try Desk()
@@ -390,7 +390,7 @@ import Testing
         arguments: [(Int64?, HashComparison.Verdict)](
             [(9, .agreed), (4, .minority(["orders-1"])), (nil, .unknown)])
     )
-    func `rule 19: a member that missed writes has diverged, but a slow member has not`(
+    func `rule 19: a lagging member counts as diverged only if it fails to catch up`(
         reached: Int64?,
         verdict: HashComparison.Verdict
     ) async throws {
@@ -413,7 +413,7 @@ import Testing
         arguments: [(Int64?, HashComparison.Verdict)](
             [(9, .agreed), (4, .stalled(["orders-0", "orders-1"])), (nil, .agreed)])
     )
-    func `rule 19: a majority that missed writes is stalled, but a slow majority is not`(
+    func `rule 19: a lagging majority counts as stalled only if it fails to catch up`(
         reached: Int64?,
         verdict: HashComparison.Verdict
     ) async throws {

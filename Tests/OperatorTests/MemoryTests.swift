@@ -126,7 +126,8 @@ import Testing
         #expect(told(memory).stoppedAt == nil)
     }
 
-    @Test func `a new member configuration resets the restart backoff, unless it failed before`() {
+    @Test
+    func `a changed configuration resets a member's restart backoff unless it already failed`() {
         var memory = MemberHistory()
         func streak(afterStartWith flag: String) -> Int {
             memory.recordLaunch(MemberLaunchConfig(program: "etcd", sha256: "", arguments: [flag]))
@@ -183,7 +184,7 @@ import Testing
         #expect(observe(17, at: 10) == .seconds(10))
     }
 
-    @Test func `the processed-bytes counter exists for a running process, but not a missing one`()
+    @Test func `the I/O byte count is available for a running process, but not for an unknown PID`()
         throws
     {
         let bytes = try #require(ProcFile.processedBytes(by: getpid()))
@@ -344,7 +345,7 @@ import Testing
     @Test(arguments: [
         (1000, 900, false), (10_000, 9000, false), (300, 150, false), (500, 200, true),
     ])
-    func `defragmentation needs enough free space both in bytes and as a share of the file`(
+    func `defragmentation is worthwhile only if it frees enough bytes and enough of the file`(
         size: Int64,
         used: Int64,
         isWorthwhile: Bool

@@ -78,7 +78,7 @@ import Testing
         #expect(Set(heads).count == heads.count)
     }
 
-    @Test func `metrics always export the phase, and a reason only while the plan is blocked`() {
+    @Test func `metrics always export the phase, and a reason only while reconciling is blocked`() {
         func samples(_ plan: PlanStatus) -> [String] {
             var cluster = Self.cluster()
             cluster.status?.phase = "Refused"

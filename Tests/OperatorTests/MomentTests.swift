@@ -69,7 +69,8 @@ import Testing
         #expect(error?.description.contains("specify a backup by name: NAME+3") == true)
     }
 
-    @Test func `"now" means the live cluster, and "latest" means the backups`() {
+    @Test
+    func `the restore point "now" selects the live cluster, and "latest" selects the backups`() {
         #expect(ClusterSnapshot.Moment("now") == .now)
         #expect(ClusterSnapshot.Moment("latest") == .past(Moment("latest")))
     }

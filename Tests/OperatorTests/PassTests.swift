@@ -165,7 +165,7 @@ import Testing
     }
 
     @Test(.timeLimit(.minutes(1)))
-    func `a new cluster gets the newest etcd version; edits lower it one minor at a time`()
+    func `compatibility defaults to the newest etcd, and an edit lowers it by at most one minor`()
         async throws
     {
         let stage = try WorkerStage()
@@ -308,7 +308,7 @@ import Testing
     }
 
     @Test(.timeLimit(.minutes(1)))
-    func `members' copies of the record learn of a promotion once their disk is mounted`()
+    func `a member's copy of the cluster record is updated once its disk is mounted again`()
         async throws
     {
         let stage = try WorkerStage()
@@ -460,7 +460,7 @@ import Testing
     }
 
     @Test(.timeLimit(.minutes(1)))
-    func `rule 9: a full disk sets DiskPressure, holds scaling and frees the ballast file`()
+    func `rule 9: a full disk reports DiskPressure, blocks scaling and frees reserved space`()
         async throws
     {
         let stage = try WorkerStage()

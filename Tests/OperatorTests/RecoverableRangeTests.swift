@@ -217,7 +217,7 @@ import Testing
         }
     }
 
-    @Test func `a rewind to a missing backup fails only once every backup store has responded`()
+    @Test func `restoring a user's keys from a missing backup fails only once all stores respond`()
         async throws
     {
         let stores = try TwoStores()

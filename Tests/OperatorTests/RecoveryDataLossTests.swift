@@ -87,7 +87,7 @@ import Testing
         }
     }
 
-    @Test func `a recovery's first member records the new incarnation only once it has data`()
+    @Test func `a recovered member's cluster record gets the new incarnation only after its data`()
         async throws
     {
         let fixture = try Fixture(survivors: 1)
@@ -101,7 +101,8 @@ import Testing
         #expect(try fixture.recordCopy(of: "orders-3")?.incarnation == 2)
     }
 
-    @Test func `a survivor whose snapshot keeps failing is abandoned and marked damaged`()
+    @Test
+    func `a recovery counts a survivor's failed snapshots, and marks it damaged on giving up`()
         async throws
     {
         let fixture = try Fixture(survivors: 2)

@@ -16,7 +16,8 @@ import Testing
         return (store, origin)
     }
 
-    @Test func `a recovery's delta log continues the old log if that has the survivor's data`() {
+    @Test
+    func `changes after a recovery are restorable if the old delta log has the survivor's data`() {
         var (store, origin) = recovered(at: 20, matches: true)
         #expect(store.contents.choice(.cluster("a")).timeline?.id == origin.timeline)
         #expect(store.contents.route(from: origin).legs.map(\.revision) == [1025])
@@ -25,7 +26,8 @@ import Testing
         #expect(store.contents.route(from: origin).legs.map(\.revision) == [1023])
     }
 
-    @Test func `a delta log that follows unsaved or unverified data is reported and kept`() {
+    @Test
+    func `changes after a recovery from unsaved or unverified data are reported as unrestorable`() {
         let cases = [recovered(at: 20, matches: nil), recovered(at: 22, matches: true)]
         for (store, origin) in cases {
             let old = Histories.id("a-1")

@@ -226,7 +226,7 @@ import Testing
         #expect(desk.recovery?.phase == .building)
     }
 
-    @Test func `a restore proceeds without a safety snapshot if the old data crashes the tool`()
+    @Test func `a restore can continue without a safety backup if snapshotting the old data fails`()
         async throws
     {
         let desk = try Desk()
@@ -270,7 +270,9 @@ import Testing
         return try desk.directory.saved(before: restore)?.file ?? ""
     }
 
-    @Test func `rule 8: a deferred safety backup is made from the trash, once`() async throws {
+    @Test func `rule 8: a deferred pre-restore backup is made once, from member data in the trash`()
+        async throws
+    {
         let desk = try await deferredRestore()
         #expect(desk.recovery?.phase == .building)
         #expect(desk.recovery?.deferred?.members == ["orders-1", "orders-0"])
@@ -352,7 +354,9 @@ import Testing
         #expect([last.name] + last.copies.keys.sorted() == members.map(\.0))
     }
 
-    @Test func `a recovery builds only one first member if building several fails`() async throws {
+    @Test func `a recovery can fall back to one initial member if building several fails`()
+        async throws
+    {
         let desk = try Desk()
         desk.record?.reserveSeed(at: Timestamp(seconds: 1))
         for step in [chooseNewest, .rebuild(.salvage)] { try await desk.run(step) }
@@ -406,7 +410,7 @@ import Testing
         #expect(try savedData(desk).hasSuffix("-orders-0"))
     }
 
-    @Test func `a deferred safety backup succeeds even if its source's lock cannot be taken`()
+    @Test func `a deferred safety backup succeeds even if the old data directory cannot be locked`()
         async throws
     {
         let desk = try await deferredRestore()
@@ -422,7 +426,7 @@ import Testing
         #expect(desk.names("backup/safety")?.sorted() == ["a.db", "a.json"])
     }
 
-    @Test func `a restore whose survivor is abandoned snapshots the next survivor first`()
+    @Test func `a restore stops deferring its safety backup when it switches to another survivor`()
         async throws
     {
         let desk = try await deferredRestore()
@@ -474,7 +478,9 @@ import Testing
         #expect(desk.known.incarnation == 2)
     }
 
-    @Test func `a data-loss restore is dropped if a member returns with newer data`() async throws {
+    @Test func `an automatic restore after data loss is canceled if a survivor has newer data`()
+        async throws
+    {
         for (revision, isKept) in [(Int64(4), false), (6, true)] {
             let desk = try Desk()
             var wanted = ClusterSpec.Restore()
@@ -490,7 +496,8 @@ import Testing
         }
     }
 
-    @Test func `rule 8: a restore during a recovery takes its start time, to find the saved data`()
+    @Test
+    func `rule 8: a restore begun during a recovery is recorded with the recovery's start time`()
         async throws
     {
         let desk = try Desk()

@@ -212,7 +212,9 @@ import Testing
         }
     }
 
-    @Test func `a data directory can be restored from, and is not modified`() async throws {
+    @Test func `a restore can use a data directory as its source, and does not modify it`()
+        async throws
+    {
         let desk = try Desk { $0.activity = .serving }
         let data = "/state/clusters/default/orders/members/trash/1-orders-0/data"
         try desk.disk.createDirectory(data + "/member/wal")
@@ -361,7 +363,7 @@ import Testing
         #expect(switching.contains("has authentication enabled"))
     }
 
-    @Test func `a recovery applies newer backups with authentication without allowUnauthenticated`()
+    @Test func `a recovery may restore a backup with auth enabled without allowUnauthenticated`()
         async throws
     {
         let source = try await restore(DatabaseTraits(isAuthEnabled: true), id: "data-loss-1") {
@@ -490,7 +492,7 @@ import Testing
         #expect(try await manual.fetch().contains("policy is Manual"))
     }
 
-    @Test func `a restore reads spooled changes that the store has rejected`() async throws {
+    @Test func `a restore reads local delta log changes that could not be uploaded`() async throws {
         let desk = try Desk { $0.activity = .serving }
         try desk.store("full-1")
         try desk.leaveChanges(upTo: 9)

@@ -39,7 +39,8 @@ import Testing
         return try await tail.compare(with: member)
     }
 
-    @Test func `a reverted cluster is detected even after it has written past the delta log's end`()
+    @Test
+    func `a disk rollback is detected even after the cluster writes past the delta log's end`()
         async throws
     {
         #expect(try await verdict("abc", "abcde") == .same)
@@ -49,7 +50,7 @@ import Testing
         #expect(try await verdict("abc", "axcde", compacted: 3) == reverted)
     }
 
-    @Test func `a compaction is never mistaken for a reverted disk`() async throws {
+    @Test func `a compaction is not mistaken for a disk that was rolled back`() async throws {
         #expect(try await verdict("a-c", "a-c", compacted: 3) == .same)
         #expect(try await verdict("abc", "abc", compacted: 4) == .same)
         #expect(try await verdict("ab-", "ab-", compacted: 4) == .unknown)

@@ -99,7 +99,7 @@ import Testing
         _ = try stores.copies[0].content(of: segment, .none)
     }
 
-    @Test func `a damaged backup is marked instead of being copied to the second store`() throws {
+    @Test func `a damaged backup is reported instead of being copied to the second store`() throws {
         let stores = try TwoStores()
         try stores.addBackup(at: 10, to: [0])
         try stores.addBackup(at: 20, to: [0])
@@ -141,7 +141,8 @@ import Testing
         #expect(try stores.check().problems.count == 1)
     }
 
-    @Test func `a higher writer epoch in one store stops writes to both, even if they are swapped`()
+    @Test
+    func `a takeover in one backup store stops writes to the other, even if they are swapped`()
         throws
     {
         let stores = try TwoStores()
@@ -153,7 +154,10 @@ import Testing
         #expect(try stores.objects(in: 1).isEmpty)
     }
 
-    @Test func `a backup store that missed two takeovers still fences out its old writer`() throws {
+    @Test
+    func `a backup store that missed two ownership changes rejects the old owner once claimed`()
+        throws
+    {
         let stores = try TwoStores()
         let away = stores.copies[0]
         var writer = stores.fence
@@ -200,7 +204,8 @@ import Testing
         #expect(try stores.check().logLoss?.contains("11 to 20 cannot be read") == true)
     }
 
-    @Test func `a spooled segment is kept for a healthy store, but not for a failing or hung one`()
+    @Test
+    func `a local delta log segment awaits upload to a healthy store, but not to a failing one`()
         throws
     {
         let stores = try TwoStores()

@@ -67,7 +67,8 @@ import Testing
         #expect(desk.names == ["a"] && !desk.catalog.isSettling)
     }
 
-    @Test func `an old spec file is accepted on its second read, without waiting`() {
+    @Test func `a spec file modified a minute ago is accepted on its second read, without a delay`()
+    {
         var desk = Desk()
         desk.look(["/s/a.yaml": Self.text(["a"])], age: .seconds(60))
         #expect(desk.names.isEmpty)
@@ -166,7 +167,8 @@ import Testing
         #expect(missing()?.lasting == .zero)
     }
 
-    @Test func `clusters whose spec files vanish together are counted together`() {
+    @Test
+    func `a cluster with a missing spec reports how many specs vanished at about the same time`() {
         var desk = Desk()
         desk.show(["/s/a.yaml": Self.text(["a"]), "/s/b.yaml": Self.text(["b"])])
         desk.show(["/s/b.yaml": Self.text(["b"])])

@@ -100,7 +100,8 @@ import Testing
         #expect(try clusters("a.2.yaml").map { $0.name.name } == ["a"])
     }
 
-    @Test func `apply keeps the fields that commands wrote unless the manifest sets them to null`()
+    @Test
+    func `apply keeps spec.restore and spec.restartedAt unless the manifest sets them to null`()
         throws
     {
         let restore = "restore: { id: back, from: { file: /old.db } }"
@@ -114,7 +115,7 @@ import Testing
         #expect(spec.restartedAt == "noon")
     }
 
-    @Test func `apply resolves relative paths from the manifest, unless they are already in use`()
+    @Test func `apply resolves only new relative paths against the manifest's directory`()
         throws
     {
         try write("a.yaml", cluster("a", "replicas: 1, storage: { paths: [old] }"))

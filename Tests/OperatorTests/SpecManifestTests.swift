@@ -91,7 +91,8 @@ import Testing
         #expect(catalog.missingNames.isEmpty && catalog.rejections.count == 1)
     }
 
-    @Test func `a JSON copy neither blocks nor replaces the YAML file of a cluster`() {
+    @Test func `a cluster's JSON spec file is ignored while its YAML file exists, even if broken`()
+    {
         let running = read(["/s/a.yaml": Self.cluster])
         let both = read(["/s/a.yaml": Self.cluster, "/s/a.json": Self.json], after: running)
         #expect(both.problems.isEmpty && both.notes.count == 1)

@@ -126,7 +126,8 @@ import Testing
         #expect(named.warning == nil && named.caveats.map(\.kind) == [.otherCluster])
     }
 
-    @Test func `a standby loads a reverted source's backup although its revision is lower`() throws
+    @Test func `a standby loads a rolled-back source's new backup although its revision is lower`()
+        throws
     {
         #expect(try course { $0.backup("a-1", 8, at: 200) }.base?.revision == 8)
     }

@@ -138,7 +138,8 @@ import Testing
         var lag: Int64? { state?.behindSince.map { seconds + skew - $0.seconds } }
     }
 
-    @Test func `following a busy source takes one listing a minute, and old heartbeats are pruned`()
+    @Test
+    func `a standby lists a busy source's store once a minute, and old heartbeats are pruned`()
         throws
     {
         let pair = Pair()
@@ -183,7 +184,7 @@ import Testing
         #expect(pair.lag == 325 && pair.state?.problem != nil)
     }
 
-    @Test func `a heartbeat reduces a standby's lag only once it has that revision and its users`()
+    @Test func `a standby's lag drops only once it has a heartbeat's revision and auth revision`()
         throws
     {
         let pair = Pair()
@@ -210,7 +211,8 @@ import Testing
         #expect(pair.lag == 70)
     }
 
-    @Test func `a source's stop is not final until the standby has its users and user ledger`()
+    @Test
+    func `a standby reports no final revision while it lacks a stopped source's user changes`()
         throws
     {
         let changes: [(inout Heartbeat) -> Void] = [
@@ -225,7 +227,10 @@ import Testing
         }
     }
 
-    @Test func `old heartbeats in a bucket with object lock take few listings`() throws {
+    @Test
+    func `thousands of undeletable heartbeats in a locked bucket cost only a few list requests`()
+        throws
+    {
         let pair = Pair()
         let store = pair.stores[0]
         store.isLocked = true
@@ -253,7 +258,7 @@ import Testing
         #expect(pair.state?.problem != nil)
     }
 
-    @Test func `a standby reports a lost last segment as a gap, and finds its replacement at once`()
+    @Test func `a standby reports a missing last delta log segment until a new one covers the gap`()
         throws
     {
         let pair = Pair()
@@ -267,7 +272,7 @@ import Testing
         #expect(pair.point.revision == 30 && pair.course?.warning == nil)
     }
 
-    @Test func `a stopped source's lag grows, and a new heartbeat in either store ends the stop`()
+    @Test func `a standby reports a stopped source's final revision until a new heartbeat arrives`()
         throws
     {
         let pair = Pair(stores: 2)

@@ -55,7 +55,8 @@ import Testing
         text.ranges(of: part).count
     }
 
-    @Test func `the page of an unreachable external etcd assumes no quota and no client outage`() {
+    @Test func `the status page claims no quota or client outage for an unreachable external etcd`()
+    {
         var external = cluster { status in
             status.replicas = 1
             status.set(.quorumHealthy, .false, reason: "NoQuorum", message: "silent", at: now)
@@ -122,7 +123,7 @@ import Testing
         #expect(html(history(of: [stopped])).contains("<title>1 stopped"))
     }
 
-    @Test func `the status page shows the plan, its blocker and the restorable window`() {
+    @Test func `the status page shows the next step, what blocks it, and the restorable range`() {
         var backup = BackupStatus(store: "/backups")
         backup.recoverable = BackupStatus.Recoverable(
             from: BackupStatus.Recoverable.Point(revision: 3, time: Timestamp(seconds: 60)),
@@ -149,7 +150,7 @@ import Testing
         #expect(!hasRawBracket)
     }
 
-    @Test func `the status page withholds a member's last log line for every cause of exit`() {
+    @Test func `the status page redacts a member's last log line for every cause of exit`() {
         let line = "key hunter2"
         let causes: [ExitCause] = [
             .configuration(line), .binaryMissing(line), .portInUse(line), .dataLocked(line),
@@ -166,14 +167,16 @@ import Testing
     }
 
     @Test(arguments: ["hunter2", "” hunter2", "\u{338}hunter2", "a: “b” hunter2"])
-    func `the status page withholds a quotation in any message`(quoted: String) {
+    func `the status page redacts quoted text in an event message`(quoted: String) {
         let text = html(showing: event("it said \(Quotation(quoted)) and left"))
         #expect(text.contains("it said [withheld] and left"))
         #expect(!text.contains("hunter2"))
     }
 
     @Test(arguments: ["it said “hunter2", "hunter2” and left"])
-    func `the status page withholds a quotation that was cut off`(message: String) {
+    func `the status page redacts quoted text whose opening or closing quote was cut off`(
+        message: String
+    ) {
         #expect(!html(showing: event(message)).contains("hunter2"))
     }
 
@@ -183,13 +186,15 @@ import Testing
         "restart orders-1: spec.settings.extraArgs {} -> {auth-token: hunter2}",
         "/usr/bin/etcdutl snapshot restore failed: bad key hunter2",
     ])
-    func `the status page withholds the unmarked quotations of older releases`(message: String) {
+    func `the status page redacts unquoted log and spec text in messages from older releases`(
+        message: String
+    ) {
         let text = html(showing: event(message))
         #expect(text.contains("[withheld]"))
         #expect(!text.contains("hunter2"))
     }
 
-    @Test func `the status page withholds a message that consists of a spec error`() {
+    @Test func `the status page redacts a message that consists of a spec error`() {
         #expect(!html(showing: event("hunter2", reason: "SpecRejected")).contains("hunter2"))
     }
 

@@ -10,7 +10,7 @@ import Testing
 
 /// What a worker reports when its disk or its cluster's database is full.
 @Suite(.timeLimit(.minutes(1))) struct StatusReportingTests {
-    @Test func `an outage on a full disk is reported from memory, and saved later`() async throws {
+    @Test func `an outage is reported even if a full disk delays saving the status`() async throws {
         let stage = try WorkerStage()
         try await stage.bringUp()
         #expect(stage.worker.unsavedStatus == nil)

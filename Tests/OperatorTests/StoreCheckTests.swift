@@ -9,7 +9,7 @@ import StorageDoubles
 import Testing
 
 @Suite struct StoreCheckTests {
-    @Test func `a machine reverted to an older state ignores backups of its later incarnation`()
+    @Test func `a cluster on a rolled-back machine ignores backups made by its later incarnation`()
         throws
     {
         let stores = try TwoStores()

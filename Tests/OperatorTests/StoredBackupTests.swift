@@ -57,7 +57,7 @@ import Testing
     }
 
     @Test(arguments: releases, clusters)
-    func `an earlier release's user ledger has its declared and deleted users`(
+    func `the managed and deleted users are read from an earlier release's backup store`(
         release: String,
         name: String
     ) async throws {

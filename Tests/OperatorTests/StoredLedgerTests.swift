@@ -31,7 +31,7 @@ import Testing
         return try series.ledger(of: "u0", for: "other", in: try series.contents(), ring)
     }
 
-    @Test func `each user ledger version reaches both backup stores, which keep the last two`()
+    @Test func `both backup stores keep the last two versions of the managed user list`()
         throws
     {
         for name in ["a", "b", "c"] { try add(name) }
@@ -42,7 +42,9 @@ import Testing
         #expect(try read().ledger == stores.record.ledger)
     }
 
-    @Test func `a torn user ledger is skipped and rewritten, and a corrupt one is reported`() throws
+    @Test
+    func `a truncated managed user list is skipped and rewritten, and a corrupt one is reported`()
+        throws
     {
         try add("a")
         try add("b")
@@ -57,7 +59,7 @@ import Testing
         #expect(try read().problem?.contains("may have their old access") == true)
     }
 
-    @Test func `an encrypted user ledger cannot be read without its key`() throws {
+    @Test func `an encrypted list of managed users cannot be read without its key`() throws {
         try stores.disk.replace("/key", with: Array((String(repeating: "A", count: 43) + "=").utf8))
         let ring = try KeyRing(readingFrom: "/key", on: stores.disk)
         let (store, ledger) = (stores.copies[0], UserLedger(names: ["secret-tenant"]))

@@ -26,7 +26,7 @@ import Testing
         return store
     }
 
-    @Test func `a later heartbeat or backup from a replaced cluster conflicts with its successor`()
+    @Test func `the latest backup is ambiguous if a replaced cluster writes a heartbeat or backup`()
     {
         #expect(latest(drill) == "b-1")
         var (beating, saving, legacy) = (drill, drill, Histories.failover)
@@ -52,7 +52,8 @@ import Testing
         #expect(latest(store) == "b-1")
     }
 
-    @Test func `a promotion marker applies until the promoted cluster is deleted or taken over`() {
+    @Test
+    func `a primary counts as replaced until it takes over again or its successor is deleted`() {
         var store = Histories()
         store.backup("a-1", 10, at: 100)
         store.promoteElsewhere("w-1", from: "a-1")
@@ -94,7 +95,8 @@ import Testing
         #expect(latest(store) == "b-1 over a-1")
     }
 
-    @Test func `the last takeover decides the latest timeline until a promotion replaces it`() {
+    @Test func `the last cluster to take over the store is the latest timeline until a promotion`()
+    {
         var store = Histories.failover
         store.log("a-1", 21...25, at: 1100)
         store.takeOver(by: "a-1")
@@ -122,7 +124,8 @@ import Testing
         #expect(latest(store) == "b-1 against a-2")
     }
 
-    @Test func `a user must choose between a reverted machine's timeline and its later one`() {
+    @Test func `the latest timeline is ambiguous after a rolled-back machine resumes an older one`()
+    {
         var store = Histories()
         store.begin("a-1", .empty, at: 0)
         store.backup("a-1", 10, at: 100)
@@ -142,7 +145,8 @@ import Testing
         #expect(latest(store) == "a-3" && store.seen(by: "a-3").replacement == nil)
     }
 
-    @Test func `a completed restore's timeline is not resumed if a later cluster replaced it`() {
+    @Test func `the timeline for a completed restore is ambiguous if a later cluster replaced it`()
+    {
         var store = Histories()
         store.backup("a-2", 10, at: 100) { $0.restores = ["spring"] }
         #expect(latest(store, .restored("spring")) == "a-2")
@@ -157,14 +161,14 @@ import Testing
         #expect(latest(store) == "b-1 or c-1")
     }
 
-    @Test func `successive promotions are ordered by their origins, not by their clocks`() {
+    @Test func `successive standby promotions are ordered by ancestry, not by timestamp`() {
         var store = Histories.failover
         store.begin("c-1", .promotion, at: 1010, from: ("b-1", 1020))
         store.begin("d-1", .promotion, at: 500, from: ("c-1", 2020))
         #expect(latest(store) == "d-1")
     }
 
-    @Test func `backup timelines without a recorded origin are ordered by their last backup`() {
+    @Test func `backup timelines without recorded ancestry are ordered by their last backup`() {
         var store = Histories()
         store.backup("a-1", 10, at: 100)
         store.backup("b-2", 1010, at: 200)
@@ -173,7 +177,8 @@ import Testing
         #expect(latest(store) == "a-1")
     }
 
-    @Test func `a timeline without a backup is restored from its origin and its own delta log`()
+    @Test
+    func `a timeline without a backup is restored from an ancestor's backup and the delta logs`()
         throws
     {
         var store = Histories()
@@ -191,7 +196,8 @@ import Testing
         #expect(store.contents.originsInUse.count == 2)
     }
 
-    @Test func `replaying a timeline repeats its lease revocation, even if it has no changes`() {
+    @Test func `a restore plan repeats an earlier restore's lease revocation, even with no writes`()
+    {
         var store = Histories()
         store.backup("a-1", 10, at: 100)
         var second = store.begin("a-2", .restore, at: 300, from: ("a-1", 10))
@@ -218,7 +224,7 @@ import Testing
         #expect(latest(store, .cluster("a")) == "a-1")
     }
 
-    @Test func `a forged timeline origin cannot lead an encrypted cluster to unencrypted data`() {
+    @Test func `forged ancestry cannot make an encrypted cluster restore an unencrypted backup`() {
         var store = Histories()
         store.backup("a-1", 10, at: 100) { $0.keyID = "k" }
         store.backup("x-1", 10, at: 200)

@@ -153,7 +153,8 @@ import Testing
         #expect(applied == [password])
     }
 
-    @Test func `an older agent omits only the users that are deleted or can be created again`()
+    @Test
+    func `a restore by an older agent drops only deleted users and those that can be recreated`()
         throws
     {
         func user(_ name: String, _ fields: String) -> String {

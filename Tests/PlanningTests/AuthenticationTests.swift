@@ -45,7 +45,7 @@ import Testing
         }
     }
 
-    @Test func `a changed password is applied`() {
+    @Test func `an outdated root password is updated, and Ready reports AuthenticationPending`() {
         var seen = secured(wanted: true, isOn: true)
         seen.auth?.outdatedUsers = ["root"]
         #expect(plan(seen).steps == [.updateRootUsers])

@@ -9,7 +9,7 @@ import Testing
         #expect(AwaitedCondition(text) == nil)
     }
 
-    @Test func `an awaited condition is met only by the accepted generation and incarnation`()
+    @Test func `waiting for a condition ignores a status from another generation or incarnation`()
         throws
     {
         let ready = try #require(AwaitedCondition("ready"))

@@ -53,7 +53,8 @@ import Testing
         )
     }
 
-    @Test func `without a schedule, only a restore's unsaved safety snapshot triggers a backup`() {
+    @Test
+    func `without a schedule, a first backup is due only while a safety backup awaits upload`() {
         var seen = Self.cluster()
         seen.spec.backup.schedule = nil
         seen.backups?.last = nil
@@ -81,7 +82,7 @@ import Testing
         return report.condition(.backupHealthy).map { "\($0.status.rawValue) \($0.reason)" } ?? ""
     }
 
-    @Test func `a restored cluster claims its store, then starts its delta log before any backup`()
+    @Test func `a restored cluster starts its delta log once it owns the store, before any backup`()
     {
         var seen = Self.cluster().with { record in
             record.incarnation = 2
@@ -96,7 +97,8 @@ import Testing
         #expect(Self.health(seen) == "Unknown NoBackup")
     }
 
-    @Test func `backups are unhealthy while a store is being filled or their key is missing`() {
+    @Test
+    func `BackupHealthy is False while a store lacks backups or an encryption key is missing`() {
         var seen = Self.cluster()
         var store = StoreObservation(place: "/backups")
         store.last = seen.backups?.last
@@ -163,7 +165,7 @@ import Testing
         )
     }
 
-    @Test func `each declared backup request is taken once`() {
+    @Test func `each backup request triggers exactly one backup`() {
         var seen = Self.cluster()
         seen.backupRequests = ["first", "second"]
         #expect(seen.view.dueBackup?.request == "first")

@@ -4,7 +4,8 @@ import Rules
 import Testing
 
 @Suite struct BootstrapTests {
-    @Test func `rule 11: a new cluster is planned, then started, then bootstrapped`() {
+    @Test
+    func `rule 11: a bootstrap allocates members, starts them, and completes once they serve`() {
         #expect(plan(Orders.fresh()).steps == [.allocate(members: 3)])
 
         let planned = Orders.cluster(

@@ -62,7 +62,8 @@ import Testing
         #expect(impact(use("old", .gone, ages: 26...99)).mayDropOldCA)
     }
 
-    @Test func `a periodic client of the old CA is not hidden by another client at its address`() {
+    @Test
+    func `an offline client of the old CA is reported even if its address has a renewed client`() {
         let advice = impact(use("old", .gone, ages: 2...99), use("new", ages: 1...50)).advice
         #expect(advice.warnings.first?.contains("proxy at 192.0.2.7 (not connected now)") == true)
     }

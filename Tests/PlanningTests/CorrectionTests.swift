@@ -63,8 +63,7 @@ extension Orders {
         #expect(found.condition(.stalled)?.status == .false)
     }
 
-    @Test func `a rollout's image is used at once for new members and those whose Pod cannot run`()
-    {
+    @Test func `new members and members whose Pod cannot run get a rollout's image at once`() {
         let seen = Orders.rollingOut(program: "new") { $0.image = "new" }
         let down = seen.unreachable(1, for: .seconds(60), cause: .podCannotRun)
         #expect(plan(down).steps == [.reconfigure(member: "orders-1", keepsEngine: true)])
@@ -102,7 +101,7 @@ extension Orders {
         #expect(next.notes.contains { $0.message.contains("PVC claim-1 was deleted") })
     }
 
-    @Test func `a new storage class moves members only after an edit`() {
+    @Test func `a storage class mismatch replaces members only if a spec edit caused it`() {
         var seen = Orders.pods().verified.with(0) { member in
             member.claim = PVCObservation(name: "claim-0", classes: ["slow"], isDeleted: false)
         }

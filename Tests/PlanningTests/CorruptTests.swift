@@ -36,7 +36,8 @@ import Testing
         #expect(plan(seen).steps == [.compareHashes])
     }
 
-    @Test func `rule 19: a member that missed writes is blamed only if a majority agrees`() {
+    @Test
+    func `rule 19: a member that missed writes has diverged only if a majority's hashes match`() {
         func verdict(_ hashes: [UInt32]) -> HashComparison.Verdict {
             var found = comparison(1, hashes)
             found.behind = ["orders-2"]
@@ -65,8 +66,8 @@ import Testing
         #expect(pair.verdict(voters: ["orders-0", "orders-1"]) == .stalled(["orders-1"]))
     }
 
-    @Test func `rule 19: a hung tie-breaking voter is restarted before its promotion is recorded`()
-    {
+    @Test
+    func `rule 19: a hung voter still recorded as a learner is restarted to break a hash tie`() {
         var seen = Orders.voters(4).hanging(3, for: .seconds(90)).with { record in
             record.update("orders-3") { $0.isVoter = false }
         }

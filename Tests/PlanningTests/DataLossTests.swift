@@ -56,7 +56,8 @@ import Testing
         #expect(loss.summary.contains("at least 2432 revisions are lost"))
     }
 
-    @Test func `a survivor ahead of every observed revision does not prove that no write is lost`()
+    @Test
+    func `a recovery warns of possible loss even if the survivor has every observed revision`()
         throws
     {
         let loss = try #require(measure(recovering(survivorAt: 4000, restore: nil)))

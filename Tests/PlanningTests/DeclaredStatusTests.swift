@@ -38,7 +38,8 @@ import Testing
         ClusterModel.status(of: seen, plan: plan(seen), failure: nil, previous: nil)
     }
 
-    @Test mutating func `a briefly missing EtcdUser keeps its rewind history and stays managed`() {
+    @Test mutating func `a briefly missing EtcdUser keeps its past restore IDs and stays managed`()
+    {
         ask("undo-1")
         var seen = observe([shop])
         seen.users.claimed = ["shop"]
@@ -53,7 +54,7 @@ import Testing
     }
 
     @Test
-    mutating func `a new EtcdUser does not report the rewind of an earlier one with its name`() {
+    mutating func `a recreated EtcdUser does not report its predecessor's restore status`() {
         var seen = observe([shop])
         seen.backups = BackupObservation(store: "/backups")
         seen.backups?.rewinds = ["shop": RewindStatus(id: "undo-1", .done, "restored 3 keys")]

@@ -56,7 +56,8 @@ import Testing
         }
     }
 
-    @Test func `a root role that a restore gave a managed user is revoked, keeping its password`() {
+    @Test func `a managed user restored with the root role loses that role but keeps its password`()
+    {
         let restored = UserObservation(roles: ["root"], grants: nil)
         #expect(restored.conflict(over: "shop", isManaged: true) == nil)
         let expected: [UserChange] = [.addRole, .grantRole, .revokeRole("root")]
@@ -78,7 +79,7 @@ import Testing
         #expect(tally.usage.ranges.map(\.keys) == [2, 1])
     }
 
-    @Test func `rewinding a user's keys waits while another user may write the same keys`() {
+    @Test func `restoring a user's keys waits while another user may write the same keys`() {
         var cluster = EtcdCluster(metadata: Metadata(name: "db"))
         cluster.spec.replicas = 1
         cluster.spec.backup.store.folder = "/backups"
@@ -110,8 +111,8 @@ import Testing
         #expect(observe(shop).rewindStatus(of: shop)?.phase == .failed)
     }
 
-    @Test func `a contested username goes to the EtcdUser of that name, or else the first by name`()
-    {
+    @Test
+    func `if EtcdUsers share a username, the one with that name wins, or else the first by name`() {
         func declaring(_ name: String) -> UserResource {
             var resource = user(name)
             resource.spec.username = "shop"
