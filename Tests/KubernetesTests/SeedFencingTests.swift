@@ -78,7 +78,9 @@ import Testing
     }
 
     @Test
-    func `a recovery's or restore's first member is fenced before its first start`() async throws {
+    func `a recovered cluster's first member is fenced if its Pod vanishes before it starts`()
+        async throws
+    {
         var record = AgentFixture.record(launched: true)
         record.activity = .serving
         record.members[0].launch = MemberLaunchConfig(program: "a", sha256: "", arguments: [])
@@ -92,7 +94,9 @@ import Testing
         try await expectFencing(after: next)
     }
 
-    @Test func `the member of a promoted standby is fenced before its first start`() async throws {
+    @Test func `a promoted standby's member is fenced if its Pod vanishes before it starts`()
+        async throws
+    {
         var record = AgentFixture.record()
         let now = Timestamp(seconds: 1000)
         record.restores = [
@@ -106,7 +110,9 @@ import Testing
     }
 
     @Test
-    func `a member that may have run elsewhere is not recorded on its Pod's node`() async throws {
+    func `the node of a member that has already started is not inferred from its current Pod`()
+        async throws
+    {
         let record = AgentFixture.record(launched: true)
         try await records.save(record)
         schedulePod("orders-0")

@@ -15,17 +15,18 @@ import Testing
         }
     }
 
-    @Test func `a disruptive step waits until the nodes know that the Pod is not ready`() {
+    @Test func `draining a member from the Service ends two seconds after its Pod turns unready`() {
         let seconds = admitted(at: Array(0...6)) { $0 < 3 }
         #expect(seconds == [5, 6])
     }
 
-    @Test func `a Pod that stays ready delays a disruptive step by ten seconds`() {
+    @Test func `draining a member from the Service ends after ten seconds if its Pod stays ready`()
+    {
         let seconds = admitted(at: Array(0...10)) { _ in true }
         #expect(seconds == [10])
     }
 
-    @Test func `an abandoned step drains the Service again, but slow reconciles do not block it`() {
+    @Test func `a Service drain starts over after a long pause, but not after a slow reconcile`() {
         let resumed = admitted(at: [0, 1, 100, 103, 105]) { $0 < 103 }
         #expect(resumed == [105])
         let slow = admitted(at: [0, 30, 60]) { _ in true }

@@ -173,7 +173,7 @@ private final class OutdatedServer: APIServer {
         #expect(clusters.first?.status?.readyReplicas == 2)
     }
 
-    @Test func `the status keeper forgets a deleted EtcdCluster`() async throws {
+    @Test func `the cached status of a deleted EtcdCluster is dropped`() async throws {
         try await write(zoned)
         await keeper.retry { [] }
         #expect(keeper.observed([object]) == [object])

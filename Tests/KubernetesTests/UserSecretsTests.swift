@@ -12,7 +12,7 @@ import Testing
         return UserResource(served: ["metadata": metadata, "spec": spec])
     }
 
-    @Test func `an invalid EtcdUser keeps its username`() {
+    @Test func `the username is still read from an EtcdUser whose spec is invalid`() {
         let user = served(["cluster": "orders", "username": "shop", "softLimit": "much"])
         #expect(user.rejection != nil)
         #expect(user.name == "shop")
@@ -28,7 +28,9 @@ import Testing
     }
 
     @Test
-    func `an EtcdUser's Secret belongs to the resource, whatever its username`() async throws {
+    func `an EtcdUser's Secret takes its name and owner from the resource, not the username`()
+        async throws
+    {
         let bench = try await SecurityBench()
         await bench.runtime.maintain(bench.record)
         let secrets = UserSecrets(bench.runtime)
@@ -63,7 +65,7 @@ import Testing
     }
 
     @Test
-    func `an EtcdUser's Secret keeps its password when it is renamed or deleted`() async throws {
+    func `an EtcdUser's password survives the renaming or deletion of its Secret`() async throws {
         let bench = try await SecurityBench()
         await bench.runtime.maintain(bench.record)
         let secrets = UserSecrets(bench.runtime)

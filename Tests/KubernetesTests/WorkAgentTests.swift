@@ -78,7 +78,9 @@ private final class HeldWork: BackupWork {
         return try await agent.execute(request)
     }
 
-    @Test func `backup jobs get the operator's credentials from memory, and keep them`() throws {
+    @Test func `credentials sent for backup jobs are stored in /dev/shm and outlast the request`()
+        throws
+    {
         var named = record()
         var reference = ClusterSpec.Backup.SecretRef()
         reference.name = "user"
@@ -211,7 +213,10 @@ private final class HeldWork: BackupWork {
     }
 
     @Test(arguments: [("one", "two"), ("two", "one")])
-    func `backup jobs start with the Secret of either store`(present: String, absent: String)
+    func `a backup job can start when only one of two backup stores has its Secret`(
+        present: String,
+        absent: String
+    )
         async throws
     {
         var declared = record()
@@ -248,7 +253,9 @@ private final class HeldWork: BackupWork {
         #expect(try observe(declared).problem == nil)
     }
 
-    @Test func `backup jobs are not given an image name as a member's binary`() throws {
+    @Test func `the cluster record given to backup jobs omits the members' launch configuration`()
+        throws
+    {
         var declared = record()
         declared.members[0].launch = MemberLaunchConfig(
             program: "image:1",
@@ -260,7 +267,9 @@ private final class HeldWork: BackupWork {
         #expect(stored.members[0].launch == nil)
     }
 
-    @Test func `the work agent refuses a superseded operator and another cluster`() async throws {
+    @Test func `the work Pod refuses requests from a superseded operator or for another cluster`()
+        async throws
+    {
         try observe(record(), epoch: 3)
         #expect(throws: OperatorError.self) { try observe(record(), epoch: 2) }
         #expect(throws: OperatorError.self) { try observe(record(uid: "bb"), epoch: 3) }
@@ -268,7 +277,9 @@ private final class HeldWork: BackupWork {
     }
 
     @Test(.timeLimit(.minutes(1)))
-    func `a backup job runs once and keeps its result`() async throws {
+    func `a repeated request does not start a backup job twice, and its result is reported`()
+        async throws
+    {
         try observe(record())
         let first = try await send(.startJob(job: .checkStore), 2).required(\.job)
         let second = try await send(.startJob(job: .checkStore), 1).job
@@ -303,7 +314,7 @@ private final class HeldWork: BackupWork {
             ),
         ] as [(String, String)]
     )
-    func `a backup job's advice refers to Kubernetes fields and objects`(
+    func `a failed backup job's error message refers to Kubernetes fields and objects`(
         said: String,
         shown: String
     ) async throws {
@@ -318,7 +329,8 @@ private final class HeldWork: BackupWork {
         #expect(failure?.description == "backup create failed: \(shown)")
     }
 
-    @Test func `a safety backup is kept only if its hash matches, and keeping is idempotent`()
+    @Test
+    func `the work Pod accepts a pre-restore backup, even twice, only if its SHA-256 matches`()
         async throws
     {
         var restore = ClusterSpec.Restore()
@@ -352,7 +364,10 @@ private final class HeldWork: BackupWork {
         #expect(try observe(record()).unstoredSafetyBackups == ["undo"])
     }
 
-    @Test func `the work agent serves only a snapshot that it has fetched`() async throws {
+    @Test
+    func `the work Pod serves a downloaded snapshot, but refuses to serve the cluster record`()
+        async throws
+    {
         try observe(record())
         try disk.createDirectory(Self.path + "/restore")
         try disk.replace(Self.path + "/restore/snapshot-1.db", with: Array("abc".utf8))

@@ -6,7 +6,7 @@ import DiskIO
 import Testing
 
 @Suite struct WorkReportTests {
-    @Test func `a full work volume is detected by the report's flag, not by its message`() {
+    @Test func `a work Pod's volume counts as full by the type of an error, not by its text`() {
         var report = WorkReport(agent: "a")
         report.backups = BackupObservation(store: "s3")
         report.backups?.failure = "the store responded: not enough free space"

@@ -11,7 +11,8 @@ import Testing
         return node
     }
 
-    @Test func `a zone counts while it is down, but not if it is reserved for other workloads`() {
+    @Test func `the zone count includes unreachable nodes, but not nodes that the Pod may not use`()
+    {
         var pod = ClusterSpec.Pod()
         let down = [node(in: "1"), node(in: "2", taint: "node.kubernetes.io/unreachable")]
         #expect(Zones(of: down, for: pod).count == 2 && !Zones(of: down, for: pod).hasBarred)

@@ -25,7 +25,9 @@ import Testing
         return (world, follower)
     }
 
-    @Test func `the admission table lists exactly the gRPC methods of the API`() throws {
+    @Test func `the table that classifies requests lists exactly the gRPC methods of the API`()
+        throws
+    {
         let directory = "\(repositoryRoot())/Sources/Libraries/EtcdProto/Protos"
         var paths: Set<String> = []
         for name in fileNames(in: directory) {
@@ -73,7 +75,9 @@ import Testing
         #expect(served(by: member) == inspection.union([.hash, .snapshot]))
     }
 
-    @Test func `a lost proposal delays readiness by only an election timeout`() throws {
+    @Test func `a restarted member whose proposal is lost catches up after an election timeout`()
+        throws
+    {
         let (world, follower) = try clusterWithCrashedFollower()
         world.drops = { $0.kind == .propose }
         try world.start(follower)

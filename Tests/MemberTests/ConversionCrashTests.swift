@@ -40,7 +40,7 @@ import Testing
         return try conversion.run(maxLearners: 1, version: version) { _ in }
     }
 
-    @Test func `converting etcd's data resumes after any power loss, and etcd never starts empty`()
+    @Test func `converting an etcd data directory resumes after a power loss at any point`()
         throws
     {
         let disk = try etcdDisk()

@@ -49,8 +49,10 @@ import Testing
     }
 
     @Test(arguments: [0, 1], 1...5 as ClosedRange<UInt64>)
-    func `the follower with the longer log wins an early election`(behind: Int, seed: UInt64) throws
-    {
+    func `after the leader crashes, the follower with the longer log is elected within 100 ms`(
+        behind: Int,
+        seed: UInt64
+    ) throws {
         let (world, leader, followers) = try cluster(seed: seed)
         let node = world.machines[followers[behind]].id.node
         world.drops = { $0.kind == .append && $0.to == node }

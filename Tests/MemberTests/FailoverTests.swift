@@ -66,7 +66,9 @@ import Testing
         try expectWrites(1)
     }
 
-    @Test func `a write after half an election timeout of silence is applied once`() throws {
+    @Test func `a write to a follower is applied once if the leader has been silent for 700 ms`()
+        throws
+    {
         silenceLeader()
         world.run(milliseconds: 700)
         let write = world.put("k", "v", on: follower)

@@ -224,7 +224,8 @@ import Testing
     }
 
     /// Safety rule 3: newest survivor.
-    @Test func `a salvaged snapshot has every entry of the log, committed or not`() throws {
+    @Test func `a snapshot rebuilt from a data directory includes uncommitted WAL entries`() throws
+    {
         let lost = try LostMajority()
         let backend = try lost.backend()
         let salvaged = try salvage(lost, backend)
@@ -250,7 +251,7 @@ import Testing
         #expect(membership.members.count == 4)
     }
 
-    @Test func `a salvage can be repeated`() throws {
+    @Test func `rebuilding a snapshot from a data directory twice gives the same hash`() throws {
         let lost = try LostMajority()
         let backend = try lost.backend()
         let hash = try salvage(lost, backend).keyspace.hashKV(at: 0)
@@ -260,7 +261,7 @@ import Testing
         #expect(again.raise.entries == 0)
     }
 
-    @Test func `a salvage after force-new-cluster appends nothing to the WAL`() throws {
+    @Test func `rebuilding a snapshot after force-new-cluster appends nothing to the WAL`() throws {
         let lost = try LostMajority()
         try lost.force(lost.disk)
         let salvaged = try salvage(lost, lost.backend())

@@ -25,7 +25,7 @@ import Testing
     }
 
     @Test(arguments: [(false, 8, true), (true, 8, false), (true, 20, true)])
-    func `a prioritized lease revocation may exceed the unapplied entry limit twofold`(
+    func `a prioritized lease revocation is accepted under an apply backlog, up to a limit`(
         hasPriority: Bool,
         backlog: Int,
         isRefused: Bool
@@ -117,7 +117,8 @@ import Testing
         #expect(largest > 1 && largest <= 10)
     }
 
-    @Test func `the Raft log is compacted, and members restart from the rest`() throws {
+    @Test func `old WAL segments are deleted, and members restart from the remaining ones`() throws
+    {
         var options = WorldOptions()
         options.segmentSize = 8 << 10
         options.snapshotCount = 500

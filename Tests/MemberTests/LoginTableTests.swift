@@ -61,7 +61,9 @@ import Testing
     }
 
     @Test(arguments: ["password", "deletion", "disabling"])
-    func `merging an older login table does not revive an invalidated token`(cause: String) throws {
+    func `merging an older list of auth tokens does not revive an invalidated token`(cause: String)
+        throws
+    {
         #expect(use() == "u")
         let table = lone.member.loginTable
         _ = try lone.propose { request in
@@ -77,7 +79,7 @@ import Testing
         #expect(use() == nil)
     }
 
-    @Test func `another cluster's login table is refused`() throws {
+    @Test func `a member refuses a list of auth tokens from another cluster`() throws {
         #expect(use() == "u")
         var table = lone.member.loginTable
         table.clusterID ^= 1

@@ -168,7 +168,9 @@ import Testing
     }
 
     @Test(arguments: Seed.batch(6))
-    func `a standby's staged data follows its source through compactions`(seed: Seed) throws {
+    func `a standby's backend matches its source after applying deltas and compacting`(seed: Seed)
+        throws
+    {
         var random = seed.generator()
         let source = MemoryBackend()
         let owner = try SnapshotTests.Owner(source, seed)

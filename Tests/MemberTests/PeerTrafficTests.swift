@@ -26,7 +26,9 @@ import Testing
         #expect(read.isSuccess == isServed)
     }
 
-    @Test func `a follower that has voted since ignores the old leader's read index`() throws {
+    @Test func `a follower in a newer term ignores a late read index response from the old leader`()
+        throws
+    {
         let (world, leader) = try cluster(3)
         let reader = (leader + 1) % 3
         let (old, member) = (world.machines[leader].id.node, world.machines[reader].member)

@@ -120,8 +120,9 @@ import Testing
     }
 
     @Test(arguments: Seed.batch(5))
-    func `a restore and its repetition revoke leases, and delete only their keys`(seed: Seed) throws
-    {
+    func `revoking all leases in a restore or a snapshot copy deletes only the leased keys`(
+        seed: Seed
+    ) throws {
         let (disk, source) = (MemoryDisk(), MemoryBackend())
         let owner = try SnapshotTests.Owner(source, seed)
         owner.grant(7001)

@@ -67,7 +67,9 @@ import Testing
         #expect(after.contents.entries == cluster.bootstrapEntries)
     }
 
-    @Test func `an interrupted first start is repeated`() throws {
+    @Test func `a member whose first start was interrupted writes its bootstrap entries again`()
+        throws
+    {
         let (cluster, id) = try cluster()
         let disk = MemoryDisk()
         let wal = try WAL.create(
@@ -94,7 +96,7 @@ import Testing
         #expect(log.clusterID == cluster.clusterID)
     }
 
-    @Test func `another member's empty WAL is not taken over`() throws {
+    @Test func `a member refuses to bootstrap over another member's empty WAL`() throws {
         let (cluster, id) = try cluster()
         let disk = MemoryDisk()
         _ = try open(disk, .join(ClusterID(rawValue: 7), member: MemberID(rawValue: 8)))

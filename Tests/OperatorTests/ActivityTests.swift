@@ -39,7 +39,8 @@ import Testing
         }
     }
 
-    @Test func `a standby's record that an older release marked as started decodes as a standby`()
+    @Test
+    func `a standby's cluster record that an older release marked as started is still a standby`()
         throws
     {
         let copy = stored(.rebuilding(.standby(nil))).replacing("\"planned\"", with: "\"started\"")

@@ -114,7 +114,7 @@ import Testing
         #expect(record.activity.isAdopting)
     }
 
-    @Test func `the supervisor check finds the local process on a port, or reports there is none`()
+    @Test func `adoption's check for a process supervisor reports a port with no local process`()
         async throws
     {
         let listener = try Listener()

@@ -162,7 +162,7 @@ import Testing
     }
 
     @Test(arguments: [true, false])
-    func `lost managed passwords are reset only when the spec provides a working login`(
+    func `lost root and operator passwords are reset only if the spec has valid credentials`(
         usesRoot: Bool
     ) async throws {
         let bench = try Bench()
@@ -184,7 +184,8 @@ import Testing
         #expect(bench.members.now.saved?.root == root)
     }
 
-    @Test func `unchanged authentication is monitored without logins, and disabling is detected`()
+    @Test
+    func `the operator rechecks authentication without logging in, and notices it was disabled`()
         async throws
     {
         let bench = try Bench()
@@ -208,7 +209,9 @@ import Testing
         #expect(bench.members.now.saved == before.saved)
     }
 
-    @Test func `a spec that would start enforcing dormant authentication data is rejected`() async {
+    @Test func `a spec edit is rejected if it would upgrade members that do not yet enforce auth`()
+        async
+    {
         var record = Sample.record(.serving)
         var status = ClusterStatus()
         let now = Timestamp(seconds: 0)

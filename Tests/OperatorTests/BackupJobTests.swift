@@ -228,7 +228,7 @@ import Testing
 
     /// `/bin/false` stands in for `etcd-member`, which only a spooled snapshot would need.
     @Test(arguments: Stream.allCases)
-    func `a described snapshot is stored without a copy, and a damaged one leaves nothing`(
+    func `a snapshot sent with its hash is stored without spooling, and not at all if damaged`(
         stream: Stream
     ) async throws {
         let (name, key, value) = (

@@ -137,7 +137,8 @@ import Testing
         #expect(error?.code == expected)
     }
 
-    @Test func `backups stay clear of the kubelet's eviction threshold, but restores need not`() {
+    @Test
+    func `backups reserve a sixth of the disk under a kubelet, and member data only the minimum`() {
         let (large, small): (Int64, Int64) = (60 << 30, 100 << 20)
         let least = DiskSpace.reserve.bytes
         #expect(DiskReserve.backups.bytes(of: large, hasKubelet: true) == large / 6)
@@ -147,7 +148,7 @@ import Testing
         #expect(DiskReserve.store.bytes(of: small, hasKubelet: false) == small / 4)
     }
 
-    @Test func `a backup store at its space reserve refuses data but accepts deletion markers`()
+    @Test func `a nearly full backup store refuses data but accepts deletion markers`()
         throws
     {
         let disk = MemoryDisk()
@@ -217,7 +218,9 @@ import Testing
     }
 
     @Test(arguments: [true, false])
-    func `a staged backup is kept only if it was compressed completely`(isComplete: Bool) throws {
+    func `a leftover spooled backup is deleted unless it was completely written`(isComplete: Bool)
+        throws
+    {
         let fixture = try Fixture()
         let spool = fixture.cluster.backups.path + "/spool"
         try fixture.disk.createDirectory(spool)

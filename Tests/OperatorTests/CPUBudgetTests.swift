@@ -40,7 +40,8 @@ struct CPUBudgetTests {
         #expect((361...362).contains(seconds(toUse: 62) { _ in 100 }))
     }
 
-    @Test func `backup throttling ends with the load, and earlier CPU time is not charged`() {
+    @Test func `a backup is throttled only while the cluster is busy, whatever CPU it used before`()
+    {
         let taken = seconds(toUse: 60) { (20..<60).contains($0) ? 5000 : 0 }
         #expect((92...94).contains(taken))
     }

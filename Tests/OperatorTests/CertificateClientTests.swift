@@ -69,7 +69,7 @@ import Testing
         #expect(try Certificate.all(in: bench.file("server.pem")).count == 1)
     }
 
-    @Test func `after the CA keys are lost, an old ca.crt works until the restart deadline`()
+    @Test func `after the CA keys are lost, an old ca.crt still works and clients get a deadline`()
         async throws
     {
         try await rotate("1")
@@ -79,7 +79,8 @@ import Testing
         #expect(try verifiesMembers(firstCA))
     }
 
-    @Test func `a CA that cannot cross-sign gives clients a restart deadline when rotation begins`()
+    @Test
+    func `rotating a CA that cannot cross-sign warns that clients must restart within a week`()
         async throws
     {
         let ca = try bench.authority("early release")
@@ -123,7 +124,8 @@ import Testing
         #expect(try await bench.reconcile().rotation?.contains("stage 3") == true)
     }
 
-    @Test func `with upstream etcd, renewing certificates gives clients a restart deadline`()
+    @Test
+    func `with upstream etcd, clients are told to restart before their old certificates expire`()
         async throws
     {
         bench.pass(days: 340)

@@ -179,7 +179,7 @@ final class Workshop: Sendable {
     }
 
     @Test(.timeLimit(.minutes(1)))
-    func `delete is refused while a spec is declared, and down while the cluster is paused`()
+    func `the delete command is refused while a spec file exists, and down while paused`()
         async throws
     {
         let shop = try Workshop()
@@ -272,7 +272,8 @@ final class Workshop: Sendable {
 
     /// Covers `simulate --world operators --seed 14`.
     @Test(.timeLimit(.minutes(1)))
-    func `rule 14: down survives a lost record even if a member was started by hand`() async throws
+    func `rule 14: a cluster stays down if its cluster record is lost and a user starts a member`()
+        async throws
     {
         let shop = try Workshop()
         try await shop.bringUp()
@@ -288,7 +289,7 @@ final class Workshop: Sendable {
 
     /// Otherwise losing the record would undo it (`simulate --world operators --seed 25`).
     @Test(.timeLimit(.minutes(1)))
-    func `rule 14: the down command succeeds only once it is persisted beside every member`()
+    func `rule 14: the down command succeeds only once every member's directory records it`()
         async throws
     {
         let shop = try Workshop()
@@ -316,7 +317,8 @@ final class Workshop: Sendable {
     }
 
     @Test(.timeLimit(.minutes(1)))
-    func `the members' mount sentinel file is recreated when nothing else is lost`() async throws {
+    func `a deleted mount sentinel file is recreated if the members' data is intact`() async throws
+    {
         let shop = try Workshop()
         try await shop.bringUp()
         let sentinel = shop.cluster.path + "/members/.sentinel"

@@ -190,7 +190,8 @@ import Testing
         #expect(others[0].clientPort == 23_810)
     }
 
-    @Test func `rules 1 and 11: a failed begin is not recorded, and old data blocks a bootstrap`()
+    @Test
+    func `rules 1 and 11: a restore that cannot start is not recorded; old data blocks bootstrap`()
         async throws
     {
         let disk = MemoryDisk()

@@ -20,7 +20,8 @@ import Testing
         return (found ?? []).map { "\($0.id)" }
     }
 
-    @Test func `of several operators' timelines the furthest is the latest, but replaces none`() {
+    @Test
+    func `of several operators' backups of one etcd, those with the highest revision rank first`() {
         var store = threeNodes
         store.takeOver(by: "c-1")
         store.log("a-1", 1001...1005, at: 900)
@@ -29,7 +30,8 @@ import Testing
         for name in ["a-1", "b-1", "c-1"] { #expect(store.seen(by: name).replacement == nil) }
     }
 
-    @Test func `a timeline with a later history number outranks one with a higher revision`() {
+    @Test func `backups taken after an external etcd's data was replaced outrank higher revisions`()
+    {
         var store = threeNodes
         store.begin("a-2", .external, at: 50) { $0.firstRevision = 7 }
         store.backup("a-2", 7, at: 51) { $0.historyNumber = 2 }
@@ -39,7 +41,7 @@ import Testing
         #expect(store.seen(by: "b-2").replacement == nil)
     }
 
-    @Test func `timelines of different etcd clusters with the same history number conflict`() {
+    @Test func `backups with different cluster IDs conflict if neither supersedes the other`() {
         var store = threeNodes
         store.begin("d-1", .external, at: 0)
         store.backup("d-1", 2000, at: 9) { backup in

@@ -59,7 +59,8 @@ import Testing
         return fleet.observe(seen, record)
     }
 
-    @Test func `rule 16: over a third of members failing at once casts doubt on the probes`() {
+    @Test
+    func `rule 16: the operator distrusts its probes if over a third of members fail at once`() {
         let fleet = Controller.Fleet()
         _ = observe(fleet, "a", failing: [90, nil, nil])
         _ = observe(fleet, "b")
@@ -72,18 +73,19 @@ import Testing
         #expect(observe(fleet, "b", at: 700).suspicion == nil)
     }
 
-    @Test func `rule 16: members that fail one after another cast no doubt on the probes`() {
+    @Test func `rule 16: the operator still trusts its probes when members fail 20 seconds apart`()
+    {
         let fleet = Controller.Fleet()
         _ = observe(fleet, "a", failing: [10, 30, 50])
         #expect(observe(fleet, "b", failing: [70, 90, nil]).suspicion == nil)
     }
 
-    @Test func `rule 16: failures in a fleet of only three members cast no doubt on the probes`() {
+    @Test func `rule 16: an operator with only three members trusts its probes even if all fail`() {
         let fleet = Controller.Fleet()
         #expect(observe(fleet, "a", failing: [90, 90, 90]).suspicion == nil)
     }
 
-    @Test func `rule 15: the fleet counts the other clusters that are replacing a member`() {
+    @Test func `rule 15: each cluster sees how many other clusters are replacing a member`() {
         let fleet = Controller.Fleet()
         #expect(observe(fleet, "a", replacing: true).replacing == 0)
         #expect(observe(fleet, "b", replacing: true).replacing == 1)
@@ -145,7 +147,8 @@ import Testing
         #expect(fleet.acquirePermit(for: step, of: names[2]) == nil)
     }
 
-    @Test func `rule 16: failures of a removed cluster no longer cast doubt on the probes`() {
+    @Test func `rule 16: the operator trusts its probes again once the failing cluster is removed`()
+    {
         let fleet = Controller.Fleet()
         _ = observe(fleet, "a", failing: [90, 90, 90])
         #expect(observe(fleet, "b").suspicion != nil)

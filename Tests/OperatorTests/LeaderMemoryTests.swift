@@ -78,7 +78,7 @@ import Testing
         #expect(losses(memory).isEmpty)
     }
 
-    @Test func `outdated reports of a leader add no lost leaderships`() {
+    @Test func `stale reports of who leads are not counted as leadership losses`() {
         var memory = LeaderHistory()
         let reports: [(leader: Int, term: UInt64)] = [(0, 2), (0, 3), (1, 3), (0, 2), (1, 3)]
         for (time, report) in reports.enumerated() {

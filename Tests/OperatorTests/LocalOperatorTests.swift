@@ -149,7 +149,7 @@ struct LocalOperatorTests {
     }
 
     @Test(.timeLimit(.minutes(10)))
-    func `rule 12: foreign data in one member's directory prevents starting any member`()
+    func `rule 12: unknown files in one member's data directory prevent starting any member`()
         async throws
     {
         let fleet = try Fleet()

@@ -97,7 +97,8 @@ import Testing
         try await stage.clean(runtime)
     }
 
-    @Test func `a member that exits during a process scan is not mistaken for a foreign process`()
+    @Test
+    func `a member that exits during a process scan is not mistaken for an unmanaged process`()
         async throws
     {
         let stage = try Stage()
@@ -172,7 +173,8 @@ import Testing
         try await stage.clean(first)
     }
 
-    @Test func `rule 34: a process that does not run one of the operator's binaries is foreign`()
+    @Test
+    func `rule 34: the operator does not reattach to a process that runs none of its binaries`()
         async throws
     {
         let stage = try Stage()
@@ -366,7 +368,8 @@ import Testing
         try await stage.clean(runtime)
     }
 
-    @Test func `rule 35: a damaged pinned binary is restored only from an identical source`() throws
+    @Test func `rule 35: a damaged copy of a binary is restored only from an identical source`()
+        throws
     {
         let folder = try TemporaryDirectory("program")
         defer { folder.remove() }
@@ -431,7 +434,8 @@ import Testing
         #expect(missing?.code == .binaryMissing)
     }
 
-    @Test func `rule 35: a binary is pinned once, and a changed binary gets a separate copy`()
+    @Test
+    func `rule 35: the operator copies a binary once, and a changed binary gets a separate copy`()
         throws
     {
         let folder = try TemporaryDirectory("program")

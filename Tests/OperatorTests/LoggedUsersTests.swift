@@ -64,7 +64,8 @@ import Testing
         #expect(choice(.time(Timestamp(seconds: 115), revision: 10), from: later).authRevision == 5)
     }
 
-    @Test func `users restored from before a missing auth snapshot are marked unconfirmed`() throws
+    @Test func `a restore marks its users as unconfirmed if a later auth snapshot is missing`()
+        throws
     {
         try log(13, after: 9, 20, at: 130)
         #expect(choice(.revision(15)).authRevision == 1 && !choice(.revision(15)).isConfirmed)
@@ -80,7 +81,8 @@ import Testing
         #expect(store.contents.users.count == 1)
     }
 
-    @Test func `a standby gets user changes without a full reload, unless its agent is old`() throws
+    @Test func `a standby gets user changes without a full backup, unless it runs an older agent`()
+        throws
     {
         try log(5, after: 1, 10, at: 110)
         store.backup("a-1", 10, at: 200) { $0.authRevision = 5 }
@@ -96,8 +98,8 @@ import Testing
         #expect(course()?.users == nil && course()?.base == nil)
     }
 
-    @Test func `after an outage a store gets the last auth snapshot, dated from the first change`()
-    {
+    @Test
+    func `a backup store that missed auth snapshots is due one upload for all missed changes`() {
         var progress = UsersProgress(saved: [1, 1], since: check(1, 100))
         progress.note(check(1, 110))
         #expect(progress.dueCopy == nil)
@@ -113,7 +115,8 @@ import Testing
         #expect(progress.lastSavedCheck == check(9, 130))
     }
 
-    @Test func `users left to a full backup get no auth snapshot until they change again`() {
+    @Test func `no auth snapshot is due for user changes that a requested full backup will cover`()
+    {
         var progress = UsersProgress(saved: [1], since: check(1, 100))
         progress.note(check(5, 110))
         progress.leaveToBackup()

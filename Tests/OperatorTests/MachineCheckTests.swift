@@ -92,7 +92,9 @@ import Testing
         #expect(file("network: {address: [::1]}").errors.first?.contains("in quotes") == true)
     }
 
-    @Test func `a binary is searched in PATH unless it is or was beside the spec`() throws {
+    @Test func `a binary is looked up in PATH unless it is, or was, in the spec file's directory`()
+        throws
+    {
         let folder = try TemporaryDirectory("etcd-operator-binary")
         defer { folder.remove() }
         let text = "engine: {type: etcd, etcd: {binary: sh}}"

@@ -9,7 +9,9 @@ import Testing
 /// Which member a data directory belongs to, and which data in the trash can be deleted.
 @Suite struct MemberDataTests {
     /// Two members' data directories were swapped, and then their member directories.
-    @Test func `a member keeps its own WAL when the marker file names another member`() throws {
+    @Test func `a member's data is intact if the WAL is its own, whatever the marker file says`()
+        throws
+    {
         let disk = MemoryDisk()
         let record = Sample.record(.serving)
         let cluster = try StateDirectory(creating: "/state", on: disk).cluster(Sample.name)

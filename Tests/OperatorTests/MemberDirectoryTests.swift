@@ -100,7 +100,8 @@ import Testing
         #expect(why.hasPrefix(link))
     }
 
-    @Test func `a member directory is empty until it has a WAL, and damaged while marked so`()
+    @Test
+    func `member data counts as empty without a WAL, and as damaged while a damage marker exists`()
         throws
     {
         let place = try Place(record)
@@ -133,7 +134,7 @@ import Testing
         #expect(!place.member.lacksDatabase)
     }
 
-    @Test func `data with no marker file, or another cluster's, is foreign and is not claimed`()
+    @Test func `a member does not take over data with no marker file or with another cluster's`()
         throws
     {
         let place = try Place(record)

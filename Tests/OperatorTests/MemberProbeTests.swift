@@ -75,7 +75,7 @@ import Testing
         #expect(look.probe.verdict == .serving && look.probe.hasUsers)
     }
 
-    @Test func `whether a login is required stays unknown while requests to members time out`()
+    @Test func `whether auth is enabled stays unknown while requests to members time out`()
         async throws
     {
         let failure = GRPCStatus(.unavailable, "etcdserver: request timed out")
@@ -88,7 +88,7 @@ import Testing
     }
 
     @Test(arguments: [nil, "token"] as [String?])
-    func `the check for required logins does not use the probes' auth token`(token: String?)
+    func `the check for whether auth is enabled does not use the probes' auth token`(token: String?)
         async throws
     {
         try await AnsweringMember.with({ $0.token = token }) { member in
@@ -165,7 +165,9 @@ import Testing
         await members.close()
     }
 
-    @Test func `a member that is catching up is neither serving nor hung`() async throws {
+    @Test func `a probe reports a member that is catching up as unreachable, and says why`()
+        async throws
+    {
         let look = try await look {
             $0.failures["Status"] = GRPCStatus(.unavailable, "there is no connection available")
         }
@@ -173,7 +175,10 @@ import Testing
         #expect(look.probe.message == "it has not caught up with the cluster yet")
     }
 
-    @Test func `a member that reads but commits no write is stalled`() async throws {
+    @Test
+    func `a probe reports a member as stalled if reads succeed but its Alarm request times out`()
+        async throws
+    {
         let stalled = try await look {
             $0.failures["Alarm"] = GRPCStatus(.unavailable, "etcdserver: request timed out")
         }
