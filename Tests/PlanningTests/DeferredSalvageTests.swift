@@ -62,7 +62,8 @@ import Testing
         #expect(bump == 4_000_000_000)
     }
 
-    @Test func `a restore reads no WAL while clients wait, unless data is lost or time has passed`()
+    @Test
+    func `a restore postpones reading the WALs, unless a member lost its data or 10 minutes pass`()
     {
         var seen = Orders.cluster(Orders.record(.serving), running: false).with { record in
             record.advance(.beginSwitch(Recovery(why: "restoring", at: Orders.now.wall)))
@@ -85,7 +86,8 @@ import Testing
         #expect(DeferredSafetyBackup.rank(["b", "a", "c"], by: ends) == ["c", "a", "b"])
     }
 
-    @Test func `after a restore, adding members precedes the safety backup for two minutes`() {
+    @Test
+    func `after a restore, the safety backup of the old data waits two minutes for new members`() {
         var done = RestoreRecord(id: "back", begun: Orders.now.wall, source: "x", revision: 4)
         (done.isDone, done.asked, done.served) = (true, Orders.now.wall, Orders.now.wall)
         var seen = unsaved().with { $0.restores = [done] }
@@ -96,11 +98,12 @@ import Testing
         #expect(plan(seen).steps == [save])
     }
 
-    @Test func `rule 28: a safety backup is not deferred if the WAL has grown too far meanwhile`() {
+    @Test
+    func `rule 28: a safety backup is not deferred if the WAL is far ahead of the applied index`() {
         #expect(plan(selected(lastIndex: 600_000_000)).steps == [.rebuild(.salvage)])
     }
 
-    @Test func `a survivor that loses its data before the safety backup is abandoned`() {
+    @Test func `a member is dropped as the safety backup's source if it loses its data`() {
         let seen = selected(lastIndex: 9).with(1) { $0.directory = .gone }
         #expect(plan(seen).steps == [.rebuild(.abandonSurvivor(damage: nil))])
     }
@@ -119,7 +122,8 @@ import Testing
         #expect(!plan(unsaved().ended(1).ended(2)).steps.contains(save))
     }
 
-    @Test func `a cluster that lacks members is not Running during the safety backup`() {
+    @Test
+    func `a cluster with fewer members than replicas is not Running during the safety backup`() {
         var seen = unsaved()
         #expect(plan(seen).phase == .running)
         seen.spec.replicas = 5

@@ -40,7 +40,7 @@ import Testing
     }
 
     @Test(arguments: disruptions)
-    func `no step takes out a voter that the quorum needs`(step: Step) {
+    func `no step is planned that would stop or remove a voter that the quorum needs`(step: Step) {
         let seen = Orders.healthy().hanging(2, for: .seconds(600))
         // A leadership transfer leaves every member running.
         let expected = step.kind == "MoveLeader" ? [step] : []

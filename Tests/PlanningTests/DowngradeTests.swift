@@ -47,7 +47,8 @@ import Testing
         #expect(!plan(seen).steps.contains(.enableDowngrade(to: "3.6")))
     }
 
-    @Test func `an unfinished upgrade is reverted without the Downgrade API`() {
+    @Test
+    func `an upgrade is reverted without the Downgrade API while a member runs the old version`() {
         var seen = reporting(rollout(), storage: "3.6.0")
         // The cluster version is about to rise.
         #expect(plan(seen).steps == [.enableDowngrade(to: "3.6")])

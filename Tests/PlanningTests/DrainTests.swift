@@ -4,7 +4,8 @@ import Rules
 import Testing
 
 @Suite struct DrainTests {
-    @Test func `only a step that disrupts a serving voter needs the runtime's approval`() {
+    @Test
+    func `restarting or removing a member counts as a disruption only if it is a serving voter`() {
         let seen = Orders.voters(5).hanging(4, for: .seconds(60))
         let removal = Step.remove(id: "f3").disruption(in: seen)
         #expect(removal?.member == "orders-3")

@@ -115,7 +115,7 @@ extension Observation {
 
     // MARK: - First contact
 
-    @Test func `the record of an external etcd is created before the etcd responds`() {
+    @Test func `an external etcd's cluster record is created before the etcd responds`() {
         var seen = ExternalEtcd.declared()
         seen.record = .absent
         #expect(plan(seen).steps == [.external(.create)])
@@ -125,7 +125,8 @@ extension Observation {
         #expect(note(.externalUnreachable, waiting).contains("\(urls[0]): timed out"))
     }
 
-    @Test func `an external etcd's first response begins a timeline and reveals its members`() {
+    @Test
+    func `an external etcd's first response starts a backup timeline and gives its member URLs`() {
         let first = ExternalEtcd.declared().probing([etcd.response(of: 1)])
         #expect(note(.externalReplaced, first).isEmpty)
         let seen = first.afterExternalSteps
@@ -168,7 +169,8 @@ extension Observation {
         #expect(condition(.ready, seen)?.message.contains("no working URL for 2 more") == true)
     }
 
-    @Test func `a replaced external member is followed to its new address in the same timeline`() {
+    @Test
+    func `replacing an external etcd's member updates the client URLs, not the backup timeline`() {
         var changed = etcd
         changed.entries = [2, 3, 4].map(ExternalEtcd.entry)
         let responses = [ExternalEtcd.silence(at: 1)] + [2, 3, 4].map { changed.response(of: $0) }
@@ -213,7 +215,7 @@ extension Observation {
     // MARK: - Timelines
 
     @Test(arguments: [(1, false), (600, false), (1_000_000_400, true)] as [(Int64, Bool)])
-    func `an external restore is inferred only from more revisions than Raft entries`(
+    func `an external etcd counts as restored from a snapshot only if its revision is bumped`(
         revision: Int64,
         isProof: Bool
     ) {
@@ -230,7 +232,7 @@ extension Observation {
             (4, 1_000_000_502, 1_000_000_500, "revision jumped"),
         ] as [(UInt64, UInt64, Int64, String)]
     )
-    func `an impossible change of term, index or revision begins a new backup timeline`(
+    func `a new backup timeline begins if term, index or revision drops, or the revision jumps`(
         term: UInt64,
         index: UInt64,
         revision: Int64,
@@ -249,7 +251,8 @@ extension Observation {
         #expect(next.view.dueBackup != nil)
     }
 
-    @Test func `an external etcd's normal progress keeps its timeline and is recorded sparingly`()
+    @Test
+    func `an external etcd's Raft position is saved only after a new term or many more entries`()
         throws
     {
         func facts(_ later: ExternalEtcd) -> [Fact] {
@@ -264,7 +267,7 @@ extension Observation {
         }
     }
 
-    @Test func `the Raft position is taken only from a voter that has a leader`() {
+    @Test func `the Raft term and index are read only from a voter that has a leader`() {
         var (leaderless, learner) = (etcd.response(of: 1).probe, etcd.response(of: 2).probe)
         leaderless.verdict = .noLeader
         learner.isLearner = true
@@ -273,7 +276,8 @@ extension Observation {
         #expect(RaftPosition(of: [leaderless, learner, earlier])?.index == 900)
     }
 
-    @Test func `a divergence that a backup job finds ends only the timeline that it concerns`() {
+    @Test
+    func `a diverged history that a backup job reports starts exactly one new backup timeline`() {
         var seen = scheduled(ExternalEtcd.known())
         let timeline = seen.known.timeline
         seen.backups?.divergence = .init(from: timeline, evidence: "revision 7 differs")
@@ -367,7 +371,8 @@ extension Observation {
         #expect(plan(seen).steps.isEmpty)
     }
 
-    @Test func `an external etcd's record round-trips, with a phase that older releases reject`()
+    @Test
+    func `an external etcd's cluster record round-trips through JSON with the phase external`()
         throws
     {
         for record in [ExternalEtcd.declared().known, ExternalEtcd.known().known] {

@@ -38,7 +38,7 @@ import Testing
         UpgradeState.failed("halted"), .outdated, .excluded("it is paused"), .restarting("held"),
         .notReady("no quorum"),
     ])
-    func `after a failure or timeout a fleet upgrade starts no cluster and awaits the rest`(
+    func `after a failure or timeout, a fleet upgrade only finishes clusters it has started`(
         state: UpgradeState
     ) {
         var upgrade = started()

@@ -54,8 +54,8 @@ import Testing
         #expect(stopped == ["orders-1", "orders-0", "orders-2"])
     }
 
-    @Test func `a dry run has no steps for a healing setting, but has them for a replicas change`()
-    {
+    @Test
+    func `a dry run lists no steps for an edit of healing.replaceAfter, but does for replicas`() {
         #expect(forecast { $0.healing.replaceAfter = .seconds(900) }.acts.isEmpty)
         let asleep = forecast { $0.replicas = 0 }
         #expect(asleep.acts.first?.step == .stop(members: ["orders-1", "orders-2"]))
@@ -63,7 +63,8 @@ import Testing
         #expect(larger.count { if case .promote = $0 { true } else { false } } == 2)
     }
 
-    @Test func `a dry run explains why an edit is rejected, unpredictable or deferred`() {
+    @Test
+    func `a dry run reports an invalid spec, and a cluster that is not bootstrapped or is down`() {
         let problem = SpecProblem(severity: .error, path: "spec.x", message: "no", mark: nil)
         let refused = forecast(problems: [problem]) { $0.replicas = 5 }
         #expect(refused.acts.isEmpty && refused.problems == [problem])

@@ -46,7 +46,8 @@ import Testing
         #expect(plan(seen).steps == [.defragment(member: "orders-2")])
     }
 
-    @Test func `upstream etcd is always defragmented after compaction, as its size in use lags`() {
+    @Test
+    func `upstream etcd is defragmented after a compaction even if dbSizeInUse is still high`() {
         var seen = Orders.full()
         seen.quotaRemediation.compaction = .init(revision: 5, at: seen.now.monotonic)
         for index in 0..<3 { seen = seen.with(index) { $0.probe.dbSizeInUse = 900 } }

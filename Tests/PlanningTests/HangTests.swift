@@ -82,7 +82,7 @@ import Testing
         #expect(plan(looping).steps == [.restart(member: "orders-1")])
     }
 
-    @Test func `rule 16: a restart continues once the member has been asked to stop`() {
+    @Test func `rule 16: the restart of a hung member continues once the member is stopping`() {
         let seen = Orders.healthy().hanging(1, for: .seconds(2)).with(1) { $0.isStopping = true }
         #expect(plan(seen).steps == [.restart(member: "orders-1")])
     }
@@ -153,7 +153,7 @@ import Testing
         #expect(plan(seen).steps == [.restart(member: "orders-1")])
     }
 
-    @Test func `rule 16: a hung member being removed is restarted while the other needs its vote`()
+    @Test func `rule 16: a hung member being removed is restarted if the only other has no leader`()
     {
         // `simulate --world operators`, seeds 1797800472 and 79008319: the other member has no
         // leader, so it may not know that the removal was committed.
@@ -234,7 +234,8 @@ import Testing
         #expect(plan(seen).waitingFor == "orders-2's restart backoff to expire")
     }
 
-    @Test func `rule 16: no member is restarted or replaced while the probes are suspect`() {
+    @Test
+    func `rule 16: no member is restarted or replaced when most probes fail at the same time`() {
         var seen = Orders.healthy().hanging(1, for: .seconds(999), restarted: true)
         seen.fleet.suspicion = "9 of 12 members ceased to answer at one time"
         #expect(plan(seen).steps.isEmpty)

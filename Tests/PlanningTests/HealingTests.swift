@@ -149,7 +149,8 @@ import Testing
     }
 
     /// Otherwise it would count as a voter with data meanwhile, even if a majority is lost.
-    @Test func `a member removed by hand is marked at once, regardless of the replacement limit`() {
+    @Test
+    func `a member removed by hand is marked for removal despite the hourly replacement limit`() {
         var seen = Orders.healthy().with { record in
             record.allocateMember(in: Orders.slot(7, block: 3_986))
             record.update("orders-3") { member in
@@ -181,7 +182,8 @@ import Testing
         #expect(!plan(waiting.with(1) { $0.directory = .damaged("crc") }).steps.contains(start))
     }
 
-    @Test func `a failed member is removed before a marked member that the quorum still needs`() {
+    @Test
+    func `a member without data is removed before a diverged one that the quorum still needs`() {
         func giveUp(_ name: String, _ cause: MemberRemoval.Cause, in seen: Observation)
             -> Observation
         {
@@ -220,7 +222,8 @@ import Testing
         #expect(plan(seen).steps == [.start(member: "orders-1", as: .existing)])
     }
 
-    @Test func `rule 6: an existing member at a new member's peer URL is reused or removed`() {
+    @Test
+    func `rule 6: a member at a new member's peer URL is removed unless it is an unused learner`() {
         let joining = Orders.joining()
         var seen = joining
         seen.spec.replicas = 4
@@ -354,7 +357,8 @@ import Testing
         #expect(plan(seen).steps.map(\.description) == ["mark orders-1 for removal"])
     }
 
-    @Test func `rule 18: a scale-down picks dead members, then the highest-numbered follower`() {
+    @Test
+    func `rule 18: a scale-down removes a hung member first, else the highest-numbered follower`() {
         var seen = Orders.voters(5)
         seen.spec.replicas = 3
         seen.comparisons = [hashes(of: seen)]

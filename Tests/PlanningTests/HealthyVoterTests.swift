@@ -38,7 +38,7 @@ import Testing
         #expect(healthyVoters(behind) == ["orders-0", "orders-2"])
     }
 
-    @Test func `the leader counts as a voter even if the record is stale`() {
+    @Test func `the leader counts as a voter even if the cluster record lists it as a learner`() {
         let old = led(by: 2, Orders.healthy()).with { $0.update("orders-2") { $0.isVoter = false } }
         #expect(healthyVoters(old) == ["orders-2", "orders-0", "orders-1"])
         // A follower that reports itself as a voter may have applied its promotion too early.
@@ -46,7 +46,8 @@ import Testing
         #expect(healthyVoters(follows) == ["orders-0", "orders-1"])
     }
 
-    @Test func `a member confirms its own promotion only if it leads and no other voter serves`() {
+    @Test
+    func `a member is asked to confirm its own promotion only if it leads and no other serves`() {
         let confirming = healthyVoters(Orders.healthy(), confirmingVoteOf: "orders-0")
         #expect(confirming == ["orders-1", "orders-2"])
         // The stale record knows only the other two voters, and they are down.

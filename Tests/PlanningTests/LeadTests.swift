@@ -26,7 +26,8 @@ import Testing
         #expect(plan(seen).steps == [.moveLeader(to: "orders-2")])
     }
 
-    @Test func `rule 17: leadership moves only to a member that has lost it less often`() {
+    @Test
+    func `rule 17: unstable leadership is moved only to a member that has lost it less often`() {
         var seen = Orders.healthy()
         // All members lose leadership equally often, so the network or machine is at fault.
         seen.leaderLosses = losses(0, 1, 2, 0, 1, 2)
@@ -67,7 +68,9 @@ import Testing
         #expect(status.condition(.available)?.status == .true)
     }
 
-    @Test func `lost data is reported before a slow disk, and only once`() throws {
+    @Test func `the Degraded condition reports lost data once, and SlowDisk is not its reason`()
+        throws
+    {
         let seen = Orders.voters(5).lost(1).ended(2).with(2) { $0.directory = .unknown("EIO") }
             .with(3) { $0.slowSyncs = 9 }
         let status = status(of: seen, plan: plan(seen), failure: nil, previous: nil)
@@ -206,7 +209,7 @@ import Testing
         return seen
     }
 
-    @Test func `rule 9: free space is also checked on a member's own disk`() {
+    @Test func `rule 9: free space is checked on the disk in storage.paths that a member uses`() {
         func seen(home: Int64, apart: Int64) -> Observation {
             var seen = short(withTrash(), free: home)
             let disk = DiskSpace(free: mebibytes(apart), folder: "/b", members: ["orders-1"])
@@ -272,7 +275,8 @@ import Testing
         #expect(advice(inPods).hasSuffix("Raise spec.storage.size"))
     }
 
-    @Test func `rule 9: trash on a nearly full disk is purged only if a newer backup covers it`() {
+    @Test
+    func `rule 9: on a nearly full disk, a removed member's data is purged only after a backup`() {
         func backedUp(
             _ seen: Observation? = nil,
             after seconds: Int = 1,

@@ -33,8 +33,7 @@ import Testing
         return found
     }
 
-    @Test func `a member whose Pod could not be rescheduled gets a replacement and keeps running`()
-    {
+    @Test func `a member is kept running while its replacement is added for a new nodeSelector`() {
         var cluster = DryRun(moving)
         let steps = cluster.turn().steps
         #expect(steps == [.allocateMember])
@@ -56,7 +55,8 @@ import Testing
         #expect(marked(stuck) == "orders-1")
     }
 
-    @Test func `a surge removes the member it replaced, even if that could now stay on its node`() {
+    @Test func `once its replacement is a voter, a member is removed even if its node fits again`()
+    {
         #expect(marked(moving.withVotingSuccessor) == "orders-1")
         #expect(marked(Orders.pods().withVotingSuccessor) == "orders-1")
     }
@@ -75,7 +75,7 @@ import Testing
     }
 
     @Test(arguments: [true, false])
-    func `any spec edit drops a planned member whose Pod does not run`(isTransient: Bool) {
+    func `any spec edit removes a replacement member whose Pod has not started`(isTransient: Bool) {
         let seen = moving.withSuccessor.unreachable(3, for: .seconds(1), isTransient: isTransient)
         let edited = seen.with(record: { $0.accepted.metadata.generation += 1 })
         #expect(marked(seen) == nil)
@@ -83,8 +83,9 @@ import Testing
     }
 
     @Test(arguments: [true, false])
-    func `healing falls back to the old Pod template if the new one fits no node`(suitsNoNode: Bool)
-    {
+    func `a lost member's replacement uses the old Pod template if the new one fits no node`(
+        suitsNoNode: Bool
+    ) {
         var seen = moving
         seen.successorSuitsNoNode = suitsNoNode
         var record = seen.known
@@ -126,13 +127,16 @@ import Testing
         #expect(cluster.record.rollout == nil && !cluster.losesQuorum)
     }
 
-    @Test func `a drained member is replaced only if a node is spare`() {
+    @Test
+    func `a drained member is replaced only if its Pod fits a node that its volume cannot use`() {
         let seen = Orders.pods().verified
         #expect(marked(seen.unscheduled(2, .uncordon("c"))) == nil)
         #expect(marked(seen.unscheduled(2, .uncordon("c"), isTiedToVolume: true)) == "orders-2")
     }
 
-    @Test func `an overdue member move names its blocker, blocks the plan and fails the rollout`() {
+    @Test
+    func `a replacement that stays unschedulable sets Stalled with advice, and fails the rollout`()
+    {
         let seen = unplaced
         let message =
             "orders-3: no node; add a node that fits the Pod, or to remove orders-1 first, run "
@@ -148,7 +152,8 @@ import Testing
         #expect(RolloutProgress(seen.known, late, isCurrent: true) == .failed(message))
     }
 
-    @Test func `a lost node suggests the lost-members annotation only if there is no quorum`()
+    @Test
+    func `the status advises the lost-members annotation for a lost node only without quorum`()
         throws
     {
         var seen = Orders.pods()
@@ -164,7 +169,7 @@ import Testing
         #expect(majority.message.hasSuffix(advice))
     }
 
-    @Test func `a rollout that an earlier release stored while moving members still decodes`()
+    @Test func `a stored rollout with the obsolete replacesMembers field still decodes`()
         throws
     {
         let data = try JSONEncoder().encode(try #require(moving.known.rollout))

@@ -142,7 +142,7 @@ import Testing
         #expect(warning(seen)?.contains("access denied") == true)
     }
 
-    @Test func `a cluster's start waits up to five seconds to tell the backup store about it`()
+    @Test func `starting a stopped cluster waits up to five seconds to notify the backup store`()
         throws
     {
         var seen = stopping(.ended, running: false)
@@ -161,7 +161,8 @@ import Testing
         #expect(plan(seen).steps == [.setPlannedStop(nil)])
     }
 
-    @Test func `only clean shutdowns or the WALs prove that a stop's backup misses no write`() {
+    @Test
+    func `a stopped cluster's backup counts as complete only if clean exits or the WALs show it`() {
         var record = stopping(.stopping, running: false).known
         record.plannedStop?.lastRunning = Self.names
         var evidence = StopEvidence(record)

@@ -94,7 +94,9 @@ import Testing
         #expect(plan(seen).steps == [build])
     }
 
-    @Test func `restored members take the old members' ports, and a disk each`() throws {
+    @Test func `restored members reuse the old members' ports, and are spread over storage.paths`()
+        throws
+    {
         var record = reserved().known
         record.applied.spec.storage.paths = ["/a", "/b", "/c"]
         let next = try #require(record.successor(like: "orders-1", token: "t"))
@@ -104,7 +106,8 @@ import Testing
         #expect(record.successor(like: "orders-0", token: "t")?.flaw == nil)
     }
 
-    @Test func `only a new cluster on the operator's image revokes leases on restore by default`() {
+    @Test
+    func `by default, a restore revokes leases only if the cluster uses the operator's image`() {
         var record = reserved().known
         #expect(!record.revokesLeases)
         record.chooseDefaultLeases(operatorImage: "new")
@@ -114,7 +117,7 @@ import Testing
         #expect(!record.revokesLeases)
     }
 
-    @Test func `members prepared for a restore are outdated once the lease policy changes`() {
+    @Test func `member data built for a restore is outdated once healing.leases changes`() {
         var record = reserved().known
         let built = SeedBuildInputs(record.members, token: "t", in: record)
         record.accepted.spec.healing.leases = .revoke
@@ -127,7 +130,7 @@ import Testing
         #expect(plan(seen).steps == [.rebuild(.keepOneSeed)])
     }
 
-    @Test func `a restore drops its extra new members if an old member's Pod cannot run`() {
+    @Test func `a restore falls back to one new member if an old member's Pod cannot run`() {
         var seen = reserved()
         let absence = UnavailableReason(
             "no volume is left",
@@ -139,7 +142,7 @@ import Testing
     }
 
     @Test(arguments: [(false, 120), (true, 15)])
-    func `a restore waits less for its extra new members once the cluster is stopped`(
+    func `a restore falls back to one new member after 120 s, or 15 s if the cluster is stopped`(
         isStopped: Bool,
         seconds: Int64
     ) {
@@ -154,7 +157,7 @@ import Testing
         #expect(plan(later(seconds, seen)).steps == [.rebuild(.keepOneSeed)])
     }
 
-    @Test func `a stopped cluster is restored at once`() {
+    @Test func `the restore of a stopped cluster begins as soon as its backup is fetched`() {
         let seen = fetched(Orders.cluster(Orders.record(.serving), running: false))
         #expect(plan(seen).steps == [begin])
     }
@@ -244,7 +247,9 @@ import Testing
         #expect(plan(seen).steps == [begin])
     }
 
-    @Test func `a restore frees the old Pods' capacity, and is canceled if that does not help`() {
+    @Test
+    func `a restore without capacity deletes the old Pods, and is canceled if that does not help`()
+    {
         let all = ["orders-0", "orders-1", "orders-2"]
         #expect(plan(building()).steps == [.rebuild(.makeRoom(members: all))])
         var seen = building().with {

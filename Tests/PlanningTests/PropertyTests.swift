@@ -17,7 +17,8 @@ import Testing
     }
 
     /// Otherwise the safety test above would prove nothing about the missing steps.
-    @Test(.inRelease) func `the random observations lead to every expected kind of step`() {
+    @Test(.inRelease)
+    func `the randomly generated cluster states make the planner produce every expected step`() {
         var kinds: Set<String> = []
         for number in 1...40 as ClosedRange<UInt64> {
             var generator = Seed(number).generator()

@@ -41,7 +41,9 @@ import Testing
         #expect(plan(consenting(to: seen.known.clusterID)).steps == [.rebuild(.beginRecovery)])
     }
 
-    @Test func `rule 5: a lost learner counts as a voter if the known voter cannot elect itself`() {
+    @Test
+    func `rule 5: a learner with lost data counts as promoted if the only voter stays leaderless`()
+    {
         let two = Orders.voters(2).with { $0.update("orders-1") { $0.isVoter = false } }
         func waiting(for duration: Duration) -> Observation {
             var seen = two.hanging(0, for: duration)
@@ -135,7 +137,8 @@ import Testing
         #expect(plan(stopped).phase == .stopped)
     }
 
-    @Test func `rule 4: a recovery stops, snapshots a survivor, rebuilds and retires old members`()
+    @Test
+    func `rule 4: a recovery stops members, snapshots one, builds a new cluster, retires the old`()
     {
         var seen = Orders.healthy().lost(1).lost(2).with { record in
             record.advance(.beginSwitch(Recovery(why: "it is lost", at: Orders.now.wall)))
@@ -261,7 +264,8 @@ import Testing
     }
 
     /// Its copy of the record predates its promotion, and is the only one left.
-    @Test func `the last remaining member is started even if the record lists it as a learner`() {
+    @Test
+    func `the last remaining member is started even if the cluster record lists it as a learner`() {
         var seen = Orders.voters(1, learner: true).with { record in
             record.update("orders-0") { member in
                 member.departure = MemberRemoval(.removed, "", at: Orders.now.wall)
@@ -274,8 +278,8 @@ import Testing
 
     /// `simulate --world operators`, seeds 74001599 and 74001682: the record is rebuilt from copies
     /// that predate the promotion.
-    @Test func `rule 5: a member that reports a promotion missing from the record counts as voter`()
-    {
+    @Test
+    func `rule 5: a member that reports itself as a voter counts as one despite a stale record`() {
         var seen = Orders.voters(2)
             .with { $0.update("orders-1") { ($0.isVoter, $0.hasLog) = (false, true) } }.lost(0)
         seen.memberList = nil
@@ -346,7 +350,8 @@ import Testing
         #expect(plan(seen).steps != [.rebuild(.beginRecovery)])
     }
 
-    @Test func `rule 4: a recovery waits for backed-up writes that are newer than the survivor's`()
+    @Test
+    func `rule 4: a recovery fetches the backup if it has newer writes than the surviving member`()
     {
         func seen(logUntil revision: Int64, _ change: (inout Observation) -> Void) -> Observation {
             var seen = Orders.healthy().lost(1).lost(2).ended(0).with { record in

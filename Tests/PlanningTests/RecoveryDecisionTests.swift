@@ -94,7 +94,8 @@ import Testing
         #expect(plan(inPods).steps == [.rebuild(.abandonSurvivor(damage: nil))])
     }
 
-    @Test func `a survivor is abandoned after 60 failures, and only if another source exists`() {
+    @Test
+    func `a recovery gives up on a survivor after 60 failed snapshots, if it has another source`() {
         let abandon = [Step.rebuild(.abandonSurvivor(damage: "cannot snapshot its data: killed"))]
         #expect(plan(salvaging(failures: 59)).steps == [.rebuild(.salvage)])
         #expect(plan(salvaging(failures: 60)).steps == abandon)
@@ -145,7 +146,7 @@ import Testing
         #expect(plan(seen).steps == [step])
     }
 
-    @Test func `the plan lists newly observed WALs and damage for the record`() {
+    @Test func `the plan adds newly seen WALs and data damage to the cluster record`() {
         let seen = Orders.healthy().with { $0.update("orders-0") { $0.hasLog = true } }
             .with(1) { $0.unmarkedDamage = "crc" }
         let expected: [Fact] = [

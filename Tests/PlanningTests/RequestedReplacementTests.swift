@@ -40,7 +40,8 @@ import Testing
         expectRefusal(seen, "another member's directory is at the path of orders-2")
     }
 
-    @Test func `a leader replaced on request transfers leadership, and its data stays trusted`() {
+    @Test func `a leader replaced on request transfers leadership, and is not marked as diverged`()
+    {
         let seen = asking(for: 0, Orders.healthy().verified)
         guard case .markForRemoval(_, let departure)? = plan(seen).steps.first else {
             Issue.record("the leader was not marked")
@@ -86,7 +87,9 @@ import Testing
         expectRefusal(seen, "no such member")
     }
 
-    @Test func `a refused replacement shows in the status, changes no condition, and is final`() {
+    @Test
+    func `a refused replacement request shows in the status, not in conditions, and is not rerun`()
+    {
         let alone = asking(for: 0, Orders.voters(1))
         let shown = status(of: alone, plan: plan(alone), failure: nil, previous: nil)
         #expect(shown.replacement?.refusal != nil)

@@ -83,7 +83,7 @@ import Testing
     }
 
     @Test(arguments: [5, 6] as [Int64])
-    func `a failed restore to a revision is retried only if the cluster had reached it`(
+    func `a failed restore is retried only if the cluster had reached the requested revision`(
         revision: Int64
     ) {
         var seen = Orders.healthy()
@@ -240,7 +240,7 @@ import Testing
         )
     }
 
-    @Test func `rule 7: a restore saves and builds nothing until all members are proven stopped`() {
+    @Test func `rule 7: a restore proceeds only after all members have stopped, the leader last`() {
         var seen = Self.restoring(.stopping)
         // The leader stops last, or etcd would wait seven seconds for a leadership transfer.
         for (index, running) in [(1, [1, 2]), (2, [2]), (0, [0])] {
@@ -272,7 +272,8 @@ import Testing
         #expect(plan(seen).steps == [.discard] && seen.view.restoreToFetch == nil)
     }
 
-    @Test func `rule 1: a cluster inherits the restore IDs and UIDs of its earlier incarnations`() {
+    @Test func `rule 1: a cluster inherits the UIDs and requested restore IDs of its predecessors`()
+    {
         var record = Orders.record(.planned, launched: false)
         let restores = ["back", "former-life", "data-loss-1"]
         let now = Orders.now.wall
@@ -353,7 +354,9 @@ import Testing
         #expect(record.obstacleToUndo(declared: wanted) == nil)
     }
 
-    @Test func `ignored authentication is reported in a condition, and the cluster stays Ready`() {
+    @Test
+    func `a cluster that does not enforce authentication says so in a condition, and stays Ready`()
+    {
         var seen = Orders.healthy()
         func report(after previous: ClusterStatus? = nil) -> ClusterStatus {
             status(of: seen, plan: plan(seen), failure: nil, previous: previous)

@@ -141,7 +141,8 @@ import Testing
         )
     }
 
-    @Test func `rule 15: a halted two-stage rollout does not restart for the same target`() {
+    @Test
+    func `rule 15: a halted rollout of new Raft timeouts stays halted after an unrelated edit`() {
         var cluster = DryRun()
         cluster.flaw = { $0.arguments.contains("--nonsense=1") ? "no such flag" : nil }
         cluster.edit { spec in
@@ -165,7 +166,8 @@ import Testing
         #expect(plan(cluster.seen).notes.contains { $0.reason == .rolloutHalted })
     }
 
-    @Test func `rule 15: a crash-looping learner halts the rollout on timeout, even if running`() {
+    @Test
+    func `rule 15: a crash-looping learner times out the rollout even while its process is up`() {
         var cluster = surgeWithBadFlag()
         for _ in 0..<100 where cluster.seen.members.last?.exits.streak ?? 0 < 2 { cluster.turn() }
         let late = cluster.seen.with(1) { member in
@@ -177,7 +179,8 @@ import Testing
     }
 
     /// `simulate --world operators --seed 3212`: the previous spec chose the learner's disk.
-    @Test func `rule 15: a crash-looping learner halts the rollout even if its disk is outdated`() {
+    @Test
+    func `rule 15: a crash-looping learner halts the rollout even if storage.paths has changed`() {
         var cluster = surgeWithBadFlag()
         for _ in 0..<100 where cluster.seen.members.last?.exits.streak ?? 0 < 3 { cluster.turn() }
         let seen = cluster.seen.with { $0.rollout?.target.spec.storage.paths = ["/new"] }

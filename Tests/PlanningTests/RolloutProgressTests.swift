@@ -71,7 +71,7 @@ import Testing
         #expect(progress(seen) == .waiting(message))
     }
 
-    @Test func `a stale status never completes a rollout`() {
+    @Test func `rollout status keeps waiting while the cluster's status is stale`() {
         let seen = Orders.healthy()
         let waiting = RolloutProgress.waiting("waiting for the operator to reconcile the cluster")
         #expect(progress(seen, isCurrent: false) == waiting)

@@ -295,7 +295,8 @@ import Testing
         #expect(cluster.record.rollout == nil, "\(done)")
     }
 
-    @Test func `a member with engine-specific data gets corrected flags but keeps its engine`() {
+    @Test
+    func `correcting a member's flags keeps its binary if its data is specific to that engine`() {
         var record = Orders.record(.serving)
         let flags = MemberFlags(record: record, spec: record.applied.spec)
         let right = MemberLaunchConfig(
@@ -324,7 +325,7 @@ import Testing
     }
 
     @Test(arguments: [Activity.bootstrapping, .serving])
-    func `reconfiguring a failed member updates the applied spec only during bootstrap`(
+    func `correcting a failed member's flags marks the new spec as applied only during bootstrap`(
         phase: Activity
     ) {
         var record = Orders.record(phase)
@@ -343,7 +344,7 @@ import Testing
 
     /// After a restore the sole member keeps its working configuration, while the record may still
     /// have an applied spec that no member runs.
-    @Test func `a member that cannot join with the applied spec joins with the rollout's spec`() {
+    @Test func `new members join with the edited spec if the previous spec has an invalid flag`() {
         var cluster = DryRun(replicas: 1)
         cluster.flaw = { $0.arguments.contains("--nonsense=1") ? "no such flag" : nil }
         cluster.seen = cluster.seen.with {

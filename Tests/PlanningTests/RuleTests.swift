@@ -39,7 +39,8 @@ import Testing
         #expect(plan(seen).steps.isEmpty)
     }
 
-    @Test func `rule 13: a member with foreign data is blocked and the others are started`() {
+    @Test func `rule 13: a member with another cluster's data is not started, but the others are`()
+    {
         let seen = Orders.cluster(Orders.record(.serving), running: false)
             .with(1) { $0.directory = .foreign("identity.json names cluster u9") }
         let plan = plan(seen)
@@ -75,7 +76,8 @@ import Testing
         #expect(plan(seen).notes.map(\.reason) == [.foreignProcess])
     }
 
-    @Test func `rule 10: a vanished spec changes nothing, and healing continues`() {
+    @Test
+    func `rule 10: a cluster whose spec is missing keeps running, and exited members restart`() {
         var seen = Orders.healthy()
         seen.missing = SpecMissing(
             lasting: .seconds(86_400),
@@ -86,7 +88,8 @@ import Testing
         #expect(plan(seen.ended(1)).steps == [.start(member: "orders-1", as: .existing)])
     }
 
-    @Test func `a deletion needs policy Delete both declared and accepted, and a certain absence`()
+    @Test
+    func `a missing spec deletes a cluster only with an accepted policy Delete and an intact CRD`()
     {
         let record = Orders.record(.serving)
         var spec = ClusterSpec()
@@ -110,7 +113,7 @@ import Testing
         (SpecMissing(lasting: .seconds(601), sourceReadable: true, vanishedTogether: 2), false),
         (SpecMissing(lasting: .seconds(601), sourceReadable: true, vanishedTogether: 1), true),
     ])
-    func `rule 10: policy Delete needs ten minutes, a readable source and one missing spec`(
+    func `rule 10: policy Delete acts after ten minutes, if no other spec is gone or unreadable`(
         missing: SpecMissing,
         deletes: Bool
     ) {
@@ -151,7 +154,7 @@ import Testing
         #expect(plan(seen).blockedBy == .foreignProcess)
     }
 
-    @Test func `a cluster that is planned but not started is planned again after a spec edit`() {
+    @Test func `a spec edit before the first start allocates the cluster's members again`() {
         let planned = Orders.cluster(
             Orders.record(.planned, launched: false),
             directory: .gone,
@@ -184,7 +187,8 @@ import Testing
         #expect(plan(stopped).phase == .stopped)
     }
 
-    @Test func `rule 14: replicas 0 stops the members, and waking starts those that have data`() {
+    @Test
+    func `rule 14: replicas 0 stops the members, and raising it starts the existing ones first`() {
         var seen = Orders.healthy()
         seen.spec.replicas = 0
         #expect(plan(seen).steps == [.stop(members: ["orders-1", "orders-2"])])

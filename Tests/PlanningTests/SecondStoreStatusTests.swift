@@ -61,7 +61,8 @@ import Testing
         #expect(report(seen).condition(.backupHealthy)?.reason == "StoreFailing")
     }
 
-    @Test func `a lagging or returned backup store is checked at once, and a failing one later`() {
+    @Test
+    func `a backup store is checked at once if it lags or is back, and later if it is failing`() {
         var seen = Self.cluster()
         #expect(!seen.view.isStoreCheckDue)
         seen.backups?.stores?[1].behindSince = Self.ago(3600)

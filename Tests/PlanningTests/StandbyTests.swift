@@ -62,14 +62,15 @@ import Testing
         status(of: seen, plan: plan(seen), failure: nil, previous: nil)
     }
 
-    @Test func `a new standby gets one member, and is refused if it is created as promoted`() {
+    @Test func `a new standby gets one member, and is refused if standby.promote is already set`() {
         var seen = declared()
         #expect(plan(seen).steps == [.allocate(members: 1)])
         seen.spec.standby?.promote = true
         #expect(plan(seen).blockedBy == .standbyRefused)
     }
 
-    @Test func `a standby is Ready but not Available, and fetches every five seconds`() {
+    @Test func `a standby is Ready but not Available, and fetches from the backup store every 5 s`()
+    {
         let seen = following()
         #expect(plan(seen).steps.isEmpty && plan(seen).jobs.isEmpty)
         #expect(report(seen).standby?.lagSeconds == 2)
@@ -81,7 +82,8 @@ import Testing
         #expect(report(following(fetchedAgo: 400)).condition(.ready)?.reason == "StandbyBehind")
     }
 
-    @Test func `a standby reports a silent source as lag, and can be promoted with a caveat`() {
+    @Test
+    func `a standby without source heartbeats reports lag, and its promotion carries a warning`() {
         var seen = following()
         var state = SourceState()
         (state.behindSince, state.problem) = (Self.ago(95), "no heartbeat")
@@ -99,7 +101,7 @@ import Testing
         ]
             as [(Int64, Int64?, Bool)]
     )
-    func `a standby's Ready condition allows for the interval that its source announces`(
+    func `the lag at which a standby is not Ready depends on its source's heartbeat interval`(
         lag: Int64,
         interval: Int64?,
         isReady: Bool
@@ -110,7 +112,8 @@ import Testing
         #expect((report(seen).condition(.ready)?.status == .true) == isReady)
     }
 
-    @Test func `a heartbeat reduces a standby's lag only once the fetched data is applied`() {
+    @Test
+    func `a source's heartbeat reduces a standby's lag only once the fetched data is applied`() {
         var seen = following()
         var next = Self.point
         next.revision = 9
@@ -121,7 +124,8 @@ import Testing
         #expect(report(seen).standby?.lagSeconds == 2)
     }
 
-    @Test func `a promotion is lossless only if it has read a recent clean stop of the source`() {
+    @Test
+    func `a standby's promotion is reported as lossless only if the source just stopped cleanly`() {
         func isLossless(stoppedAgo stop: Int64, askedAgo asked: Int64) -> Bool? {
             var seen = following()
             seen.prepared?.standby?.source = Self.source(heardAgo: stop, interval: 60)
@@ -201,7 +205,8 @@ import Testing
         #expect(plan(seen).steps == [.rebuild(.keepOneSeed)])
     }
 
-    @Test func `a standby applies a fetch only to the data that it was requested for`() {
+    @Test
+    func `a standby does not apply fetched changes if its local data changed during the fetch`() {
         var seen = following()
         seen.prepared?.standby?.point = Self.point
         seen.prepared?.standby?.point?.revision = 9
@@ -212,7 +217,9 @@ import Testing
         #expect(plan(seen).steps == [.rebuild(.stageStandby(nil))])
     }
 
-    @Test func `a standby's promotion waits for a fetch that began after the request`() {
+    @Test
+    func `a standby is promoted only after a backup fetch that began after the promotion request`()
+    {
         var seen = following()
         seen.promotionAsked = Self.ago(1)
         #expect(plan(seen).steps.isEmpty && !plan(seen).jobs.isEmpty)
@@ -221,7 +228,8 @@ import Testing
         #expect(plan(seen).steps == [.rebuild(.promoteStandby)])
     }
 
-    @Test func `a standby's promotion stops waiting for a lost store, but never starts empty`() {
+    @Test
+    func `a standby with data is promoted after 30 seconds if the backup store is unreachable`() {
         var seen = following()
         seen.prepared?.standby?.isComplete = false
         seen.prepared?.failure = "no route"
@@ -234,7 +242,9 @@ import Testing
         #expect(plan(seen).steps.isEmpty)
     }
 
-    @Test func `a standby's member data is refused unless a promotion has built it`() {
+    @Test
+    func `data in a standby's member directory blocks the bootstrap unless a promotion has begun`()
+    {
         var seen = following()
         seen.members[0].directory = .intact
         #expect(plan(seen).blockedBy == .bootstrapRefused)
@@ -264,7 +274,8 @@ import Testing
         #expect(record.hasRestored("copied") && record.activity.hasBootstrapped)
     }
 
-    @Test func `a restore of a standby is refused with a warning, unless its source ran it`() {
+    @Test
+    func `spec.restore on a standby is refused with a warning, unless the source cluster ran it`() {
         var seen = following()
         seen.spec.restore = ClusterSpec.Restore()
         seen.spec.restore?.id = "copied"

@@ -69,7 +69,7 @@ import Testing
     }
 
     @Test(arguments: [0, 1])
-    func `a removal by a preStop hook is reported only for a member that was meant to stay`(
+    func `during adoption, a member's removal is reported only if the StatefulSet still wants it`(
         replicas: Int
     ) {
         var seen = observation(.retiring, leader: "db-1")
@@ -172,7 +172,8 @@ import Testing
         #expect(late.steps.isEmpty && late.notes.contains { $0.reason == .adoptionHeld })
     }
 
-    @Test func `the adoption status is onHold only when the Hold action is what stops it`() {
+    @Test func `status.adoption.onHold is true only if the Hold action alone blocks the adoption`()
+    {
         func isOnHold(_ seen: Observation) -> Bool {
             status(of: seen, plan: plan(seen), failure: nil, previous: nil).adoption?.onHold == true
         }
@@ -193,7 +194,7 @@ import Testing
         )
     }
 
-    @Test func `an adoption that is canceled before it has a record creates nothing`() {
+    @Test func `an adoption that is canceled before the cluster record exists creates nothing`() {
         var seen = observation(.joining, action: .cancel)
         seen.record = .absent
         #expect(plan(seen).steps.isEmpty && plan(seen).blockedBy == .adoptionCanceled)

@@ -14,8 +14,9 @@ import Testing
     }
 
     @Test(arguments: [false, true])
-    func `a cluster superseded in its backup store is Stalled, but keeps serving`(isReverted: Bool)
-    {
+    func `a cluster whose backup location another has taken over is Stalled, but keeps serving`(
+        isReverted: Bool
+    ) {
         let seen = checked { ($0.replacement, $0.isReverted) = ("it was replaced", isReverted) }
         let report = status(of: seen, plan: plan(seen), failure: nil, previous: nil)
         #expect(plan(seen).steps.isEmpty && report.condition(.available)?.status == .true)

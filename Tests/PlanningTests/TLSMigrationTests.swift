@@ -14,7 +14,9 @@ import Testing
     private func work(_ steps: [Step]) -> String { steps.outline.filter { $0 != "." } }
 
     @Test(arguments: [1, 3, 5])
-    func `rule 23: enabling TLS restarts, replaces and again restarts the members`(replicas: Int) {
+    func `rule 23: enabling TLS adds client https, then moves peers to https, then drops http`(
+        replicas: Int
+    ) {
         var cluster = DryRun(replicas: replicas)
         cluster.edit { $0.tls.mode = .auto }
         var steps = cluster.migrate { $0.applied.spec.tls.isEnabled }

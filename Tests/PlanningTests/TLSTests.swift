@@ -18,7 +18,7 @@ import Testing
         return MemberFlags(record: record, spec: spec).arguments(record.members[0])
     }
 
-    @Test func `a new TLS cluster starts with https URLs, and its IDs are derived from them`() {
+    @Test func `a new TLS cluster starts with https URLs, and derives its cluster ID from them`() {
         let record = planned()
         let arguments = flags(record) { _ in }
         #expect(arguments.contains("--listen-client-urls=https://127.0.0.1:23790"))

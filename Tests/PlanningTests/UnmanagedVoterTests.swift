@@ -66,7 +66,8 @@ import Testing
         #expect(seen.with { $0.unmanagedVoters = nil }.view.restoreToFetch != nil)
     }
 
-    @Test func `an unmanaged voter that never starts is dropped by a recovery after five minutes`()
+    @Test
+    func `a recovery begins after five minutes if an unmanaged voter never starts to give quorum`()
     {
         var seen = leaderless(cluster(of: 1, and: absent).with { $0.unmanagedVoters = nil })
         seen.unmanagedSince = ["f9": seen.now.monotonic - .seconds(299)]
@@ -86,7 +87,8 @@ import Testing
         #expect(plan(two).steps == [.rebuild(.beginRecovery)])
     }
 
-    @Test func `rule 5: recovery without an unmanaged voter that may be ahead needs approval`() {
+    @Test
+    func `rule 5: a recovery needs a user's consent if an unmanaged voter may have newer data`() {
         let seen = leaderless(cluster(of: 3, and: started).lost(1).lost(2))
         #expect(plan(seen).blockedBy == .quorumLost && plan(seen).steps.isEmpty)
         let agreed = seen.with { record in
@@ -110,7 +112,7 @@ import Testing
         #expect(plan(reached).blockedBy != .quorumLost)
     }
 
-    @Test func `a restore waits until unmanaged voters cannot continue the old cluster`() {
+    @Test func `a restore of a cluster with an unmanaged voter advises etcdctl member remove`() {
         var seen = cluster(of: 3, and: started)
         var restore = ClusterSpec.Restore()
         (restore.id, restore.file) = ("r1", "/b.db")

@@ -34,7 +34,8 @@ import Testing
         #expect(plan.steps.isEmpty && plan.notes.map(\.reason) == [.nameUnresolved])
     }
 
-    @Test func `a recovery continues through an API outage, but ends if data may not be lost`() {
+    @Test
+    func `a recovery is canceled if a member's data may still exist, but not for an API outage`() {
         func next(_ cause: UnavailableReason.Cause?) -> Plan {
             var seen = Orders.healthy().ended(0).lost(1).unreachable(2, for: .zero, cause: cause)
                 .with {
@@ -66,7 +67,9 @@ import Testing
     }
 
     @Test(arguments: [true, false])
-    func `a disk error is blamed on an update only if that changes the Pod`(changesPod: Bool) {
+    func `a member's disk error rolls back an update only if the update changed its Pod`(
+        changesPod: Bool
+    ) {
         var cluster = DryRun()
         cluster.edit { spec in
             spec.settings.snapshotCount = 77
@@ -91,7 +94,8 @@ import Testing
         #expect(plan(seen).steps == expected)
     }
 
-    @Test func `a rollout waits for a node, unless the edit is reverted or the quorum is lost`() {
+    @Test func `a rollout waits 10 minutes for a node, but rolls back on a revert or quorum loss`()
+    {
         var cluster = DryRun()
         cluster.edit { $0.pod.nodeSelector = ["pool": "new"] }
         while cluster.record.members[2].next == nil { _ = cluster.turn() }
@@ -204,7 +208,8 @@ import Testing
         #expect(plan(seen.unreachable(1, for: .seconds(900))).steps == [.allocate(members: 3)])
     }
 
-    @Test func `a surge rollout halts for a bad image, but waits for a node`() {
+    @Test
+    func `a rollout halts if the new member's image is missing, but not if it is unreachable`() {
         var seen = Orders.joining().unreachable(3, for: .seconds(90)).with { record in
             var target = record.applied
             target.spec.engine = .etcd(version: "3.5", binary: "", image: "etcd")

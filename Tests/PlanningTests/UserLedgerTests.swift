@@ -42,7 +42,10 @@ import Testing
         return written + result.deleted.map { "-\($0)" }
     }
 
-    @Test mutating func `a deleted user stays deleted until it is declared again`() {
+    @Test
+    mutating func
+        `an etcd user whose declaration was removed stays deleted when the cluster is rebuilt`()
+    {
         declare(user("shop"), user("cart"))
         declare(user("cart", "/c/"), pauses: [0, 2])
         #expect(rebuilt() == ["cart /c/", "shop /"], "an editor may be replacing its file")
@@ -65,7 +68,7 @@ import Testing
     }
 
     @Test
-    mutating func `an etcd user that the operator never took over is not deleted by a restore`() {
+    mutating func `a restore does not delete an etcd user that the operator never managed`() {
         declared = DeclaredUsers([user("admin"), user("root")], isComplete: true)
         record.apply(plan(seen).facts)
         #expect(seen.rebuiltUsers(in: record, inheriting: nil).users.map(\.isManaged) == [false])
@@ -87,7 +90,10 @@ import Testing
         #expect(rebuilt() == ["back /b/"] && !record.mayDelete(user: "kept"))
     }
 
-    @Test mutating func `an undeclared user gets its permissions from the newest user ledger`() {
+    @Test
+    mutating func
+        `a restore gives an etcd user without a declaration its most recently saved permissions`()
+    {
         func ledger(_ prefixes: [String: String]) -> UserLedger {
             var ledger = UserLedger()
             ledger.set(prefixes.mapValues { .init(permissions: [Permission(.prefix($0), .read)]) })
@@ -114,7 +120,8 @@ import Testing
     }
 
     @Test
-    mutating func `a record from an earlier release starts its user ledger from the known users`() {
+    mutating func `users from a cluster record of an earlier release are deleted once undeclared`()
+    {
         var earlier = self
         earlier.declare(user("shop"))
         (record.users, record.ownUsers) = (earlier.record.users, nil)
@@ -123,7 +130,8 @@ import Testing
         #expect(rebuilt(inheriting: UserLedger(names: ["old"])) == ["-old", "-shop"])
     }
 
-    @Test func `an oversized user ledger drops its oldest deletions and longest permissions`() {
+    @Test
+    func `an oversized list of managed users drops its oldest deletions and longest permissions`() {
         let names = (0...UserLedger.maxDeleted).map { "u\($0)" }
         var ledger = UserLedger(names: names)
         ledger.delete(names)
@@ -137,7 +145,8 @@ import Testing
         #expect(bounded.users.filter { $0.value.permissions == nil }.map(\.key) == ["c"])
     }
 
-    @Test mutating func `a changed user ledger triggers a check of the backup store`() {
+    @Test
+    mutating func `the backup store is checked when its list of managed users is out of date`() {
         declare(user("shop"))
         var seen = seen
         seen.spec.backup.store.folder = "/backups"

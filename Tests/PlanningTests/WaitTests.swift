@@ -66,7 +66,7 @@ extension Orders {
         #expect(watcher.stall(after: 1)?.message.contains("Secret server") == true)
     }
 
-    @Test func `an unschedulable member eventually sets Stalled, with a remedy`() {
+    @Test func `a member that stays unschedulable sets Stalled, with the advice to add a node`() {
         var watcher = Watcher(seen: Self.unplaced)
         #expect(watcher.stall(after: 0) == nil && watcher.stall(after: 600) == nil)
         let stall = watcher.stall(after: 600)
