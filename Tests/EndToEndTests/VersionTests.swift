@@ -2,7 +2,8 @@ import TestKit
 import Testing
 
 @Suite struct VersionTests {
-    @Test func `version prints the release, the resource versions and the commit`() async throws {
+    @Test
+    func `the version command prints the release, the API group and the Git commit`() async throws {
         let program = "\(builtPrograms())/etcd-operator"
         let release = try await Program.run(program, ["--version"]).output
         let output = try await Program.run(program, ["version"]).output

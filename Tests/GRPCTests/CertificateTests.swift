@@ -71,7 +71,9 @@ import Testing
     }
 
     @Test
-    func `a self-signed certificate is for servers and clients, and is no CA or user`() throws {
+    func `a self-signed certificate has server and client usage, no CA flag and no common name`()
+        throws
+    {
         let issued = try IssuedCertificate.selfSigned(hosts: ["localhost"], validity: .seconds(60))
         let certificate = try Certificate(pem: issued.certificate)
         #expect(certificate.usages == [.server, .client])

@@ -99,7 +99,10 @@ import Testing
         try await expectAlive(server)
     }
 
-    @Test func `a stream that ends within its message gets an error`() async throws {
+    @Test
+    func `a stream that ends in the middle of a message is closed without calling the handler`()
+        async throws
+    {
         let server = try await TestServer.start()
         let raw = try await RawClient.connect(server.port)
         let block = Frames.request("/test.Echo/Unary")

@@ -50,7 +50,7 @@ import Testing
         await server.stop()
     }
 
-    @Test func `an unread response closes its connection only when others need the memory`()
+    @Test func `a client that does not read a response is disconnected only under memory pressure`()
         async throws
     {
         let (server, raw) = try await start()

@@ -41,7 +41,7 @@ import Testing
         #expect(error?.message == "grpc: received message larger than max (11 vs. 10)")
     }
 
-    @Test func `a compressed message needs a known encoding`() {
+    @Test func `a compressed message with an unsupported or missing encoding is rejected`() {
         var reader = MessageReader(limit: 10)
         reader.encoding = "deflate"
         var chunk = ByteBuffer(bytes: [1, 0, 0, 0, 1, 9])

@@ -97,7 +97,9 @@ import Testing
     }
 
     @Test
-    func `endlessly reposted work does not starve an event loop's other inputs`() async throws {
+    func `a task that keeps rescheduling itself does not starve other work on its event loop`()
+        async throws
+    {
         let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
         let busy = try await LoopInbox(on: group.next())
         let other = try await LoopInbox(on: group.next())

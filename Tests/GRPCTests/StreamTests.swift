@@ -87,7 +87,8 @@ import Testing
         await server.stop()
     }
 
-    @Test func `a server that pauses makes the client wait`() async throws {
+    @Test
+    func `flow control blocks the client's sends while the server does not read`() async throws {
         let server = try await TestServer.start { $0.streamWindow = 65_535 }
         let client = try await server.connect()
         let stream = await client.stream("/test.Echo/Stuck")

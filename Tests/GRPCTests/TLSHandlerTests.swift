@@ -108,7 +108,7 @@ import Testing
     }
 
     @Test(arguments: ["", "127.0.0.1", "127.0.0.2 localhost"])
-    func `a client certificate passes the IP check if it lists no host or the client's`(
+    func `a client certificate with no SAN or with the client's IP passes the address check`(
         hosts: String
     ) async throws {
         var fixture = try TLSFixture()

@@ -20,7 +20,9 @@ struct GuideTests {
         #expect(outcome.status == 0, "\(outcome.output)\(outcome.errors)")
     }
 
-    @Test func `the README's cluster heals, restores a key and saves its last write`() async throws
+    @Test
+    func `the README's commands for healing, restoring a key and backing up work as written`()
+        async throws
     {
         try await follow("follow-readme", builtPrograms())
     }

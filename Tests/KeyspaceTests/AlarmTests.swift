@@ -91,7 +91,9 @@ import Testing
         ]
     }
 
-    @Test func `NOSPACE refuses requests that take space, and CORRUPT all that use keys`() throws {
+    @Test
+    func `NOSPACE blocks requests that grow the database, and CORRUPT all that access keys`() throws
+    {
         for (command, noSpace, corrupt) in commands {
             var driver = try Driver(MemoryBackend())
             _ = driver.apply(alarm(.activate, .nospace))

@@ -118,7 +118,9 @@ import Testing
         #expect(!auth.isEnabled && auth.revision == 9)
     }
 
-    @Test func `a restore confines a user to one role, and creates none without a password`() throws
+    @Test
+    func `a restore can limit a user to one role, and does not create a user without a password`()
+        throws
     {
         var auth = try enabled().keyspace.auth
         let password = auth.user("u")?.password

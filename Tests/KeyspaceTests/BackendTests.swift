@@ -33,7 +33,9 @@ import Testing
     }
 
     @Test(arguments: kinds)
-    func `withRecord agrees with get, across commits and a defragmentation`(kind: String) throws {
+    func `a zero-copy read returns the same row as get, across commits and a defragmentation`(
+        kind: String
+    ) throws {
         try withStore(kind) { store in
             let backend = try store.open()
             func compare() throws {
@@ -177,7 +179,9 @@ import Testing
     }
 
     @Test(arguments: kinds)
-    func `deleting a missing revision is corruption, but a missing bucket key is not`(kind: String)
+    func `the backend reports corruption on deleting a missing revision, but not a missing key`(
+        kind: String
+    )
         throws
     {
         try withStore(kind) { store in

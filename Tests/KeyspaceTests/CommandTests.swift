@@ -171,7 +171,7 @@ import Testing
         }
     }
 
-    @Test func `three errors have the code Unavailable before etcd 3.6`() {
+    @Test func `exactly three errors had the gRPC code Unavailable only before etcd 3.6`() {
         let changed = EtcdError.all.filter { $0.before36 != $0 }
         #expect(changed == [.notCapable, .notSupportedForLearner, .clusterVersionUnavailable])
         for error in changed {

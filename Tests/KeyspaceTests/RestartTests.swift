@@ -144,7 +144,7 @@ import Testing
     }
 
     @Test(arguments: 0..<50)
-    func `compaction deletes rows in revision order, even when a later one supersedes it`(
+    func `rows are deleted in revision order, even if a second compaction interrupts the first`(
         stepsBefore: Int
     ) throws {
         var driver = try Driver(MemoryBackend())
@@ -234,7 +234,10 @@ import Testing
         #expect(rows == 10_000)
     }
 
-    @Test func `the revision stays when all rows below a compaction are gone`() throws {
+    @Test
+    func `the current revision survives a restart after every key was deleted and compacted`()
+        throws
+    {
         let backend = MemoryBackend()
         var driver = try Driver(backend)
         _ = driver.put("a")

@@ -32,7 +32,7 @@ import Testing
 
     // With a budget of one byte, each key needs its own scan.
     @Test(arguments: Seed.batch(40), [1, 1 << 20])
-    func `a scan without an index reports the same state as an opened keyspace`(
+    func `scanning the backend gives the same hash and key count as opening the keyspace`(
         seed: Seed,
         most: Int
     ) throws {
@@ -80,7 +80,9 @@ import Testing
         try compare(driver.backend, holding: 1)
     }
 
-    @Test func `a scan takes the last revision bump as the revision, and not as a key`() throws {
+    @Test
+    func `a backend scan's hash and key count are correct after a restore's revision bump`() throws
+    {
         let backend = MemoryBackend()
         try raise(backend, to: 100)
         var driver = try Driver(backend)

@@ -63,7 +63,9 @@ import Testing
     }
 
     @Test(arguments: Seed.batch(30))
-    func `an entry applied in slices has the same outcome, and is invisible until done`(seed: Seed)
+    func `applying an entry incrementally gives the same result, and reads see no partial state`(
+        seed: Seed
+    )
         throws
     {
         var requests = RandomRequests(seed.generator(), keyCount: 40)
@@ -120,7 +122,9 @@ import Testing
     }
 
     @Test
-    func `one large entry does not count as a commit backlog, but the next entry does`() throws {
+    func `one large entry does not count toward the uncommitted backlog, but the next entry does`()
+        throws
+    {
         var driver = try Driver(MemoryBackend())
         for number in 0..<100 { _ = driver.put("k\(number)") }
         try driver.flush()

@@ -108,7 +108,7 @@ import Testing
     }
 
     @Test(arguments: Seed.batch(16), [true, false])
-    func `a hash computed in steps is that of its revision, despite later writes`(
+    func `an incrementally computed HashKV is not affected by concurrent writes`(
         seed: Seed,
         inMemory: Bool
     ) throws {
@@ -191,7 +191,9 @@ import Testing
         #expect(try got == driver.keyspace.hashKV(at: 0))
     }
 
-    @Test func `a hash counts a row once when its commit has not been reported yet`() throws {
+    @Test
+    func `HashKV does not count a row twice while it is both in memory and in the backend`() throws
+    {
         var driver = try Driver(MemoryBackend())
         for number in 0..<20 { _ = driver.put("k\(number)") }
         let first = try #require(driver.keyspace.sealBatch())

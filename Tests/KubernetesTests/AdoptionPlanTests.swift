@@ -95,7 +95,10 @@ import Testing
         }
     }
 
-    @Test func `adoption carries over variables, a password file and a JWT key`() async throws {
+    @Test
+    func `adoption copies etcd's environment settings, root password and JWT key into the spec`()
+        async throws
+    {
         var release = Release()
         release.requiresLogin = true
         release.setVariables([
@@ -200,7 +203,9 @@ import Testing
     }
 
     @Test
-    func `adoption reissues other certificates with the old and the new names`() async throws {
+    func `adoption reissues certificates that miss the new members, and keeps their old SANs`()
+        async throws
+    {
         let plan = try await secured(hosts: ["etcd.example"], hasCAKey: true).plan()
         #expect(plan.secrets.map(\.name) == ["etcd-server-tls", "etcd-peer-tls"])
         let encoded = try #require(plan.secrets[0]["data", "tls.crt"].stringValue)
@@ -230,7 +235,9 @@ import Testing
         #expect(refusal.contains("does not cover etcd-0.etcd-headless.shop.svc,"))
     }
 
-    @Test func `adopting old members with authentication warns about divergence`() async throws {
+    @Test
+    func `adoption warns that members may diverge if an older etcd has auth enabled`() async throws
+    {
         func warns(_ change: (inout Release) -> Void) async throws -> Bool {
             var release = Release()
             release.requiresLogin = true
@@ -263,7 +270,8 @@ import Testing
         _ = try await release.plan()
     }
 
-    @Test func `adoption selects only an operator that watches the namespace`() throws {
+    @Test
+    func `adoption picks the service account of the operator that watches the namespace`() throws {
         func pod(watching namespace: String) -> Object {
             var pod: Object = ["metadata": ["namespace": "system"]]
             pod["spec", "serviceAccountName"] = .string("for-\(namespace)")

@@ -7,7 +7,8 @@ import Testing
 @Suite struct AgentCodingTests {
     private let recipient = AgentRequest.Recipient(member: "orders-0", podUID: "pod-1")
 
-    @Test func `an agent request with a cached record decodes to the same request`() throws {
+    @Test
+    func `agent requests decode correctly when the cluster record's encoding is cached`() throws {
         let encoder = RequestEncoder()
         var record = AgentFixture.record()
         for ordinal in [3, 3, 4] {
@@ -23,7 +24,9 @@ import Testing
     }
 
     @Test(arguments: [true, false])
-    func `a volume report's JSON also decodes as its summary`(hasCopy: Bool) throws {
+    func `an agent's full volume report can be decoded as a summary with fewer fields`(
+        hasCopy: Bool
+    ) throws {
         var trace = VolumeIdentity(name: "orders-0")
         trace.stampedUID = "aa"
         if hasCopy { trace.copy = AgentFixture.record() }

@@ -207,7 +207,9 @@ struct AgentFixture: Sendable {
     }
 
     @Test
-    func `the agent reports the newest command's revision, even after a restart`() async throws {
+    func `the agent reports the cluster record revision of its last command after a restart`()
+        async throws
+    {
         let pod = try AgentFixture()
         try await pod.bootstrap()
         var serial = MemberCommand.Serial(epoch: 2, sequence: 3)
@@ -236,7 +238,9 @@ struct AgentFixture: Sendable {
         #expect(report.volume.state == .intact)
     }
 
-    @Test func `a blank volume counts as new only for a member that never ran`() async throws {
+    @Test
+    func `the agent initializes a blank volume only for a member that has never run`() async throws
+    {
         let pod = try AgentFixture()
         #expect(try await pod.observe(launched: false).volume.state == .gone)
         let absence = UnavailableReason(
@@ -281,7 +285,9 @@ struct AgentFixture: Sendable {
     }
 
     @Test
-    func `a stop on a full volume still keeps the agent from restarting the member`() async throws {
+    func `the agent does not restart a stopped member, even if its volume was full at the stop`()
+        async throws
+    {
         let pod = try AgentFixture()
         try await pod.bootstrap()
         pod.disk.setCapacity(0)
@@ -293,7 +299,9 @@ struct AgentFixture: Sendable {
     }
 
     @Test(.timeLimit(.minutes(1)))
-    func `a running salvage blocks member starts, but not observations or stops`() async throws {
+    func `while taking a recovery snapshot, the agent refuses starts but serves status and stops`()
+        async throws
+    {
         let pod = try AgentFixture()
         try await pod.bootstrap()
         pod.container.crash()

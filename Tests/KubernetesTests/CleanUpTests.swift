@@ -120,7 +120,8 @@ import Testing
         }
     }
 
-    @Test func `clean-up removes an etcd-only Helm release, and keeps its data and backups`()
+    @Test
+    func `adoption clean-up removes an etcd-only Helm release, and keeps its data and backups`()
         async throws
     {
         let plan = try await Release(workloads: ["apps/StatefulSet": "etcd"]).cleanUp()
@@ -139,7 +140,9 @@ import Testing
     }
 
     @Test
-    func `clean-up protects the PVCs and leaves an application's release to Helm`() async throws {
+    func `adoption clean-up keeps the PVCs, and does not uninstall an application's Helm release`()
+        async throws
+    {
         var release = Release(workloads: ["apps/Deployment": "apisix", "apps/StatefulSet": "etcd"])
         release.objects["PersistentVolumeClaim"]?.append([
             "metadata": [
@@ -160,7 +163,9 @@ import Testing
     @Test(arguments: [
         "argoproj.io/Rollout", "serving.knative.dev/Service", "batch/CronJob", "apps/StatefulSet",
     ])
-    func `clean-up deletes nothing from a release that may contain an application`(type: String)
+    func `adoption clean-up deletes nothing from a Helm release that may contain an application`(
+        type: String
+    )
         async throws
     {
         let plan = try await Release(workloads: ["apps/StatefulSet": "etcd", type: "shop"])
@@ -169,7 +174,8 @@ import Testing
         #expect(plan.obstacle?.description.contains(" shop") == true)
     }
 
-    @Test func `clean-up keeps a release's objects that lack etcd's labels`() async throws {
+    @Test
+    func `adoption clean-up keeps a Helm release's objects that lack etcd's labels`() async throws {
         var release = Release(workloads: [
             "apps/StatefulSet": "etcd", "batch/CronJob": "etcd-defrag",
         ])
@@ -185,7 +191,9 @@ import Testing
     }
 
     @Test
-    func `clean-up does not mention another application's PVC with a similar name`() async throws {
+    func `adoption clean-up does not mention another application's PVC with a similar name`()
+        async throws
+    {
         var release = Release(workloads: ["apps/StatefulSet": "etcd"])
         release.objects["PersistentVolumeClaim"] = [
             ["metadata": ["name": "data-etcd-0"]], ["metadata": ["name": "data-milvus-etcd-0"]],
@@ -194,7 +202,7 @@ import Testing
         #expect(notes == ["PVC data-etcd-0 stays; delete it once you have a backup of db"])
     }
 
-    @Test func `clean-up deletes nothing while the old Pods run`() async throws {
+    @Test func `adoption clean-up deletes nothing while the old Pods run`() async throws {
         var release = Release(workloads: ["apps/StatefulSet": "etcd"])
         release.add("Pod", "etcd-0")
         let stopping = try await release.cleanUp()
@@ -206,7 +214,9 @@ import Testing
     }
 
     @Test
-    func `clean-up deletes a PodDisruptionBudget that selects only the old Pods`() async throws {
+    func `adoption clean-up deletes a PodDisruptionBudget that selects only the old Pods`()
+        async throws
+    {
         func budget(_ name: String, _ labels: [String: String]) -> Object {
             var budget: Object = ["metadata": ["name": .string(name)]]
             budget["spec", "selector", "matchLabels"] = .strings(labels)

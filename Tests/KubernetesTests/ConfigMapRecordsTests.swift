@@ -141,7 +141,9 @@ final class RecordServer: APIServer {
         #expect(server.record == stored)
     }
 
-    @Test func `a record save tolerates a lost response, and a takeover is retried`() async throws {
+    @Test
+    func `saving or taking over the cluster record recovers from a lost API response`() async throws
+    {
         let old = makeRecords()
         try await old.save(record(source: "first"))
         server.loseNextResponse()
@@ -191,7 +193,7 @@ final class RecordServer: APIServer {
         #expect(ready["observedGeneration"].intValue == 8)
     }
 
-    @Test func `frequent standby and delta log progress does not delay other status changes`()
+    @Test func `frequent backup and standby revision updates do not delay other status updates`()
         async throws
     {
         let records = makeRecords()
@@ -287,7 +289,7 @@ final class RecordServer: APIServer {
         #expect(server.events.count == 18)
     }
 
-    @Test func `an invalid spec is reported once, and a recorded spec stays in effect`()
+    @Test func `an invalid spec is reported once, and the last accepted spec stays in effect`()
         async throws
     {
         let records = makeRecords()

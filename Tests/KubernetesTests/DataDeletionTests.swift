@@ -112,7 +112,9 @@ import Testing
     }
 
     @Test
-    func `an API outage restarts the data deletion delay, and a Pod extends it`() async throws {
+    func `a deleted cluster's data is kept longer after an API outage or while a Pod remains`()
+        async throws
+    {
         let deletion = try await begin()
         await run(deletion, for: 600)
         server.state.withLock { $0.isDown = true }

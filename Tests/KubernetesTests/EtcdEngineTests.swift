@@ -64,7 +64,8 @@ import Testing
         #expect(spec["containers"].items[0]["args"].items.last?.stringValue == "3.6")
     }
 
-    @Test func `a surge member gets the rollout's images unless the rollout has halted`() {
+    @Test
+    func `a member added during a rollout gets the new images, unless the rollout has halted`() {
         var record = newRecord()
         let embedded = ["--compatibility=3.5"]
         record.members[0].launch = MemberLaunchConfig(program: "a", sha256: "", arguments: embedded)

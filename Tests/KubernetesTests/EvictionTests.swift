@@ -85,7 +85,7 @@ private final class EvictionServer: APIServer {
         return runtime
     }
 
-    @Test func `minAvailable stays raised briefly after a disruption, across restart and pause`()
+    @Test func `the PDB's minAvailable stays raised briefly after a disruption, then drops again`()
         async throws
     {
         let first = await start()
@@ -103,7 +103,9 @@ private final class EvictionServer: APIServer {
     }
 
     @Test
-    func `the raised minAvailable counts a removed voter until its Pod is deleted`() async throws {
+    func `the PDB's minAvailable stays raised while a removed voter's Pod still exists`()
+        async throws
+    {
         let runtime = await start()
         _ = try await runtime.admitDisruption(of: "db-0", relyingOn: ["db-1", "db-2"])
         var shrunk = record
@@ -131,7 +133,10 @@ private final class EvictionServer: APIServer {
         #expect(pod.labels["etcd-operator.dev/voter"] == "true")
     }
 
-    @Test func `a disruption waits for an eviction that no cache shows yet`() async throws {
+    @Test
+    func `the operator does not disrupt a member while another is being evicted or deleted`()
+        async throws
+    {
         let runtime = await start()
         server.edit("PodDisruptionBudget/db") { $0["status", "disruptedPods", "db-1"] = "now" }
         server.edit("Pod/db-2") { $0["metadata", "deletionTimestamp"] = "now" }
@@ -161,7 +166,8 @@ private final class EvictionServer: APIServer {
         #expect(claim["spec", "storageClassName"].stringValue == "fast")
     }
 
-    @Test func `only a member that has never run gets a Pod edit ahead of the rollout`() {
+    @Test
+    func `during a rollout, a new member gets the new Pod settings before existing members do`() {
         var record = self.record
         record.members[0].launch = MemberLaunchConfig(program: "a", sha256: "", arguments: [])
         record.allocateMember(in: ClusterRecord.Slot(member: "db-3", domain: "db-peers"))

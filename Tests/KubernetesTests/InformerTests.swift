@@ -36,7 +36,10 @@ import Testing
         return ScriptedAPIServer.Response(status: 200, body: body)
     }
 
-    @Test func `an informer trims its objects and keeps them indexed by group`() async throws {
+    @Test
+    func `an informer drops unneeded fields from objects and keeps its label index up to date`()
+        async throws
+    {
         func member(_ name: String, of group: String) -> Object {
             var object = pod(name, "1")
             object["metadata", "labels", "group"] = .string(group)
@@ -65,7 +68,9 @@ import Testing
     }
 
     @Test
-    func `declared users count as loading until the informer's first list arrives`() async throws {
+    func `a cluster's EtcdUsers count as loading until the informer's first list arrives`()
+        async throws
+    {
         try await ScriptedAPIServer.run([page([], "1")]) { _, configuration in
             let informer = Informer(
                 client: KubernetesClient(configuration),

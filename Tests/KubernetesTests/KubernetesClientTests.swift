@@ -62,7 +62,10 @@ import Testing
         }
     }
 
-    @Test func `apply is forced, and delete needs a name and sends the UID`() async throws {
+    @Test
+    func `server-side apply sets force, and delete requires a name and sends a UID precondition`()
+        async throws
+    {
         try await ScriptedAPIServer.run([.ok(pod), .ok(pod)]) { server, configuration in
             let client = KubernetesClient(configuration)
             try await client.apply(.pods, pod, status: true)

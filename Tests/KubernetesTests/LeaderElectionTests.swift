@@ -39,7 +39,8 @@ import Testing
         #expect(results == [false, false, false, true])
     }
 
-    @Test func `leadership is timed from the renewal request, and never resumes once expired`() {
+    @Test
+    func `a held Lease is timed from when its renewal was sent, and a late renewal is ignored`() {
         var candidate = LeaseCandidate(identity: "a")
         candidate.confirm(sentAt: .seconds(1), now: .seconds(4))
         #expect(candidate.remaining(at: .seconds(4)) == Duration.seconds(7))

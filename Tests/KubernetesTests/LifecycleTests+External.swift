@@ -26,7 +26,9 @@ extension LifecycleTests {
     }
 
     @Test(arguments: ["embedded", "external"])
-    func `the status names the engine for kubectl get`(engine: String) async throws {
+    func `the status field engine says whether a cluster is embedded or external`(engine: String)
+        async throws
+    {
         let records = makeRecords()
         var declared = try #require(server.all(.etcdClusters).first)
         declared["spec", "engine", "type"] = "embedded"
@@ -42,7 +44,9 @@ extension LifecycleTests {
     }
 
     @Test(arguments: [false, true])
-    func `an external etcd gets only the work Pod`(hasResponded: Bool) async throws {
+    func `an external etcd gets a Pod for backup jobs, but no member Pods, Services or PDB`(
+        hasResponded: Bool
+    ) async throws {
         var record = externalRecord()
         if hasResponded {
             let entry = MemberList.Entry(id: EtcdMemberID(1), name: "db-0", isLearner: false)
@@ -67,7 +71,8 @@ extension LifecycleTests {
         #expect(pod("db-work")?["spec", "nodeSelector", "disk"].stringValue == "fast")
     }
 
-    @Test func `an external etcd's certificates follow their Secret, unless it is damaged`()
+    @Test
+    func `client certificates for an external etcd are reloaded unless their Secret is invalid`()
         async throws
     {
         let record = externalRecord()
@@ -97,7 +102,9 @@ extension LifecycleTests {
     }
 
     @Test
-    func `an external etcd's login Secret may have the name of a managed cluster's`() async throws {
+    func `an external etcd's credentials Secret may use the name reserved for managed clusters`()
+        async throws
+    {
         var record = externalRecord()
         record.accepted.spec.external?.secretName = nil
         var reference = ClusterSpec.Backup.SecretRef()

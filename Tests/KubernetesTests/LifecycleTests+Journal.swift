@@ -13,7 +13,8 @@ extension LifecycleTests {
     }
 
     /// The server applies no patch to a spec, as if Argo CD put the selector back each time.
-    @Test func `adoption journals a Service selector patch once, and repeats at most hourly`()
+    @Test
+    func `a repeated patch of an adopted Service's selector is journaled at most once an hour`()
         async throws
     {
         var service: Object = ["metadata": ["name": "legacy"]]

@@ -59,7 +59,10 @@ extension LifecycleTests {
         #expect(deleting.filter { !others.contains($0) } == ["Objects/ObjectApplier.swift"])
     }
 
-    @Test func `a serving voter's Pod is deleted only by a planned step, never by upkeep`() async {
+    @Test
+    func `a ready voter's Pod may be deleted to restart the member, but not by a routine sync`()
+        async
+    {
         let view = runningPod(in: launchedRecord(), isReady: true)
         server.put(.pods, ["metadata": ["name": "db-0"]])
         let applier = ObjectApplier(context: makeContext(), records: makeRecords())
@@ -94,7 +97,7 @@ extension LifecycleTests {
         #expect(server.all(.claims).map { $0.name } == ["db-7-u1"])
     }
 
-    @Test func `an abandoned seed member's PVC is moved to the trash by a later reconcile`() async {
+    @Test func `a reconcile labels the PVC of a discarded bootstrap member as trash`() async {
         for name in ["db-7", "db-8"] { server.put(.claims, claim(of: name)) }
         var record = launchedRecord()
         record.keepOneSeed(leaving: ["db-8"])

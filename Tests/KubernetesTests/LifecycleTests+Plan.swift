@@ -24,7 +24,10 @@ extension LifecycleTests {
         return resource["status", "plan", "objects"].items.compactMap { $0.stringValue }
     }
 
-    @Test func `the plan shows a refused PVC and its skipped Pod until they exist`() async throws {
+    @Test
+    func `the plan lists a PVC that a quota refuses, and its Pod, until both are created`()
+        async throws
+    {
         let records = makeRecords()
         let runtime = makeRuntime(records)
         server.state.withLock { $0.refusesNewClaims = true }

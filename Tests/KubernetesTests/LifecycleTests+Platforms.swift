@@ -30,7 +30,7 @@ extension LifecycleTests {
         ("aaa", 1, false), ("aaa", 2, true), ("aab", 2, false), ("aab", 3, true),
         ("abc", 3, false), ("aabbc", 3, false), ("aaabc", 3, true), ("a", 3, false),
     ])
-    func `a quorum in one zone is reported if it could be spread`(
+    func `a quorum of voters in one zone causes a warning only if enough zones exist to avoid it`(
         zones: String,
         available: Int,
         warns: Bool
@@ -62,7 +62,10 @@ extension LifecycleTests {
         return record
     }
 
-    @Test func `an adopted Service drops the ports that would reach the agent`() async throws {
+    @Test
+    func `an adopted Service keeps the client and peer ports, and loses its metrics ports`()
+        async throws
+    {
         var service: Object = ["metadata": ["name": "legacy"]]
         service["spec", "selector"] = ["app": "etcd"]
         service["spec", "ports"] = [

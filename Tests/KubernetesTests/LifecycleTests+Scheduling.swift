@@ -33,7 +33,7 @@ extension LifecycleTests {
     }
 
     @Test(arguments: [("old", ""), ("new", "db-1 db-2"), ("typo", "db-0 db-1 db-2")])
-    func `a member is flagged when no node of the new pool can mount its volume`(
+    func `a rollout detects members whose volume no node in the new node pool can mount`(
         pool: String,
         names: String
     ) async {
@@ -67,7 +67,10 @@ extension LifecycleTests {
         #expect(pod("db-3")?.labels[label] == "1")
     }
 
-    @Test func `an unschedulable Pod's remedy names the missing storage class`() async throws {
+    @Test
+    func `the advice for an unschedulable Pod with a pending PVC names the storage class`()
+        async throws
+    {
         server.put(.nodes, Nodes.all[0])
         let runtime = makeRuntime(makeRecords())
         var record = newRecord()
@@ -89,7 +92,7 @@ extension LifecycleTests {
     }
 
     @Test(arguments: [("pod", "d", true), ("pod", "a", false), ("workPod", "a", true)])
-    func `the work Pod follows its backup PVC's node, unless it has its own selector`(
+    func `the work Pod drops an inherited nodeSelector that excludes its backup PVC's node`(
         field: String,
         node: String,
         keepsSelector: Bool

@@ -54,7 +54,10 @@ extension LifecycleTests {
         }
     }
 
-    @Test func `a cluster from an earlier release keeps its defaults`() async throws {
+    @Test
+    func `a cluster created by an earlier release keeps its old volume and Pod defaults`()
+        async throws
+    {
         var old = try record(Self.store)
         old.objectDefaults = nil
         await makeRuntime(makeRecords()).maintain(old)
@@ -66,7 +69,10 @@ extension LifecycleTests {
         }
     }
 
-    @Test func `the work Pod has its own settings, and the members' limits`() async throws {
+    @Test
+    func `the work Pod uses spec.workPod's settings, and inherits the members' memory limit`()
+        async throws
+    {
         let settings = """
             "pod": {"resources": {"requests": {"memory": "9Gi"}, "limits": {"memory": "9Gi"}},
                 "nodeSelector": {"pool": "etcd"}, "tolerations": [{"key": "etcd"}],
@@ -208,7 +214,7 @@ extension LifecycleTests {
         (#""maxSize": "10Gi""#, 3, 10), (#""maxSize": "2Gi""#, 0, 2), (#""quota": "256Mi""#, 0, 1),
         (#""size": "3Gi""#, 5, 3), (#""size": "3Gi", "maxSize": "20Gi""#, 1, 6),
     ])
-    func `a volume's size doubles until it is four times the database size`(
+    func `a volume's size doubles until it is at least four times the database, up to maxSize`(
         storage: String,
         databaseGi: Int,
         expectedGi: Int
@@ -262,7 +268,8 @@ extension LifecycleTests {
         )
     }
 
-    @Test func `a member inherits neither flags nor a proxy from its container`() {
+    @Test
+    func `a member process inherits no ETCD_ or proxy environment variables from its container`() {
         let variables = [
             "GOMEMLIMIT=1GiB", "ETCD_NAME=x", "https_proxy=p", "NO_PROXY=n", "A=b_proxy",
         ]

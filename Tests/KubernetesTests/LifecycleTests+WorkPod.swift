@@ -95,7 +95,7 @@ extension LifecycleTests {
         #expect(try await workEdit(runtime, record) == "1")
     }
 
-    @Test func `a work Pod that cannot start alternates old and new settings until one works`()
+    @Test func `a work Pod that cannot start is retried with the old and the new settings in turn`()
         async throws
     {
         var record = recordWithStore()

@@ -163,7 +163,9 @@ final class LifecycleServer: APIServer {
     }
 
     @Test
-    func `without a cluster record, each untrashed PVC gets an agent that must respond`() async {
+    func `rebuilding a lost cluster record starts and awaits a Pod for each PVC not in the trash`()
+        async
+    {
         server.put(.claims, claim(of: "db-0", isTrashed: true))
         server.put(.claims, claim(of: "db-3"))
         let leftovers = await makeRuntime(makeRecords()).volumes.reader.leftovers()
@@ -201,7 +203,8 @@ final class LifecycleServer: APIServer {
         #expect(leftovers.descriptions.count == 1)
     }
 
-    @Test func `an agent's later epoch or newer copy reveals a rolled-back cluster record`() {
+    @Test
+    func `a rollback of the cluster record is detected if an agent has a newer epoch or record`() {
         let record = newRecord()
         let first = RollbackCheck(record, epoch: 4, hasSentOrders: false)
         #expect(first.evidence(from: "db-0", epoch: 3, copy: .init(record)) == nil)
@@ -214,7 +217,8 @@ final class LifecycleServer: APIServer {
         #expect(later.evidence(from: "db-0", epoch: 5, copy: nil) != nil)
     }
 
-    @Test func `a later incarnation reveals a cluster record rolled back to mid-recovery`() {
+    @Test
+    func `a cluster record rolled back to mid-recovery is detected from an agent's newer copy`() {
         var record = newRecord()
         let recovery = Recovery(why: "a majority is lost", at: Timestamp(seconds: 0))
         record.activity = .rebuilding(.switching(recovery, nil))
@@ -225,7 +229,10 @@ final class LifecycleServer: APIServer {
         #expect(check.evidence(from: "db-3", epoch: 3, copy: .init(recovered)) != nil)
     }
 
-    @Test func `a rolled-back cluster record is neither acted on nor loaded again`() async throws {
+    @Test
+    func `the operator refuses to reconcile or reload a cluster record that was rolled back`()
+        async throws
+    {
         let records = makeRecords()
         try await records.save(newRecord())
         await #expect(throws: OperatorError.self) { try await records.refuseRollback(because: "x") }
@@ -235,7 +242,10 @@ final class LifecycleServer: APIServer {
         await #expect(throws: OperatorError.self) { _ = try await next.load() }
     }
 
-    @Test func `record revisions lost in a rollback stay detectable after later writes`() throws {
+    @Test
+    func `cluster record revisions lost in a rollback are still known as lost after later writes`()
+        throws
+    {
         var old = RecordRevisions()
         old.advance(at: Timestamp(seconds: 1))
         var dropped = old
@@ -254,7 +264,7 @@ final class LifecycleServer: APIServer {
     }
 
     @Test(arguments: [true, false])
-    func `a newer PVC reveals a rolled-back cluster record without any agent`(isRolledBack: Bool)
+    func `a rollback of the cluster record is detected from a newer PVC alone`(isRolledBack: Bool)
         async throws
     {
         let first = makeRecords()

@@ -64,7 +64,7 @@ import Testing
         #expect(process(evidence) == ProcessState.none)
     }
 
-    @Test func `a deleted PVC counts as lost data only if the member is fenced`() {
+    @Test func `a deleted PVC counts as lost data only once its member cannot still be running`() {
         var evidence = launched()
         #expect(absence(evidence) != nil)
         evidence.lastNode = NodeView(node(ready: false))
@@ -90,7 +90,7 @@ import Testing
         #expect(process(evidence) == ProcessState.none)
     }
 
-    @Test func `a terminating PVC counts as lost only while its member runs`() {
+    @Test func `a terminating PVC counts as lost data only while its member is running`() {
         var terminating = claim
         terminating["metadata", "deletionTimestamp"] = .string(createdAt.description)
         var evidence = launched(pod: pod(["running": [:]]), claim: terminating)
@@ -108,7 +108,8 @@ import Testing
         #expect(directory(evidence) == .gone && process(evidence) == ProcessState.none)
     }
 
-    @Test func `a missing Pod is attributed to its PVC being in the trash`() throws {
+    @Test
+    func `the message for a member without a Pod says that its PVC is labeled as trash`() throws {
         var trashed = claim
         trashed["metadata", "labels", "etcd-operator.dev/trash"] = "true"
         let found = try #require(absence(launched(claim: trashed)))
@@ -169,14 +170,15 @@ import Testing
         #expect(found?.message.contains("spec.pod.resources") == true)
     }
 
-    @Test func `the message distinguishes an unknown node from one that is not ready`() {
+    @Test
+    func `an unreachable member's message says whether its last node is unknown or not ready`() {
         var evidence = launched()
         #expect(absence(evidence)?.message.contains("its last node is unknown") == true)
         evidence.lastNode = NodeView(node(ready: false))
         #expect(absence(evidence)?.message.contains("its last node is not ready") == true)
     }
 
-    @Test func `the message says when a member's last node was deleted`() {
+    @Test func `an unreachable member's message says that its last node was deleted`() {
         var evidence = launched()
         evidence.deletedNode = "node1"
         #expect(absence(evidence)?.message.contains("its last node node1 was deleted") == true)
@@ -211,7 +213,8 @@ import Testing
         #expect(!late.isTransient && late.isTiedToVolume == nil && late.remedy == nil)
     }
 
-    @Test func `removing a voter is advised only after the scheduler has had time`() {
+    @Test
+    func `the operator advises removing a voter only if a Pod stays unschedulable for a while`() {
         let fit = NodeFit(pod: unschedulable("no"), nodes: [])
         var evidence = launched(pod: fit.pod, claim: claim)
         evidence.obstacle = fit.obstacle()
@@ -221,7 +224,8 @@ import Testing
         #expect(absence(evidence, after: 60)?.remedy == Remedy.makeRoom("db-1"))
     }
 
-    @Test func `a member whose volume has lost its node may be declared lost`() {
+    @Test
+    func `the operator advises declaring a member lost when its volume's node no longer exists`() {
         var fit = NodeFit(pod: unschedulable("no"), nodes: [node(ready: true)])
         fit.volumes = [Nodes.selector(Nodes.host, "In", ["gone"])]
         var evidence = launched(pod: fit.pod, claim: claim)

@@ -127,7 +127,8 @@ private func parsed(_ text: String) throws -> Object { try Object(json: Array(te
         #expect(joining(replacing: "db-1").names == "bd")
     }
 
-    @Test func `other Pods' anti-affinity applies only once a Pod has the incarnation label`() {
+    @Test
+    func `other members' anti-affinity excludes nodes only for a Pod with the label it selects`() {
         var fit = joining(replacing: nil)
         fit.pod["spec", "affinity"] = .null
         #expect(fit.names == "abcd")

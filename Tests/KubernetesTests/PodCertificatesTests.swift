@@ -55,7 +55,9 @@ import Testing
     }
 
     @Test
-    func `Secret key aliases follow the spec, and other keys of the Secret stay`() async throws {
+    func `changing secretKeyAliases updates the client Secret and keeps keys added by hand`()
+        async throws
+    {
         var bench = try await SecurityBench()
         bench.record.accepted.spec.tls.secretKeyAliases = ["old.crt": "ca.crt"]
         try await bench.reconcile()
@@ -72,7 +74,9 @@ import Testing
     }
 
     @Test
-    func `the admin Secret can issue certificates, and is deleted when turned off`() async throws {
+    func `the admin Secret holds a working client CA, and is deleted when adminSecret is unset`()
+        async throws
+    {
         var bench = try await SecurityBench()
         bench.record.accepted.spec.tls.adminSecret = true
         #expect(try await bench.reconcile()?.problem == nil)
@@ -166,7 +170,7 @@ import Testing
         #expect(try bench.pod.disk.list(Self.files).isEmpty)
     }
 
-    @Test func `a deleted TLS Secret is restored, or else reported without creating new CAs`()
+    @Test func `a deleted CA Secret is recreated from memory, or else reported without new CAs`()
         async throws
     {
         var bench = try await SecurityBench()
@@ -253,7 +257,8 @@ import Testing
         #expect(try file("server.pem", bench) != first)
     }
 
-    @Test func `an outdated agent blocks enabling TLS only if its Pod would not be recreated`()
+    @Test
+    func `an outdated agent blocks enabling TLS only if the operator's image tag is unchanged`()
         async throws
     {
         let upgraded = try await SecurityBench(image: "b", hasOldAgent: true)

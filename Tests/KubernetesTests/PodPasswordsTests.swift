@@ -30,7 +30,9 @@ import Testing
     }
 
     @Test
-    func `root's password has its own Secret, which follows the Secret in the spec`() async throws {
+    func `the root Secret holds a generated password until the spec references another one`()
+        async throws
+    {
         var bench = try await SecurityBench()
         let generated = try await enable(&bench)
         #expect(bench.value("password", of: "orders-root") == generated[0].password)
@@ -45,7 +47,10 @@ import Testing
         #expect(try login(bench) == EtcdUser(generated[1]))
     }
 
-    @Test func `the operator still logs in after the spec has dropped all security`() async throws {
+    @Test
+    func `the operator keeps its etcd credentials after auth is removed from the spec`()
+        async throws
+    {
         var bench = try await SecurityBench()
         let saved = try await enable(&bench)
         bench.record.accepted.spec = ClusterSpec()
@@ -56,7 +61,10 @@ import Testing
         #expect(try login(next) == EtcdUser(saved[1]))
     }
 
-    @Test func `the root Secret can replace the operator's lost password Secret`() async throws {
+    @Test
+    func `if the operator's password Secret is lost, the spec can point it to the root Secret`()
+        async throws
+    {
         var bench = try await SecurityBench()
         let saved = try await enable(&bench)
         bench.put(nil, as: "orders-auth")
@@ -70,7 +78,7 @@ import Testing
         #expect(accounts == Accounts(known: [saved[0]], areSaved: false))
     }
 
-    @Test func `the operator follows its credentials Secret, and ignores a malformed update`()
+    @Test func `the operator reloads its credentials Secret, and ignores a malformed update`()
         async throws
     {
         var bench = try await SecurityBench()

@@ -56,7 +56,8 @@ private func newRecord() -> ClusterRecord {
         #expect(objects.disruptionBudget["spec", "minAvailable"].intValue == 2)
     }
 
-    @Test func `a Pod mounts only the agent's key, and keeps anti-affinity with node affinity`() {
+    @Test
+    func `a Pod mounts only the agent's TLS files, and node affinity keeps its anti-affinity`() {
         var record = newRecord()
         let affinity: Object = ["nodeAffinity": ["key": "value"]]
         record.applied.spec.pod.affinity = affinity.tree
@@ -189,7 +190,9 @@ extension PodRuntimeTests {
     }
 
     @Test(arguments: ["source", "backups"])
-    func `a standby's PVC is read-only unless backups go there`(name: String) async throws {
+    func `a standby mounts its source's backup PVC read-only unless it also backs up to it`(
+        name: String
+    ) async throws {
         var pvc = ClusterSpec.Backup.PVC()
         pvc.claimName = name
         var standby = ClusterSpec.Standby()
@@ -209,7 +212,7 @@ extension PodRuntimeTests {
         #expect(pod.labels["azure.workload.identity/use"] == nil)
     }
 
-    @Test func `the work Pod is not selected as a member, and its trashed PVC is replaced`()
+    @Test func `the peer Service does not select the work Pod, and a trashed work PVC is replaced`()
         async throws
     {
         let runtime = makeRuntime()
@@ -238,7 +241,10 @@ extension PodRuntimeTests {
         #expect(server.object(first) != nil)
     }
 
-    @Test func `an etcd image that is not rolled out leaves the work Pod alone`() async throws {
+    @Test
+    func `a new etcd image in the spec does not change the work Pod before it is rolled out`()
+        async throws
+    {
         let runtime = makeRuntime()
         var record = recordWithStore()
         server.put(["metadata": ["name": "backups"]], at: "PersistentVolumeClaim/backups")

@@ -4,7 +4,9 @@ import Testing
 
 extension EndToEndTests.HealingUnderLoadTests {
     @Test(arguments: Kind.alike)
-    func `a member waits while another process holds its port, and the others serve`(kind: Kind)
+    func `a member starts only once its port is free, and the other members serve meanwhile`(
+        kind: Kind
+    )
         async throws
     {
         try await LoadedCluster.with(kind) { loaded in

@@ -160,7 +160,8 @@ extension EndToEndTests {
         }
 
         /// Safety rule 26: gapless delta log.
-        @Test func `a compaction of unsaved changes is reported and triggers a full backup`()
+        @Test
+        func `compacting revisions not yet backed up is reported and triggers a full backup`()
             async throws
         {
             try await LoadedCluster.with(.ours, Self.store) { loaded in
@@ -246,7 +247,8 @@ extension EndToEndTests {
         }
 
         /// Safety rule 4: new cluster ID.
-        @Test func `quorum recovery takes the writes that the survivor missed from the backups`()
+        @Test
+        func `quorum recovery restores from backups the writes that the surviving member missed`()
             async throws
         {
             try await LoadedCluster.with(.ours, Self.store) { loaded in

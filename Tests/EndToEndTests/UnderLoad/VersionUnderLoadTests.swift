@@ -7,7 +7,10 @@ extension EndToEndTests {
     @Suite struct VersionUnderLoadTests {
         private static let recent: [Kind] = [.v3_6, .v3_7]
 
-        @Test func `embedded members go from 3.5 to 3.7 and back`() async throws {
+        @Test
+        func `etcd-member is upgraded from 3.5 to 3.7 and downgraded again`()
+            async throws
+        {
             try await LoadedCluster.with(.ours, compatibility: "3.5") { loaded in
                 loaded.compatibility = "3.7"
                 try loaded.edit("")
@@ -21,7 +24,8 @@ extension EndToEndTests {
             }
         }
 
-        @Test func `a new cluster gets the newest etcd version, and keeps an older one once set`()
+        @Test
+        func `a new cluster gets the newest version, and unsetting the version does not upgrade`()
             async throws
         {
             try await LoadedCluster.with(.ours, replicas: 1) { loaded in
@@ -34,7 +38,7 @@ extension EndToEndTests {
             }
         }
 
-        @Test func `upstream etcd goes from 3.5 to 3.7 and back`() async throws {
+        @Test func `upstream etcd is upgraded from 3.5 to 3.7 and downgraded again`() async throws {
             for kind in Self.recent { _ = try kind.program() }
             try await LoadedCluster.with(.latest3_5) { loaded in
                 // Without a Raft snapshot, 3.7 would replay entries of 3.5, which it cannot read.
@@ -48,8 +52,9 @@ extension EndToEndTests {
         }
 
         @Test(arguments: recent)
-        func `the engine changes in both directions, and the version stays`(kind: Kind) async throws
-        {
+        func `a cluster switches from upstream etcd to etcd-member and back at the same version`(
+            kind: Kind
+        ) async throws {
             try await LoadedCluster.with(kind) { loaded in
                 try await loaded.settle(with: 3)
                 try await loaded.roll(to: kind.rawValue, "", .ours)
@@ -60,7 +65,10 @@ extension EndToEndTests {
         }
 
         @Test(arguments: recent, [Kind.ours, .v3_6])
-        func `a snapshot of a recent etcd is restored`(source: Kind, engine: Kind) async throws {
+        func `a snapshot of etcd 3.6 or 3.7 can be restored into a running cluster`(
+            source: Kind,
+            engine: Kind
+        ) async throws {
             _ = try engine.program()
             let folder = try TemporaryDirectory("snapshot")
             defer { folder.remove() }

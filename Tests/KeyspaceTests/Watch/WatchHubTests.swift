@@ -237,7 +237,8 @@ import Testing
         )
     }
 
-    @Test func `a full watch stream still accepts shared events for more watches, up to a limit`()
+    @Test
+    func `a watch stream may exceed its buffer, up to a limit, to send one event to many watches`()
         throws
     {
         var limits = WatchHub.Limits()
@@ -330,7 +331,7 @@ import Testing
     }
 
     @Test
-    func `an empty watch key means a zero byte, and a zero range end means no limit`() throws {
+    func `an empty watch key means key 0x00, and range end 0x00 means no upper bound`() throws {
         var world = try World()
         world.watch("")
         world.watch("") { $0.rangeEnd = Data([0]) }
@@ -344,7 +345,10 @@ import Testing
         )
     }
 
-    @Test func `watch history comes in responses of at most 1,000 unsplit revisions`() throws {
+    @Test
+    func `a watch gets history in responses of at most 1,000 revisions, and no revision is split`()
+        throws
+    {
         var world = try World()
         for number in 0..<2_500 { _ = world.driver.put("k\(number)") }
         _ = world.driver.delete(
@@ -422,7 +426,7 @@ import Testing
 
     /// The timings are printed, not asserted, because the machine may be busy.
     @Test
-    func `a put reaches none of 100,000 watches on other keys, and its cost is printed`() throws {
+    func `puts send no events to 100,000 watches on other keys`() throws {
         func seconds(_ watches: Int) throws -> Double {
             var world = try World()
             for number in 0..<watches {
