@@ -12,7 +12,7 @@ import Testing
         return new
     }
 
-    @Test func `backups are ordered by incarnation and counter, not by time or revision`() {
+    @Test func `backups sort by restore count and then sequence number, not by time or revision`() {
         let all = [
             taken(1, hour: 5, revision: 90), taken(2, hour: 9, revision: 40),
             taken(2, hour: 1, revision: 50), taken(1, hour: -3, incarnation: 2),
@@ -21,7 +21,8 @@ import Testing
         #expect(all.inOrder(upTo: noon) == all)
     }
 
-    @Test func `backups by an older release sort before an upgrade and after a downgrade`() {
+    @Test
+    func `backups that an older release wrote without sequence numbers sort among numbered ones`() {
         let before = taken(nil, hour: 3, revision: 90)
         var counted = [taken(1, hour: 0, revision: 40), taken(2, hour: 9, revision: 40)]
         for index in counted.indices { counted[index].follows = before.name }
@@ -29,7 +30,7 @@ import Testing
         #expect(Array(all.reversed()).inOrder() == all)
     }
 
-    @Test func `backups without counters are ordered by time`() {
+    @Test func `backups without sequence numbers are ordered by time`() {
         let all = [taken(nil, hour: 0, revision: 90, incarnation: 2), taken(nil, hour: 1)]
         #expect(Array(all.reversed()).inOrder() == all)
         #expect(all.inOrder(upTo: noon) == [all[1], all[0]])

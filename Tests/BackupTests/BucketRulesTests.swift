@@ -109,7 +109,7 @@ import Testing
     }
 
     @Test(arguments: [false, true])
-    func `a backup writer recreates its epoch marker after the bucket expires it`(
+    func `a backup writer recreates its fencing marker after the bucket expires it`(
         deniesMissingKeys: Bool
     ) throws {
         bucket.deniesMissingKeys = deniesMissingKeys
@@ -123,7 +123,9 @@ import Testing
         #expect(try series.writer(of: stored) == "here")
     }
 
-    @Test func `delta segments alone prove that the backup store was not emptied`() throws {
+    @Test func `a missing fencing marker is an error only if the delta segments are gone too`()
+        throws
+    {
         let fence = try pass(nil)
         let segment = try addSegment()
         try expire("epoch-1")
@@ -134,7 +136,8 @@ import Testing
         #expect(throws: StoreError.self) { try series.admits(fence) }
     }
 
-    @Test func `a second backup writer is detected after all epoch markers have expired`() throws {
+    @Test func `a second backup writer is detected after all fencing markers have expired`() throws
+    {
         let first = try pass(nil)
         try add(1)
         let second = try pass(nil, at: "there")
@@ -147,7 +150,7 @@ import Testing
     }
 
     @Test
-    func `an archived epoch marker in the backup store is replaced by the next epoch`() throws {
+    func `a backup writer starts a new epoch if its fencing marker is in archive storage`() throws {
         let fence = try pass(nil)
         bucket.archived = ["epoch-1"]
         #expect(try series.admits(fence))
@@ -156,7 +159,9 @@ import Testing
         #expect(try series.admits(next))
     }
 
-    @Test func `an unreadable marker of a higher epoch stops the backup writer`() throws {
+    @Test func `a backup writer stops if a newer writer's fencing marker exists but is unreadable`()
+        throws
+    {
         let first = try pass(nil)
         _ = try pass(nil, at: "there")
         bucket.unreadable = ["epoch-2"]
@@ -164,7 +169,10 @@ import Testing
         #expect(throws: StoreError.self) { try pass(first) }
     }
 
-    @Test func `a bucket that responds 403 for missing keys admits only the last writer`() throws {
+    @Test
+    func `only the newest backup writer may write to a bucket that returns 403 for missing keys`()
+        throws
+    {
         bucket.deniesMissingKeys = true
         let first = try pass(nil)
         #expect(try series.admits(first))
@@ -184,7 +192,9 @@ import Testing
         #expect(contents.unreadableBackup("latest", of: "u1") == nil)
     }
 
-    @Test func `an unreadable newest backup blocks restoring latest until it is deleted`() throws {
+    @Test func `an unreadable newest backup is reported for the name latest until it is deleted`()
+        throws
+    {
         try add(1)
         let newest = try add(2)
         bucket.unreadable = ["full-2.json"]
@@ -210,7 +220,10 @@ import Testing
         #expect(contents.lost.isEmpty && contents.deltas.isEmpty)
     }
 
-    @Test func `a purge tolerates an undeletable deletion marker and removes it later`() throws {
+    @Test
+    func `a purge succeeds if it cannot remove a backup's tombstone, and the next one removes it`()
+        throws
+    {
         try series.delete(try add(1))
         bucket.undeletable = ["full-1.deleted"]
         let contents = try series.contents()

@@ -93,7 +93,7 @@ import Testing
         #expect(builder.cut()?.leases == [term])
     }
 
-    @Test func `finishing a delta segment saves the complete revisions after its last timestamp`()
+    @Test func `a final delta log flush includes complete revisions that have no timestamp yet`()
         throws
     {
         var builder = DeltaBuilder(of: 7, from: 5)
@@ -114,7 +114,7 @@ import Testing
     }
 
     @Test
-    func `finishing a delta segment keeps the existing timestamp of its last revision`() throws {
+    func `a final delta log flush keeps the existing timestamp of the last revision`() throws {
         var builder = DeltaBuilder(of: 7, from: 5)
         try builder.add(Self.answer([Self.event(5)]))
         builder.add(Self.moment(5, at: 100))
@@ -229,7 +229,9 @@ import Testing
     }
 
     @Test
-    func `a delta log that starts late, is pruned or lags behind a backup has no gap`() throws {
+    func `no gap is reported for a delta log that starts late, is pruned or lags behind a backup`()
+        throws
+    {
         #expect(try Self.contents(fulls: [10, 50], []).gaps(in: "u1-1").isEmpty)
         #expect(try Self.contents(fulls: [10, 50], [51...60]).gaps(in: "u1-1").isEmpty)
         #expect(try Self.contents(fulls: [10, 50], [41...60]).gaps(in: "u1-1").isEmpty)
@@ -335,7 +337,9 @@ import Testing
         #expect(times.notAfter == noon.advanced(by: .milliseconds(40_001)))
     }
 
-    @Test func `an idle time after a delta log gap maps to the next backup's revision`() throws {
+    @Test func `a time after a delta log gap maps to the next backup if no write has followed it`()
+        throws
+    {
         let folder = try TemporaryDirectory("deltas")
         defer { folder.remove() }
         let series = BackupSeries(of: orders, in: try FolderStore(folder.path))
@@ -358,7 +362,9 @@ import Testing
 
     /// Safety rule 24: observed times.
     @Test
-    func `a time maps to no revision if its neighboring timestamps are too far apart`() throws {
+    func `looking up the revision at a time fails if the timestamps around it are 61s apart`()
+        throws
+    {
         let folder = try TemporaryDirectory("deltas")
         defer { folder.remove() }
         let series = BackupSeries(of: orders, in: try FolderStore(folder.path))
@@ -427,7 +433,9 @@ import Testing
         #expect(try series.contents().damagedDeltas.isEmpty)
     }
 
-    @Test func `a time in an idle period maps to the current revision and the next one`() throws {
+    @Test func `a time in an idle period maps to the recorded revisions before and after it`()
+        throws
+    {
         let folder = try TemporaryDirectory("deltas")
         defer { folder.remove() }
         let series = BackupSeries(of: orders, in: try FolderStore(folder.path))

@@ -23,7 +23,9 @@ import Testing
     }
 
     @Test(arguments: [String?.none, "u1-1"])
-    func `a standby keeps its data and warns when its source starts a new timeline`(named: String?)
+    func `a standby keeps its data and warns when its source etcd is restored or recreated`(
+        named: String?
+    )
         throws
     {
         let found = try plan(loaded: 1, of: 2, named: named)
@@ -31,7 +33,10 @@ import Testing
         #expect(found.warning?.contains("now writes timeline u1-2") == true)
     }
 
-    @Test func `naming a new timeline reloads the standby once, not for later timelines`() throws {
+    @Test
+    func `a standby reloads from a recreated source only for the history that its spec names`()
+        throws
+    {
         let chosen = try plan(loaded: 1, of: 2, named: "u1-2")
         #expect(chosen.base?.name == "full-2" && chosen.warning == nil)
         let again = try plan(loaded: 2, of: 3, named: "u1-2")

@@ -8,7 +8,7 @@ import Testing
         ("/specs/~/backups", "not expanded"), ("/specs/$HOME/backups", "not expanded"),
         ("/mnt/backups", "create the directory"),
     ])
-    func `the advice for a missing parent directory depends on the path`(
+    func `the error for a missing parent directory points out an unexpanded ~ or $HOME`(
         path: String,
         advice: String
     ) {

@@ -99,7 +99,8 @@ import Testing
     }
 
     @Test
-    func `a key's history covers each timeline of an external etcd, and reports gaps`() throws {
+    func `a key's history continues across restores of an external etcd, and reports gaps`() throws
+    {
         try begin(1, at: 1)
         try log(2...4)
         try begin(2, at: 2)

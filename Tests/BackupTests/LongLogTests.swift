@@ -33,7 +33,9 @@ import Testing
     }
 
     @Test
-    func `a listing of recent segments has those after the newest backup, and their gaps`() throws {
+    func `listing recent delta segments returns those after the newest backup, and finds gaps`()
+        throws
+    {
         let series = try directory()
         let segments = try fill(series)
         let (all, recent) = (try series.contents(), try series.recentContents())
@@ -46,7 +48,10 @@ import Testing
         #expect(try series.recentContents().gaps(in: "u1-1").map(\.revisions) == [386...400])
     }
 
-    @Test func `a listing of recent segments reaches back past a damaged backup`() throws {
+    @Test
+    func `listing recent delta segments starts at the previous backup if the newest is damaged`()
+        throws
+    {
         let series = try directory()
         try fill(series)
         _ = try series.store.create("default/orders/u1-1/full-385.damaged", [])
@@ -54,7 +59,9 @@ import Testing
         #expect(recent.end(of: "u1-1") == 410 && recent.deltas.first?.first == 181)
     }
 
-    @Test func `a purge also removes the old segments that a recent listing omits`() throws {
+    @Test func `a purge deletes obsolete delta segments even if only recent ones were listed`()
+        throws
+    {
         let series = try directory()
         try fill(series)
         try series.delete(try series.contents().backups[0])
@@ -65,7 +72,9 @@ import Testing
     }
 
     @Test
-    func `old segments that one of two listings omits are neither a gap nor a backlog`() throws {
+    func `an old segment that only one of two stores lists is not reported as a gap or copied`()
+        throws
+    {
         let (first, second) = (try directory(), try directory(pageSize: 100))
         try fill(first)
         try second.store.remove("default/orders/\(try fill(second)[5].path)")
@@ -77,7 +86,9 @@ import Testing
         #expect(backlog.items.isEmpty)
     }
 
-    @Test func `a machine with reverted state purges nothing of a timeline unknown to it`() throws {
+    @Test func `a purge with outdated operator state keeps the delta segments of a later restore`()
+        throws
+    {
         let series = try directory()
         var delta = Delta()
         (delta.first, delta.last) = (8, 9)
@@ -88,7 +99,7 @@ import Testing
     }
 
     @Test(arguments: CloudStoreServer.Service.allCases)
-    func `a cloud store's listing skips old segments if the service supports that`(
+    func `a cloud store's listing skips old delta segments if the service supports a start key`(
         service: CloudStoreServer.Service
     ) async throws {
         try await CloudStores.with(service) { stores in

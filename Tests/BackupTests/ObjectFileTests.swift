@@ -71,7 +71,10 @@ import Testing
         #expect(error?.kind == .damaged)
     }
 
-    @Test func `an intact snapshot is used although its object's checksum differs`() throws {
+    @Test
+    func `a snapshot loads if its own checksum matches, even if the stored object's does not`()
+        throws
+    {
         let stored = try store([1, 2, 3], .none)
         let other = try store([1, 2, 4], .none).sums.object
         let changed = Stored(
@@ -119,7 +122,10 @@ import Testing
         }
     }
 
-    @Test func `reading back an upload refuses another valid object of the same size`() throws {
+    @Test
+    func `upload verification fails if the store returns another valid object of the same size`()
+        throws
+    {
         let other = try store([1, 2, 4], .none)
         let uploaded = try store([1, 2, 3], .none)
         try #require(other.bytes.count == uploaded.bytes.count)

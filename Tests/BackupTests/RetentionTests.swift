@@ -74,7 +74,9 @@ import Testing
     }
 
     @Test(arguments: ["window: 30d", "window: 2d", "policy: Exponential"])
-    func `a retention window alone selects policy Window only at its default value`(field: String)
+    func `retention.window without a policy implies policy Window only if it is the default 30d`(
+        field: String
+    )
         throws
     {
         let words = field.split(separator: ": ").map { String($0) }
@@ -101,7 +103,7 @@ import Testing
         #expect(ages(few, every: 5, for: 5) == [10, 5, 0])
     }
 
-    @Test func `no earlier backup expires for a day after a restore`() {
+    @Test func `backups from before a restore do not expire for a day after it`() {
         let restored = noon.advanced(by: .seconds(900 * 86_400))
         let all = Self.burst + [backup("full-30", at: restored, incarnation: 2)]
         let few = policy(.keepLast, keepLast: 3)
@@ -125,7 +127,7 @@ import Testing
         #expect(verdicts.suffix(3).allSatisfy { $0.isKept })
     }
 
-    @Test func `retention keeps the last backup of each earlier incarnation`() {
+    @Test func `retention keeps the last backup from before a restore, however old it is`() {
         let old = (0..<9).map { backup("full-a\($0)", at: noon, incarnation: 1) }
         let new = (0..<9).map {
             backup("full-b\($0)", at: noon.advanced(by: .seconds(60 + $0)), incarnation: 2)
@@ -139,7 +141,8 @@ import Testing
         #expect(all.map(\.name) == ["full-a8", "full-b6", "full-b7", "full-b8"])
     }
 
-    @Test func `old timelines' backups expire only if enabled, and after newer backups exist`() {
+    @Test
+    func `the last pre-restore backup expires only if that is enabled and newer backups exist`() {
         func remaining(_ policy: Policy, afterDays days: Int, expires: Bool = true) -> Int {
             var all = (0..<9).map { backup("full-a\($0)", at: noon, incarnation: 1) }
             for day in 1...days {
@@ -159,7 +162,8 @@ import Testing
         #expect(remaining(policy(.window), afterDays: 45) == 0)
     }
 
-    @Test func `a safety backup does not displace the last regular backup of its timeline`() {
+    @Test
+    func `retention keeps both the last regular backup and the safety backup before a restore`() {
         var saved = backup("full-a2", at: noon.advanced(by: .seconds(2)), incarnation: 1)
         saved.cause = .safety
         let new = backup("full-b1", at: noon.advanced(by: .seconds(60)), incarnation: 2)
@@ -185,7 +189,7 @@ import Testing
         #expect(kept("full-2") == ["full-2", "full-6", "full-7", "full-8"])
     }
 
-    @Test func `retention deletes future-dated backups before those taken since`() {
+    @Test func `retention deletes future-dated backups before correctly dated ones`() {
         func taken(_ name: String, after seconds: Int) -> Backup {
             backup(name, at: noon.advanced(by: .seconds(seconds)))
         }

@@ -128,7 +128,10 @@ import Testing
         }
     }
 
-    @Test func `a 409 on a conditional write is a refusal if the object exists`() async throws {
+    @Test
+    func `a 409 on a conditional create counts as a failed precondition if the object exists`()
+        async throws
+    {
         try await Self.run { request in
             Answer(status: request.method == "HEAD" ? 200 : 409)
         } body: { store in

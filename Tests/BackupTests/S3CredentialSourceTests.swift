@@ -90,7 +90,7 @@ import Testing
         #expect(keys.accessKey == "role")
     }
 
-    @Test func `keys in the environment rank between the spec's profile and AWS_PROFILE`()
+    @Test func `AWS keys in the environment override AWS_PROFILE, but not the spec's profile`()
         async throws
     {
         let variables = [

@@ -57,7 +57,9 @@ import Testing
         request.uri.firstMatch(of: /partNumber=(\d+)/).flatMap { Int($0.1) }
     }
 
-    @Test func `a delayed first part lets exactly three more parts be uploaded`() async throws {
+    @Test func `a multipart upload sends only three more parts while the first one awaits a retry`()
+        async throws
+    {
         let parts = Mutex<[Int]>([])
         let arrivals = DispatchSemaphore(value: 0)
         let completion = Mutex("")

@@ -30,7 +30,9 @@ import Testing
     }
 
     @Test
-    func `cached S3 keys outlast an outage and are not used for another identity`() async throws {
+    func `cached S3 keys are used until expiry if their endpoint is down, for one identity only`()
+        async throws
+    {
         let document = """
             {"AccessKeyId": "AK", "SecretAccessKey": "SK", "Expiration": "\(noon)"}
             """

@@ -43,7 +43,9 @@ import Testing
     }
 
     /// Safety rule 31: no unencrypted fallback.
-    @Test func `with an encryption key, latest never selects an unencrypted backup`() throws {
+    @Test func `with an encryption key, the name latest resolves to the newest encrypted backup`()
+        throws
+    {
         var series = try series(on: MemoryDisk())
         try add("full-1", to: series)
         try add("full-2", at: noon.advanced(by: .seconds(1)), to: series, local.ring(1))
@@ -123,7 +125,7 @@ import Testing
         #expect(try disk.status("\(folder)/full-1.db.zst") != nil)
     }
 
-    @Test func `a full check detects a flipped bit in a backup`() throws {
+    @Test func `verifying a backup's contents detects a flipped bit`() throws {
         let disk = MemoryDisk()
         let series = try series(on: disk)
         let backup = try add("full-1", to: series)
@@ -198,7 +200,10 @@ import Testing
         #expect(try series.contents().backup("latest", of: "u2")?.name == "full-1")
     }
 
-    @Test func `only an unusable backup can be discarded immediately`() throws {
+    @Test
+    func `deleting a backup without a grace period is allowed only if the backup is unusable`()
+        throws
+    {
         let disk = MemoryDisk()
         let series = try series(on: disk)
         for name in ["full-1", "full-10"] { try add(name, to: series) }
@@ -222,7 +227,9 @@ import Testing
     }
 
     @Test
-    func `an emptied or unmounted backup store is not written to without a takeover`() throws {
+    func `a backup writer refuses an emptied or unmounted store unless told to take it over`()
+        throws
+    {
         let series = try series(on: MemoryDisk())
         let fence = try Fence.pass(
             nil,
@@ -307,7 +314,9 @@ import Testing
     }
 
     /// Safety rule 29: single writer.
-    @Test func `a writer stops when another one starts over in the emptied backup store`() throws {
+    @Test func `a backup writer stops when another writer claims the store after it was emptied`()
+        throws
+    {
         let series = try series(on: MemoryDisk())
         func begin(at place: String) throws -> Fence {
             try .pass(nil, timelineName: "u1-1", place: place, series.contents(), series)
@@ -328,7 +337,7 @@ import Testing
         #expect(error?.kind == .denied)
     }
 
-    @Test func `a writer stops when another one overwrites its epoch marker`() throws {
+    @Test func `a backup writer stops when another writer overwrites its fencing marker`() throws {
         let store = CarelessStore(base: try FolderStore("/store", on: MemoryDisk()))
         let series = BackupSeries(of: orders, in: store)
         func pass(_ known: Fence?) throws -> Fence {

@@ -60,7 +60,7 @@ private let crd = "apiextensions.k8s.io/customresourcedefinitions/shop.example.c
     }
 
     @Test(arguments: [false, true])
-    func `a namespace's deletion begins with the update that marks it as terminating`(
+    func `undelete dates a namespace's deletion from the update that marks it as terminating`(
         isEncrypted: Bool
     ) throws {
         let (before, after) = isEncrypted ? (encrypted, encrypted) : (live, marked)
@@ -73,7 +73,10 @@ private let crd = "apiextensions.k8s.io/customresourcedefinitions/shop.example.c
         #expect(found.start?.revision == 5)
     }
 
-    @Test func `undelete uses the last deletion, even if it is unfinished or undone`() throws {
+    @Test
+    func `undelete finds an object's latest deletion, even if it is unfinished or was reverted`()
+        throws
+    {
         let json = Array(#"{"metadata":{"deletionTimestamp":"2026-11-22T10:15:00Z"}}"#.utf8)
         var writes: [Write] = [
             (.delete, crd, []), (.create, crd, live), (.update, crd, json), (.update, crd, json),
@@ -86,7 +89,8 @@ private let crd = "apiextensions.k8s.io/customresourcedefinitions/shop.example.c
     }
 
     @Test
-    func `a deletion without a deletionTimestamp includes objects deleted just before`() throws {
+    func `without a deletionTimestamp, undelete also covers objects deleted shortly before`() throws
+    {
         let writes: [Write] = [(.delete, "pods/shop/a", []), (.delete, shop, [])]
         let (near, far) = (try search(shop, writes), try search(shop, step: 100, writes))
         #expect(near.start?.revision == 1)

@@ -17,7 +17,8 @@ import Testing
         #expect(text.escapingControls() == text)
     }
 
-    @Test func `escaping that keeps the layout spares only line feeds and tabs`() {
+    @Test
+    func `multi-line escaping leaves line feeds and tabs, and escapes other control characters`() {
         #expect("a\tb\r\n\u{7}".escapingControls(keepingLayout: true) == "a\tb\\r\n\\u0007")
     }
 

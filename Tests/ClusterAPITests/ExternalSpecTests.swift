@@ -53,7 +53,7 @@ import YAML
         ("tls: {mode: Auto}", "spec.tls.mode", "spec.external.tls"),
         ("restore: {id: r, from: {backup: latest}}", "spec.restore.", "--only-prefix"),
     ])
-    func `an external etcd rejects a field that needs managed members, with advice`(
+    func `an external etcd's spec is rejected if it sets a field meant for operator-run members`(
         field: String,
         path: String,
         advice: String

@@ -143,14 +143,16 @@ import YAML
         #expect(decoded.problems.isEmpty, "\(decoded.problems)")
     }
 
-    @Test func `a fully printed spec gets no-effect warnings only for non-default values`() {
+    @Test
+    func `a spec with all defaults written out gets warnings only for ignored non-default values`()
+    {
         var cluster = EtcdCluster(metadata: Metadata(name: "orders"))
         cluster.spec.settings.autoCompaction.revisions = 5
         let paths = EtcdCluster.decode(cluster.tree).problems.map(\.path)
         #expect(paths == ["spec.settings.autoCompaction.revisions"])
     }
 
-    @Test func `a backup request for a cluster without a store is warned about`() throws {
+    @Test func `an EtcdBackup gets a warning if its cluster has no backup store`() throws {
         let text = """
             apiVersion: etcd-operator.dev/v1alpha1
             kind: EtcdBackup

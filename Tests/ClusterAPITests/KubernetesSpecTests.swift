@@ -130,7 +130,10 @@ import YAML
         ("restore: {id: a, from: {file: /a.db}}", "spec.restore.from.file"),
         ("restore: {id: a, from: {backup: latest, cluster: b}}", "spec.restore.from.cluster"),
     ])
-    func `a field that Kubernetes cannot act on is refused`(spec: String, path: String) throws {
+    func `a spec field or value that is unsupported on Kubernetes is rejected there`(
+        spec: String,
+        path: String
+    ) throws {
         let decoded = EtcdCluster.decode(served: try served(tree(spec)))
         let paths = decoded.errors.map(\.path)
         #expect(paths == [path])

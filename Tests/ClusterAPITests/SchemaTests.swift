@@ -13,7 +13,7 @@ import Testing
         }
     }
 
-    @Test func `every schema path is unique, and none is both accepted and refused`() {
+    @Test func `no field path appears twice among the schema's supported and unsupported fields`() {
         let paths = schema.paths + schema.refusals.map(\.path)
         #expect(Set(paths).count == paths.count)
     }

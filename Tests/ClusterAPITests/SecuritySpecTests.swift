@@ -140,7 +140,7 @@ import YAML
     }
 
     @Test(arguments: [("3.4.23", 1), ("3.4.25", 0), ("3.5.1", 1), ("3.5.8", 0), ("3.6.0", 0)])
-    func `plaintext beside TLS on the client port is refused before etcd 3.4.25 and 3.5.8`(
+    func `allowPlaintext with client TLS is rejected for etcd older than 3.4.25 or 3.5.8`(
         version: String,
         problems: Int
     ) throws {
@@ -156,7 +156,8 @@ import YAML
         #expect(found.count == problems)
     }
 
-    @Test func `enabling TLS updates the embedded binary, but not an upstream one`() {
+    @Test func `enabling TLS updates the etcd-member binary, but not a local upstream etcd binary`()
+    {
         var plain = ClusterSpec()
         var secure = plain
         secure.tls.mode = .auto

@@ -74,7 +74,7 @@ import YAML
     }
 
     @Test(arguments: ["tls: {enabled: true}", "size: 3", "restore: {id: a, backup: latest}"])
-    func `an unknown field with a common name lists the valid fields instead of a guess`(
+    func `the error for an unknown field like size lists the valid fields instead of guessing`(
         field: String
     ) throws {
         let messages: String = try decode(field).errors.map { $0.message }.joined()

@@ -97,7 +97,9 @@ import YAML
     }
 
     @Test(arguments: ["azure: {account: shop, container: etcd}", "gcs: {bucket: etcd}"])
-    func `an Azure or GCS store satisfies the fields that require a backup store`(store: String)
+    func `schedules, continuous backup and restores are accepted with an Azure or GCS store`(
+        store: String
+    )
         throws
     {
         let declared = try cluster(
@@ -112,7 +114,9 @@ import YAML
         }
     }
 
-    @Test func `a spec without a second store or a standby is stored without them`() throws {
+    @Test func `spec.standby and spec.backup.secondary are not serialized when they are unset`()
+        throws
+    {
         let declared = try cluster("backup: {\(Self.first)}")
         #expect(declared.spec.standby == nil)
         #expect(declared.spec.standbySource == nil)
@@ -165,7 +169,9 @@ import YAML
         }
     }
 
-    @Test func `a standby reads from spec.standby's store and key, or else spec.backup's`() throws {
+    @Test func `a standby's backup store and encryption key default to those of spec.backup`()
+        throws
+    {
         let backup = "backup: {\(Self.first), schedule: '@daily', encryption: {keyFile: own}}"
         let inherited = try cluster("\(backup), standby: {cluster: shop/a}").spec
         var expected = ClusterSpec.Backup()

@@ -54,7 +54,8 @@ import Testing
         #expect(found.allSatisfy { $0.path == "spec.engine" })
     }
 
-    @Test func `a downgrade is refused where members would have to join during it`() {
+    @Test func `a downgrade is rejected together with an engine change or with ephemeral storage`()
+    {
         var spec = ClusterSpec()
         spec.engine = .etcd(version: nil, binary: "/usr/bin/etcd")
         var transition = Transition(
@@ -74,7 +75,7 @@ import Testing
         #expect(refusal().contains("ephemeral storage"))
     }
 
-    @Test func `the embedded engine refuses to join members older than etcd 3.5`() {
+    @Test func `switching to etcd-member is rejected while members run an etcd older than 3.5`() {
         let ours = Transition.Program.version(EtcdVersion(3, 5, 33))
         #expect(problems(["3.4.23"], program: ours).first?.contains("requires etcd 3.5") == true)
         #expect(problems(["3.5.1"], program: ours).isEmpty)

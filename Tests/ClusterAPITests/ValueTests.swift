@@ -81,7 +81,7 @@ import Testing
             ("+1.s1s", .seconds(2), "2s"), ("5\u{B5}s", .microseconds(5), "5us"),
         ] as [(String, Duration, String)]
     )
-    func `a duration is read exactly and written in units`(
+    func `a duration is parsed exactly and printed in canonical form`(
         text: String,
         duration: Duration,
         written: String

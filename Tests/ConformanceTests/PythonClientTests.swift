@@ -23,7 +23,9 @@ struct PythonClientTests {
     }
 
     @Test(arguments: scripts)
-    func `a client library works with etcd-member as with etcd`(script: Script) async throws {
+    func `Python client scripts print the same output with etcd-member as with etcd`(script: Script)
+        async throws
+    {
         let etcd = Contender.v3_5
         try require("Python with etcd3 and aetcd", isThere: PythonClients.python != nil)
         try require(etcd.testDescription, isThere: etcd.program != nil)

@@ -108,7 +108,9 @@ extension EndToEndTests {
             await cluster.stop()
         }
 
-        @Test func `an occupied port is reported with its process, and the endpoints stay`()
+        @Test
+        func
+            `describe names the process that holds a member's port, and endpoints do not change`()
             async throws
         {
             let cluster = try await RunningCluster.start()

@@ -19,7 +19,10 @@ import Testing
         )
     }
 
-    @Test func `convert skips other kinds, and lists the lost protections last`() async throws {
+    @Test
+    func `convert skips unrelated resource kinds, and ends by warning of lost authentication`()
+        async throws
+    {
         let outcome = try await convert(Self.cluster, "apiVersion: v1\nkind: Secret")
         #expect(outcome.status == 0, "\(outcome.errors)")
         #expect(outcome.output.contains("replicas: 5"))

@@ -12,7 +12,10 @@ extension EndToEndTests {
             """
 
         @Test
-        func `users stay as declared through drift, a prefix rewind and a restore`() async throws {
+        func
+            `etcd users match their EtcdUsers after manual edits and prefix or full restores`()
+            async throws
+        {
             try await sideBySide([Kind.ours, .current]) { kind in
                 let network = "{ basePort: \(RunningCluster.nextPort()) }"
                 let spec = try LoadedCluster.spec(kind, 1, network, Self.fields)
@@ -87,7 +90,9 @@ extension EndToEndTests {
         }
 
         @Test
-        func `a failed prefix rewind changes no key, and the next one succeeds`() async throws {
+        func `a failed restore of a user's key prefix changes no key, and a later one succeeds`()
+            async throws
+        {
             let network = "{ basePort: \(RunningCluster.nextPort()) }"
             let spec = try LoadedCluster.spec(.ours, 1, network, Self.fields)
             let cluster = try await RunningCluster.start(spec: spec, inFolder: true)

@@ -337,7 +337,10 @@ extension EndToEndTests {
             await cluster.stop()
         }
 
-        @Test func `without endpoints exec says why and runs nothing`() async throws {
+        @Test
+        func `the exec command fails without running anything if the cluster has no endpoints`()
+            async throws
+        {
             let spec = """
                 apiVersion: etcd-operator.dev/v1alpha1
                 kind: EtcdCluster

@@ -15,7 +15,7 @@ extension EndToEndTests {
         ]
 
         @Test(arguments: Kind.firstOrAll([.current, .v3_5, .v3_4]), Seed.batch(1))
-        func `both timelines of an external etcd are restorable, and it is only read`(
+        func `an external etcd is backed up read-only, both before and after its own restore`(
             kind: Kind,
             seed: Seed
         ) async throws {
@@ -119,7 +119,8 @@ extension EndToEndTests {
             try await etcd.kill()
         }
 
-        @Test func `an external etcd with TLS and a password has a clone and a standby`()
+        @Test
+        func `backups of an external etcd with TLS and a password can seed a clone and a standby`()
             async throws
         {
             let folder = try TemporaryDirectory("etcd-operator-external")

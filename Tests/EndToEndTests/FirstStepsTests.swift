@@ -29,7 +29,9 @@ extension EndToEndTests {
             }
         }
 
-        @Test func `a restore without a target prompts at a terminal and warns in a script`()
+        @Test
+        func
+            `a restore with no backup, revision or time given prompts, or warns in a script`()
             async throws
         {
             let store = try TemporaryDirectory("etcd-operator-store")
@@ -109,7 +111,8 @@ extension EndToEndTests {
             await cluster.stop()
         }
 
-        @Test func `get, run and rollout status show failing backups`() async throws {
+        @Test func `the get, run and rollout status commands report failing backups`() async throws
+        {
             let store = try TemporaryDirectory("etcd-operator-store")
             defer { store.remove() }
             let network = "{ basePort: \(RunningCluster.nextPort()) }"

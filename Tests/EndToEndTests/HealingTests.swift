@@ -65,7 +65,8 @@ extension EndToEndTests {
             await cluster.stop()
         }
 
-        @Test func `run recovers the same data after the operator and all members are killed`()
+        @Test
+        func `a restarted operator recovers the same cluster after it and all members are killed`()
             async throws
         {
             let cluster = try await RunningCluster.start()

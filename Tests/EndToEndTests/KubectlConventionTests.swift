@@ -88,7 +88,8 @@ import Testing
         }
     }
 
-    @Test func `files are named with -f, and diff compares them with the accepted spec`()
+    @Test
+    func `validate and diff take files with -f, and diff shows changes from the applied spec`()
         async throws
     {
         let directory = try await unpackFixture()

@@ -96,7 +96,7 @@ import Testing
         }
     }
 
-    @Test func `a snapshot is uploaded before the spec names it, and a truncated export fails`()
+    @Test func `restore --from-file uploads the snapshot before it patches the spec`()
         async throws
     {
         try await withPlugin { folder, run in
@@ -128,7 +128,10 @@ import Testing
         }
     }
 
-    @Test func `a restore that the work Pod refuses needs --force`() async throws {
+    @Test
+    func `the plugin patches the spec for a restore that fails its pre-check only with --force`()
+        async throws
+    {
         try await withPlugin { _, run in
             let (_, refused) = try await run("restore db -n shop --revision 7", 4)
             #expect(refused.contains("--print-request") && !refused.contains(" patch "))
@@ -137,7 +140,10 @@ import Testing
         }
     }
 
-    @Test func `a failure in the work Pod prints one error`() async throws {
+    @Test
+    func `the plugin prints a single error when a command fails in the operator's helper Pod`()
+        async throws
+    {
         try await withPlugin { _, run in
             let (whole, _) = try await run("restore db -n shop --revision 7", 4)
             #expect(whole == "error: refused\nnote: nothing changed\n")
@@ -157,7 +163,10 @@ import Testing
         }
     }
 
-    @Test func `a report withholds whatever could be a key, a value or a secret`() async throws {
+    @Test
+    func `the diagnostic report omits anything that could be an etcd key, a value or a secret`()
+        async throws
+    {
         try await withPlugin { folder, run in
             let cluster = """
                 {"metadata": {"name": "leaky", "namespace": "shop", "annotations": {"a": "SECRET"}},
@@ -188,7 +197,8 @@ import Testing
         }
     }
 
-    @Test func `a fleet upgrade reads each cluster in its namespace, and checks its options`()
+    @Test
+    func `a multi-cluster rollout restart reads each cluster's namespace and rejects bad flags`()
         async throws
     {
         try await withPlugin { _, run in

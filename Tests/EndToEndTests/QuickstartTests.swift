@@ -136,7 +136,11 @@ extension EndToEndTests {
             await cluster.stop()
         }
 
-        @Test func `down stops the members, and up restarts them with their data`() async throws {
+        @Test
+        func
+            `the down command stops the members, and the up command restarts them with their data`()
+            async throws
+        {
             let cluster = try await RunningCluster.start()
             _ = try await cluster.etcdctl("put", "kept", "yes")
 

@@ -159,9 +159,11 @@ extension EndToEndTests {
         }
 
         @Test(arguments: releasesWithHeartbeats)
-        func `an older release's backups of an external etcd continue in their timeline`(
-            release: String
-        ) async throws {
+        func
+            `the operator appends to the delta log an older release wrote for an external etcd`(
+                release: String
+            ) async throws
+        {
             let fixture = try await ReleaseFixture(release, case: "external")
             defer { fixture.directory.remove() }
             let uid = try #require(try fixture.record("external")["uid"] as? String)
@@ -191,7 +193,10 @@ extension EndToEndTests {
         }
 
         @Test(arguments: releasesWithOrigins)
-        func `an older release's standby is promoted with all its members`(release: String)
+        func
+            `an older release's three-member standby is promoted with all its members and data`(
+                release: String
+            )
             async throws
         {
             let fixture = try await ReleaseFixture(release, case: "copies")
@@ -211,7 +216,9 @@ extension EndToEndTests {
         }
 
         @Test(arguments: releasesWithOrigins)
-        func `an older release's backups keep the origin of their timeline`(release: String)
+        func `backup describe shows which restore preceded a backup that an older release wrote`(
+            release: String
+        )
             async throws
         {
             let fixture = try await ReleaseFixture(release, case: "restored")
@@ -225,7 +232,7 @@ extension EndToEndTests {
         }
 
         @Test(arguments: releases)
-        func `an older release's standby catches up from its staged data and is promoted`(
+        func `an older release's standby catches up and is promoted without reloading a snapshot`(
             release: String
         ) async throws {
             let fixture = try await ReleaseFixture(release, case: "standby")
@@ -251,7 +258,7 @@ extension EndToEndTests {
         }
 
         @Test(arguments: releases)
-        func `an older release's user keeps its password, and its rewind does not repeat`(
+        func `an older release's EtcdUser keeps its password, and its prefix is not restored again`(
             release: String
         ) async throws {
             let fixture = try await ReleaseFixture(release, case: "users")

@@ -6,7 +6,7 @@ extension EndToEndTests {
     @Suite(.enabled(if: Etcdctl.isThere, Etcdctl.missing), .timeLimit(.minutes(10)))
     struct SecondStoreFailoverTests {
         @Test
-        func `a backup store catches up after an outage, and restores once the other is lost`()
+        func `the secondary store catches up after an outage, and suffices to restore the cluster`()
             async throws
         {
             let volumes = try TemporaryDirectory("etcd-operator-stores")

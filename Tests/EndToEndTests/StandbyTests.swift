@@ -9,7 +9,9 @@ extension EndToEndTests {
             try LoadedCluster.spec(kind, 1, "{ basePort: \(RunningCluster.nextPort()) }", fields)
         }
 
-        @Test func `a standby follows user changes and a restore of its source, and is promoted`()
+        @Test
+        func
+            `a promoted standby has its source's keys and users, even after a source restore`()
             async throws
         {
             try await sideBySide([Kind.ours, .current]) { kind in
@@ -71,7 +73,9 @@ extension EndToEndTests {
             }
         }
 
-        @Test func `a standby with all its members starts with a quorum, and is switched over to`()
+        @Test
+        func
+            `a standby with allMembers is promoted to three consistent members without learners`()
             async throws
         {
             try await sideBySide([Kind.ours, .current]) { kind in
@@ -227,7 +231,8 @@ extension EndToEndTests {
             return standby
         }
 
-        @Test func `a standby reports a log gap, and fails over to the secondary backup store`()
+        @Test
+        func `a standby reports a delta log gap, and fails over to the secondary backup store`()
             async throws
         {
             let root = try TemporaryDirectory("etcd-operator-standby")
@@ -280,7 +285,7 @@ extension EndToEndTests {
     @Suite(.enabled(if: Etcdctl.isThere, Etcdctl.missing), .timeLimit(.minutes(10)))
     struct RepeatedRestoreTests {
         @Test(arguments: [false, true])
-        func `a restore and its log replay are repeated if all data is lost before a backup`(
+        func `a restored cluster that loses all data before its first backup is restored again`(
             fromFile: Bool
         ) async throws {
             try await sideBySide(fromFile ? [Kind.ours] : [.ours, .current]) { kind in

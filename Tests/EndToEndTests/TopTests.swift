@@ -12,7 +12,8 @@ extension EndToEndTests {
             return try LoadedCluster.spec(kind, replicas, network, fields)
         }
 
-        @Test func `top sums a client's requests over all members, and one member logs its write`()
+        @Test
+        func `top sums a client's leases across members, and each matching write is logged once`()
             async throws
         {
             let cluster = try await RunningCluster.start(spec: spec(.ours, 3, Self.writeLog))

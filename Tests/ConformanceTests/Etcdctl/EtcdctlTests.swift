@@ -38,7 +38,9 @@ struct EtcdctlTests {
     }
 
     @Test(arguments: EtcdRelease.allCases)
-    func `the comparison covers every etcdctl command`(release: EtcdRelease) async throws {
+    func `the etcdctl comparison test covers every etcdctl command that contacts a server`(
+        release: EtcdRelease
+    ) async throws {
         let help = try await Program.run(
             try release.tool("etcdctl"),
             ["help"],

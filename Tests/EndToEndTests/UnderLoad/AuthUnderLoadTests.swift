@@ -13,7 +13,8 @@ extension EndToEndTests {
             """
 
         @Test(.nightly)
-        func `the secure sample requires authentication as soon as it has endpoints`() async throws
+        func `a cluster from secure.yaml requires authentication as soon as it has endpoints`()
+            async throws
         {
             try await sideBySide(Self.engines) { kind in
                 let sample = try readFile("\(repositoryRoot())/Manifests/samples/secure.yaml")

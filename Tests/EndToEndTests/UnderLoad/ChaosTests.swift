@@ -5,7 +5,9 @@ import Testing
 extension EndToEndTests.HealingUnderLoadTests {
     /// Chaos scenarios, in which the operator measures its own recovery from faults.
     @Test(.nightly)
-    func `chaos scenarios need the annotation, and the cluster survives each`() async throws {
+    func `fault injection requires the chaos annotation, and the cluster survives each fault`()
+        async throws
+    {
         let consent =
             "metadata: { name: quickstart, annotations: { etcd-operator.dev/chaos: allowed } }"
         try await LoadedCluster.with(.ours) { loaded in

@@ -13,7 +13,8 @@ extension EndToEndTests {
         private static let life: Int64 = 1_000_000_000
         private static let store = "backup: { store: { file: { path: ../backups } } }"
 
-        @Test func `a restore returns to a backup, and --undo brings back every later write`()
+        @Test
+        func `a restore rolls the data back to a backup, and --undo brings back every later write`()
             async throws
         {
             try await LoadedCluster.each(Kind.all, Self.store) { loaded in
@@ -203,7 +204,9 @@ extension EndToEndTests {
             }
         }
 
-        @Test func `an EtcdBackup takes a backup, and a new cluster starts from its export's URL`()
+        @Test
+        func
+            `an EtcdBackup takes a backup, and a new cluster restores the exported file by URL`()
             async throws
         {
             try await LoadedCluster.with(.ours, Self.store, specInFolder: true) { loaded in

@@ -76,7 +76,9 @@ extension EndToEndTests.HealingUnderLoadTests {
         }
     }
 
-    @Test func `a cluster switches engines and keeps every write`() async throws {
+    @Test func `a cluster switches between etcd-member and upstream etcd without losing a write`()
+        async throws
+    {
         try await sideBySide([(Kind.ours, Kind.v3_5), (.v3_5, .ours)]) { from, to in
             _ = try to.program()
             try await LoadedCluster.with(from, compatibility: "3.5") { loaded in
@@ -150,7 +152,10 @@ extension EndToEndTests.HealingUnderLoadTests {
     }
 
     @Test(arguments: [(Kind.v3_4, Kind.v3_5)])
-    func `etcd is upgraded by naming another binary`(from: Kind, to: Kind) async throws {
+    func `changing the etcd binary in the spec upgrades the members one at a time`(
+        from: Kind,
+        to: Kind
+    ) async throws {
         try await LoadedCluster.with(from) { loaded in
             loaded.ledger.forgetWaits()
             try loaded.edit("", to)

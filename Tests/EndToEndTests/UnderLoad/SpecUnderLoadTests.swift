@@ -4,7 +4,9 @@ import Testing
 
 extension EndToEndTests.HealingUnderLoadTests {
     @Test(arguments: Kind.alike)
-    func `a cluster heals while its spec directory is missing, and follows it once back`(kind: Kind)
+    func `members are restarted while the spec directory is missing, and later spec edits apply`(
+        kind: Kind
+    )
         async throws
     {
         try await LoadedCluster.with(kind, specInFolder: kind == .ours) { loaded in
@@ -32,7 +34,9 @@ extension EndToEndTests.HealingUnderLoadTests {
 
 extension EndToEndTests.BadInputTests {
     @Test(arguments: Kind.all)
-    func `a new cluster with an unknown flag reports that flag`(kind: Kind) async throws {
+    func `describe names the unknown etcd flag that keeps a new cluster from starting`(kind: Kind)
+        async throws
+    {
         let fields = "settings: { extraArgs: { nonsense: \"1\" } }"
         let text = try LoadedCluster.spec(
             kind,
