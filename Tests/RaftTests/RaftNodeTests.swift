@@ -189,7 +189,10 @@ import Testing
         #expect(node.basicStatus.commit == LogIndex(rawValue: 7))
     }
 
-    @Test func `a read waits for the term's first commit, then for a quorum`() throws {
+    @Test
+    func `a ReadIndex request waits for the term's first commit, then for a heartbeat quorum`()
+        throws
+    {
         let configuration = configuration(voters: 5)
         var node = try leader(configuration, others: 2)
         node.readIndex(context: [1])
@@ -258,7 +261,10 @@ import Testing
         #expect(answered == [ReadState(index: LogIndex(rawValue: 7), context: [1])])
     }
 
-    @Test func `a removed leader confirms a read with the only remaining voter`() throws {
+    @Test
+    func `a removed leader serves a ReadIndex request only after the remaining voter responds`()
+        throws
+    {
         let configuration = configuration(voters: 2)
         var node = try leader(configuration, others: 1)
         try node.step(answer(.appendResponse, from: Self.ids[1], index: 6))

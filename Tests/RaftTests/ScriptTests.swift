@@ -16,7 +16,9 @@ enum RaftScripts {
 
 @Suite struct ExternalScriptTests {
     @Test(.enabled(if: RaftScripts.external != nil))
-    func `RAFT_SCRIPTS names a directory with scripts`() throws {
+    func `the RAFT_SCRIPTS environment variable, if set, names a directory with test scripts`()
+        throws
+    {
         let directory = try #require(RaftScripts.external)
         let kinds = ["interaction", "confchange", "quorum"]
         #expect(

@@ -45,8 +45,9 @@ extension RunningMembers {
         }
 
         @Test(arguments: [0, 1])
-        func `a watch that is opened while the cluster starts waits for it`(first: Int) async throws
-        {
+        func `a watch requested before the cluster has a quorum is created once it has one`(
+            first: Int
+        ) async throws {
             try await TestCluster.with(size: 2) { cluster in
                 try await cluster.start(first)
                 try await WatchClient.with(port: await cluster.clientPort(first)) { watcher in

@@ -16,7 +16,7 @@ import Testing
         ledger.account(of: ClientName(user: user, address: "10.0.0.1")).add(counts)
     }
 
-    @Test func `usage tracking of many clients is bounded, and still shows a busy new one`() {
+    @Test func `per-client usage tracking has a size limit, and still tracks a new, busy client`() {
         for number in 0..<20_000 {
             add(1, by: "user-\(number)")
             if number >= 10_000, number.isMultiple(of: 100) { add(5, by: "busy") }
@@ -29,7 +29,8 @@ import Testing
         #expect(ledger.countsByUser.values.reduce(0) { $0 + $1.requests } == 20_500)
     }
 
-    @Test func `top forgets an idle client after two periods, but the metrics keep its count`() {
+    @Test
+    func `the top command drops a client idle for two periods, but the metrics keep its count`() {
         add(3, by: "shop")
         ledger.beginPeriod()
         add(4, by: "shop")
@@ -62,7 +63,8 @@ extension RunningMembers {
             return try TopResponse(serializedBytes: bytes).clients
         }
 
-        @Test func `a listener on 0.0.0.0 serves IPv4 and IPv6, and top shows each address`()
+        @Test
+        func `a listener on 0.0.0.0 serves IPv4 and IPv6, and the Top RPC shows each address`()
             async throws
         {
             let hasIPv6 = try System.enumerateDevices().contains { $0.address?.ipAddress == "::1" }
@@ -88,7 +90,9 @@ extension RunningMembers {
         }
 
         @Test(arguments: [0, 2])
-        func `top and the metrics show each user's usage, and top needs root`(threads: Int)
+        func `the root-only Top RPC and the metrics report a user's requests and watches`(
+            threads: Int
+        )
             async throws
         {
             try await AuthCluster.with { cluster in
@@ -157,7 +161,10 @@ extension RunningMembers {
             }
         }
 
-        @Test func `the logs name the user, and never a value`() async throws {
+        @Test
+        func `slow-request and write logs include the user name, but not the value written`()
+            async throws
+        {
             try await AuthCluster.with { cluster in
                 let flags = [
                     "--write-log-prefixes=b%2C,w", "--log-format=console", "--log-level=warn",

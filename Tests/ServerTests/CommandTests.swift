@@ -61,7 +61,10 @@ extension RunningMembers {
             try file.write([byte ^ 1], at: offset)
         }
 
-        @Test func `inspect reports authentication and the storage version`() async throws {
+        @Test
+        func `the inspect command reports whether auth is enabled, and the storage version`()
+            async throws
+        {
             try makeDatabase("plain.db")
             let plain = try await run("inspect", "plain.db", "-w", "json")
             let users = #""authRevision":1,"declaredUsers":"","users":"","leases":0"#
@@ -81,7 +84,10 @@ extension RunningMembers {
             #expect(try await run("inspect", "auth.db").output == "enabled, 3.7.0\n")
         }
 
-        @Test func `tail reads the last changes of both database formats`() async throws {
+        @Test
+        func `the tail command exports recent changes from a snapshot file or a data directory`()
+            async throws
+        {
             try makeDatabase("bare.db")
             _ = try await run("snapshot", "restore", "bare.db", "--data-dir=d", "--skip-hash-check")
             for source in ["bare.db", "d"] {
@@ -176,7 +182,7 @@ extension RunningMembers {
             ["b"], ["b="], ["d=d"], ["a=e"], ["b=a"], ["b=a/b"], ["b=a.restoring"],
             ["b=b", "c=./b/"], ["b=b", "b=c"], ["b=b", "--wal-dir=w"], ["b=bare.db"],
         ])
-        func `an invalid additional member fails a restore before anything is written`(
+        func `a multi-member restore with an invalid NAME=DIR argument fails and writes nothing`(
             more: [String]
         ) async throws {
             try makeDatabase("bare.db")
@@ -250,7 +256,7 @@ extension RunningMembers {
             #expect(text.errors.contains("no valid meta page"))
         }
 
-        @Test func `check detects a damaged WAL and a damaged database`() async throws {
+        @Test func `the check command detects a damaged WAL and a damaged database`() async throws {
             try makeDatabase("bare.db")
             _ = try await run(
                 "snapshot",

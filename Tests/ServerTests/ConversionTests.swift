@@ -128,7 +128,7 @@ extension RunningMembers {
         }
 
         @Test(arguments: EtcdTools.all + EtcdTools.newer)
-        func `a directory that etcd's tool restored starts with its keys and users`(
+        func `a member starts with the keys and users of a directory from etcd's snapshot restore`(
             tools: EtcdTools
         ) async throws {
             try await TestCluster.with(size: 1) { cluster in
@@ -199,7 +199,7 @@ extension RunningMembers {
         }
 
         @Test(arguments: ["3.7"])
-        func `an etcd data directory without snap files is converted from 3.7 on`(minor: String)
+        func `an etcd 3.7 data directory is converted even if it has no .snap files`(minor: String)
             async throws
         {
             _ = try EtcdReleases.tool("etcd", of: minor)

@@ -43,7 +43,10 @@ extension RunningMembers {
             try DataDirectory(claiming: path, on: disk).release()
         }
 
-        @Test func `a data directory that is marked as retired is never used again`() throws {
+        @Test
+        func `a member refuses to use a data directory that has a do-not-restart marker file`()
+            throws
+        {
             try write("retired", "restored as b")
             #expect(claimFailure()?.code == .retired)
             #expect(try !disk.list(path).contains("member"))

@@ -13,7 +13,10 @@ import Testing
         return try Settings(flags, workingDirectory: "/work")
     }
 
-    @Test func `AUTO_CLIENT_THREADS counts only if the flag is auto`() throws {
+    @Test
+    func `an invalid AUTO_CLIENT_THREADS is an error unless --client-threads gives a number`()
+        throws
+    {
         let variables = ["AUTO_CLIENT_THREADS": "many"]
         let error = #expect(throws: Fatal.self) { try settings([], variables) }
         #expect(error?.description.contains("for AUTO_CLIENT_THREADS") == true)
@@ -147,7 +150,7 @@ import Testing
             ["--cert-file="], ["--enable-v2=false"], ["--log-outputs=stderr"],
         ]
     )
-    func `a flag for an unsupported feature is accepted when it requests nothing`(
+    func `flag values that select the default or turn a feature off are accepted`(
         arguments: [String]
     ) throws {
         _ = try settings(arguments)
@@ -282,7 +285,7 @@ import Testing
         #expect(flags.warnings.filter { $0.contains("unrecognized") }.isEmpty)
     }
 
-    @Test func `spec validation knows every flag that the member ignores`() {
+    @Test func `the operator's list of ignored flags matches the flags that etcd-member ignores`() {
         var ignored: Set<String> = []
         for flag in FlagTable.all where !flag.name.hasPrefix("discovery-") {
             if case .none = flag.effect { ignored.insert(flag.name) }

@@ -42,7 +42,10 @@ import Testing
         try await eventually("the server closes the connection") { !client.isActive }
     }
 
-    @Test func `a connection may idle between requests, but not trickle a header`() async throws {
+    @Test
+    func `a connection may idle between requests, but is closed if a header arrives too slowly`()
+        async throws
+    {
         let (client, server) = try await connect(sending: "GET / HTTP/1.1\r\n\r\n")
         defer { server.close(promise: nil) }
         try await Task.sleep(for: .seconds(1))
@@ -54,7 +57,8 @@ import Testing
         }
     }
 
-    @Test func `a streaming response outlasts the header timeout`() async throws {
+    @Test
+    func `the header timeout does not close a connection with a streaming response`() async throws {
         let (client, server) = try await connect(sending: "GET /stream HTTP/1.1\r\n\r\n")
         defer { server.close(promise: nil) }
         try await client.writeAndFlush(ByteBuffer(string: "\r\n"))

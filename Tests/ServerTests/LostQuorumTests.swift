@@ -136,7 +136,9 @@ extension RunningMembers {
         }
 
         @Test
-        func `a member refuses a retired directory, reports why and leaves it unchanged`() throws {
+        func `a member refuses a do-not-restart directory, says why and leaves it unchanged`()
+            throws
+        {
             try FileDisk().createDirectory(path("old"))
             let stamp = RetiredMarker(
                 why: "the majority of default/orders was lost",
@@ -158,7 +160,8 @@ extension RunningMembers {
         }
 
         @Test
-        func `snapshot salvage reports a missing WAL, bad arguments and foreign data`() throws {
+        func `snapshot salvage rejects a missing WAL, bad arguments and upstream etcd data`() throws
+        {
             try FileDisk().createDirectory(path("empty"))
             let output = path("out.db")
             let nothing = try run([

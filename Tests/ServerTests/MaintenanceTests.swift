@@ -145,7 +145,10 @@ extension RunningMembers {
         }
 
         /// etcd crashes on every start if its log has such an alarm.
-        @Test func `an alarm of an unknown kind does not get into the log`() async throws {
+        @Test
+        func `an alarm request with an unknown type or action fails with InvalidArgument`()
+            async throws
+        {
             try await TestCluster.with(size: 1) { cluster in
                 try await cluster.startAll()
                 let client = await cluster.client(0)
@@ -249,7 +252,8 @@ extension RunningMembers {
             }
         }
 
-        @Test func `a stalled snapshot moves to a file only once writes grow the database`()
+        @Test
+        func `a stalled snapshot download is spooled to a file only once writes grow the database`()
             async throws
         {
             try await TestCluster.with(size: 1) { cluster in
@@ -275,7 +279,8 @@ extension RunningMembers {
             }
         }
 
-        @Test func `a described snapshot states the member's hash and the digest of its rows`()
+        @Test
+        func `a snapshot stream includes, on request, the member's KV hash and a row digest`()
             async throws
         {
             try await TestCluster.with(size: 1) { cluster in
@@ -396,7 +401,8 @@ extension RunningMembers {
             }
         }
 
-        @Test func `a member defragments while it serves, and starts from the result`()
+        @Test
+        func `a member serves writes while it defragments, and has the same data after a restart`()
             async throws
         {
             try await TestCluster.with(size: 1) { cluster in

@@ -42,7 +42,10 @@ extension RunningMembers {
             }
         }
 
-        @Test func `many long ranges at once each have all their records, in order`() async throws {
+        @Test
+        func `many concurrent large range requests each return all their values in order`()
+            async throws
+        {
             try await TestCluster.with(size: 1) { cluster in
                 try await cluster.startAll()
                 let client = await cluster.client(0)

@@ -17,7 +17,7 @@ import Testing
         return seconds
     }
 
-    @Test func `memory is released once, in the first quiet second after a load`() {
+    @Test func `memory is released once, in the first second of low CPU use after a load`() {
         #expect(releases([900, 900, 150, 5, 5, 5]) == [4])
     }
 

@@ -7,7 +7,8 @@ import Testing
 
 @Suite struct MessageBufferTests {
     @Test(arguments: [0, 1, 300, 70_000])
-    func `a message has the same encoding in a ByteBuffer as in an array`(size: Int) throws {
+    func `a protobuf request has the same encoding in a ByteBuffer as in an array`(size: Int) throws
+    {
         var put = PutRequest()
         put.value = Data(repeating: 7, count: size)
         let expected: [UInt8] = try put.serializedBytes()
@@ -21,7 +22,7 @@ import Testing
         #expect(decoded == put)
     }
 
-    @Test func `a truncated message is rejected`() {
+    @Test func `a truncated protobuf request fails to decode`() {
         let bytes: [UInt8] = [0x0A, 5, 1]
         let decoded = try? PutRequest(clientRequest: ByteBuffer(bytes: bytes))
         #expect(decoded == nil)

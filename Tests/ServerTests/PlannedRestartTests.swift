@@ -12,7 +12,8 @@ extension RunningMembers {
     struct PlannedRestartTests {
         private let invalid = "invalid auth token"
 
-        @Test func `a single member's logins survive a restart, and no token is stored on disk`()
+        @Test
+        func `a single member's auth tokens survive a restart, and are stored only as digests`()
             async throws
         {
             try await AuthCluster.with { cluster in
@@ -41,7 +42,8 @@ extension RunningMembers {
             }
         }
 
-        @Test func `a token in use on one member stays valid on the other`() async throws {
+        @Test
+        func `using an auth token on one member keeps it from expiring on another`() async throws {
             try await AuthCluster.with { cluster in
                 for index in 0..<2 { try cluster.start(index, of: 2, ["--auth-token-ttl=3"]) }
                 let (first, second) = (try await cluster.connect(0), try await cluster.connect(1))

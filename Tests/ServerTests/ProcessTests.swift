@@ -157,7 +157,7 @@ extension RunningMembers {
             try await holder.close()
         }
 
-        @Test func `a second process on the same data directory exits with the locked code`()
+        @Test func `a second process on the same data directory exits with a lock error`()
             async throws
         {
             let first = try start()
@@ -296,7 +296,8 @@ extension RunningMembers {
         }
 
         @Test(arguments: EtcdTools.all)
-        func `every flag of a real etcd is known`(tools: EtcdTools) throws {
+        func `etcd-member recognizes every flag in upstream etcd's --help`(tools: EtcdTools) throws
+        {
             let help = try ChildProcess(tools.etcd, ["--help"], output: directory.path + "/help")
             _ = help.wait()
             let names = help.output.matches(of: #/\n +--([a-z0-9-]+)/#).map { String($0.1) }

@@ -157,14 +157,18 @@ import Testing
     }
 
     @Test
-    func `a range response cannot move to a read view once its revision is compacted`() throws {
+    func `a partly encoded range cannot continue in a read transaction after a compaction`() throws
+    {
         let encoder = try encoder(everything)
         #expect(encoder.start(keyspace, bytes: 1) == nil)
         try overwriteAndCompact()
         #expect(!encoder.detach(from: keyspace))
     }
 
-    @Test func `a range response that moved to a read view survives a compaction`() throws {
+    @Test
+    func `a partly encoded range that continues in a read transaction survives a compaction`()
+        throws
+    {
         let wanted = try plain(everything)
         let encoder = try encoder(everything)
         #expect(encoder.start(keyspace, bytes: 1) == nil)

@@ -39,7 +39,7 @@ import Testing
         return try backend.consistentIndex().rawValue
     }
 
-    @Test func `a loaded snapshot's store replaces the current one`() throws {
+    @Test func `installing a loaded snapshot replaces the current database`() throws {
         try write(3, into: store.open())
         #expect(try store.prepared()?.rawValue == nil)
         try write(9, into: store.prepare())
@@ -68,7 +68,10 @@ import Testing
         #expect(try disk.list(directory.path) == ["store"])
     }
 
-    @Test func `a crash before the replaced store is removed loses nothing`() throws {
+    @Test
+    func `a snapshot installation that crashed before deleting the old database is completed`()
+        throws
+    {
         try write(3, into: store.open())
         try write(9, into: store.prepare())
         try disk.rename(directory.path + "/store", to: directory.path + "/store.replaced")

@@ -47,7 +47,8 @@ import Testing
         #expect(judge("/raft/stream/message/d") == .refuse(status: 410, body: "removed member"))
     }
 
-    @Test func `an unknown member of this cluster is recorded with its peer URLs`() {
+    @Test
+    func `a stream request from an unknown member of this cluster yields its ID and peer URLs`() {
         let urls = ["http://127.0.0.1:2", "http://127.0.0.1:3"]
         #expect(
             judge("/raft/stream/message/e") == .stranger(MemberID(rawValue: 0xe), urls: urls)

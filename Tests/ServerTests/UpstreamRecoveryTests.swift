@@ -156,7 +156,7 @@ extension RunningMembers {
 
         /// Safety rule 3: newest survivor.
         @Test(arguments: EtcdTools.all)
-        func `after raise-commit, etcd keeps the WAL entries above its commit index`(
+        func `after wal raise-commit, etcd --force-new-cluster keeps uncommitted WAL entries`(
             tools: EtcdTools
         ) async throws {
             let ports = FreePorts.find(1)

@@ -35,7 +35,10 @@ extension RunningMembers {
             return version
         }
 
-        @Test func `the WAL can move, but a missing or foreign one is refused`() async throws {
+        @Test
+        func `a member starts with a moved WAL directory, but not with a missing or foreign WAL`()
+            async throws
+        {
             try await TestCluster.with(size: 1) { cluster in
                 let data = await cluster.dataDirectory(0)
                 let own = ["--wal-dir=\(path("own"))"]
@@ -62,7 +65,9 @@ extension RunningMembers {
         }
 
         @Test(.enabled(if: Programs.member != nil, "etcd-member is not beside the tests"))
-        func `offline commands find, leave alone and restore a dedicated WAL`() async throws {
+        func `the check, salvage and restore commands handle a WAL in a separate --wal-dir`()
+            async throws
+        {
             func run(_ arguments: String...) throws -> ChildProcess.Outcome {
                 try ChildProcess.run(try #require(Programs.member), arguments, in: directory.path)
             }

@@ -81,7 +81,10 @@ import Testing
 
     /// Neither seed has a spare node. In the second, a node fits only one member.
     @Test(arguments: [("19", "successorSharedNode"), ("16", "predecessorRemovedFirst")])
-    func `a move to another storage class finishes`(seed: String, counter: String) async throws {
+    func `a simulated cluster moves to another storage class without a spare node`(
+        seed: String,
+        counter: String
+    ) async throws {
         var arguments = ["--first", seed, "--seeds", "1", "--members", "3"]
         for fault in Fault.ofKubernetes where fault != .storageClass {
             arguments += ["--without", fault.rawValue]

@@ -21,7 +21,7 @@ private typealias Checker = LinearizabilityChecker
     }
 
     @Test(arguments: Seed.batch(40), Spoiling.allCases)
-    func `a history with one wrong response is rejected by the revision and search methods`(
+    func `both linearizability algorithms reject a history with one wrong response`(
         seed: Seed,
         spoiling: Spoiling
     ) throws {

@@ -74,7 +74,9 @@ import Testing
         #expect(Report(line: "garbage") == nil)
     }
 
-    @Test func `a failing simulation shrinks to the faults, members and time that it needs`() throws
+    @Test
+    func `shrinking reduces a failing simulation to the faults, members and duration it needs`()
+        throws
     {
         var overrides = Overrides()
         overrides.kind = .members

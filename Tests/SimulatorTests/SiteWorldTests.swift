@@ -22,7 +22,10 @@ import Testing
     }
 
     /// Seeds 5000 to 5999 have an external etcd. `EXTERNAL_SITE_SEEDS=n` sets the number of seeds.
-    @Test func `an external etcd is backed up through its faults and restores`() async throws {
+    @Test
+    func `backups of a simulated external etcd stay correct despite its faults and restores`()
+        async throws
+    {
         let count = environment("EXTERNAL_SITE_SEEDS") ?? "12"
         let summary = try await expectNoViolation(["--first", "5000", "--seeds", count])
         #expect(summary.occasions["externalPointChecked"] == summary.seeds)
@@ -79,7 +82,7 @@ import Testing
     /// set back; a promoted source without a delta log cannot take its first backup; each of two
     /// stores gets one branch of a reverted machine; the clock is set back while the log fails.
     @Test(arguments: ["8800122", "8800158", "8800248", "880002212", "990003220"])
-    func `simulated machine reverts and wrong clocks violate no multi-site safety rule`(
+    func `simulated VM rollbacks and wrong clocks violate no multi-site safety rule`(
         seed: String
     ) async throws {
         _ = try await expectNoViolation(["--first", seed, "--seeds", "1"])
@@ -94,7 +97,10 @@ import Testing
         _ = try await expectNoViolation(["--first", seed, "--seeds", "1"])
     }
 
-    @Test func `an EtcdUser whose file is removed and comes back empty is kept`() async throws {
+    @Test
+    func `removing an EtcdUser's file and re-creating it empty violates no safety rule`()
+        async throws
+    {
         _ = try await expectNoViolation(["--first", "990003071", "--seeds", "1"])
     }
 

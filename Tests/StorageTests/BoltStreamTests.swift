@@ -31,7 +31,8 @@ import Testing
     }
 
     @Test(arguments: Seed.batch(10))
-    func `a streamed bbolt file has the digest of its rows, however it is split`(seed: Seed) throws
+    func `the row digest of a streamed bbolt file does not depend on the chunk size`(seed: Seed)
+        throws
     {
         var generator = seed.generator()
         let buckets: Buckets = (10..<30).map { number in
@@ -42,7 +43,7 @@ import Testing
     }
 
     @Test(arguments: Seed.batch(4))
-    func `a flipped bit passes the stream check only if a reader still finds the same rows`(
+    func `verifying a streamed bbolt file detects every flipped bit that changes its rows`(
         seed: Seed
     ) throws {
         var generator = seed.generator()

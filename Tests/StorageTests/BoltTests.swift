@@ -128,7 +128,9 @@ import Testing
     }
 
     @Test(arguments: Seed.batch(10))
-    func `a bucket scan from a key returns all later rows and few earlier ones`(seed: Seed) throws {
+    func `a bucket scan from a key returns all later rows and at most a page of earlier ones`(
+        seed: Seed
+    ) throws {
         var generator = seed.generator()
         let disk = try memoryDisk()
         let rows = generator.rows(2_000, valueMax: 100)

@@ -8,7 +8,9 @@ import Testing
 /// A damaged WAL is read as an exact prefix of what was written, or rejected.
 @Suite struct DamageTests {
     @Test(arguments: Seed.batch(3))
-    func `a flipped bit in the WAL yields an exact prefix or an error`(seed: Seed) throws {
+    func `reading a WAL with a flipped bit fails or returns a prefix of what was written`(
+        seed: Seed
+    ) throws {
         let original = MemoryDisk()
         var model = LogModel()
         _ = try Workload.run(seed, groups: 25, on: original, &model)
@@ -78,7 +80,9 @@ import Testing
     }
 
     @Test(arguments: Seed.batch(100))
-    func `a WAL truncated anywhere yields a prefix or an error`(seed: Seed) throws {
+    func `reading a WAL truncated anywhere fails or returns a prefix of its entries`(seed: Seed)
+        throws
+    {
         var generator = seed.generator()
         let disk = MemoryDisk()
         let wal = try makeWAL(on: disk)

@@ -36,7 +36,7 @@ import Testing
         }
     }
 
-    @Test func `paced writes sync every 8 MiB`() throws {
+    @Test func `a large file written with incremental syncing is synced every 8 MiB`() throws {
         let disk = MemoryDisk()
         let file = try disk.open("/large", .create)
         let (before, piece) = (disk.syncs, [UInt8](repeating: 1, count: 5 << 20))
@@ -128,7 +128,9 @@ import Testing
     }
 
     @Test(arguments: Subject.allCases)
-    func `disk errors have the right kind`(subject: Subject) throws {
+    func `failed file operations are classified as not found, already exists, too large or other`(
+        subject: Subject
+    ) throws {
         try withDisk(subject) { disk, root in
             try disk.replace("\(root)/f", with: [1, 2, 3])
             #expect(kind { _ = try disk.open("\(root)/none", .read) } == .notFound)

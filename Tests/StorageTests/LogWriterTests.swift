@@ -65,7 +65,9 @@ import Testing
     }
 
     @Test
-    func `a batch skips the sync when allowed, unless it has a snapshot marker`() async throws {
+    func `a WAL batch without mustSync is not synced, unless it has a snapshot marker`()
+        async throws
+    {
         let disk = MemoryDisk()
         let writer = LogWriter(wal: try makeWAL(on: disk), name: "test")
         try await writer.write(

@@ -95,7 +95,7 @@ import Testing
         }
     }
 
-    @Test func `a hole far before the end of the WAL counts as corruption`() throws {
+    @Test func `nonzero data far beyond the last WAL record is reported as corruption`() throws {
         let disk = MemoryDisk()
         let wal = try makeWAL(on: disk)
         try wal.append(entries(1...3), hardState: nil)

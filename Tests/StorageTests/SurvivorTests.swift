@@ -33,7 +33,10 @@ import Testing
         return try Survivor.read(dataDirectory: "/data", on: disk)
     }
 
-    @Test func `a survivor's directory yields its IDs, hard state and last log position`() throws {
+    @Test
+    func `a surviving member's IDs, hard state and last log position are read from its directory`()
+        throws
+    {
         let found = try survivor(entries(1...7), state: state(term: 3, vote: 0xA1, commit: 5))
         #expect(found.engine == .embedded)
         #expect(found.memberID == 0xA1)
@@ -46,7 +49,7 @@ import Testing
 
     /// Safety rule 3: newest survivor.
     @Test
-    func `the newest survivor has the highest last term, then the highest last index`() throws {
+    func `surviving members are ranked by last log term, then by last log index`() throws {
         // Partitioned, and a candidate ever since, so its current term is irrelevant.
         let candidate = try survivor(entries(1...4, term: 2), state: state(term: 9, commit: 4))
         let follower = try survivor(entries(1...6), state: state(term: 3, commit: 6))
@@ -72,7 +75,10 @@ import Testing
         #expect(found.undecidedEntries == 0)
     }
 
-    @Test func `a survivor's torn last write is reported and not counted`() throws {
+    @Test
+    func `a torn write in a surviving member's WAL is reported and excluded from its last index`()
+        throws
+    {
         let disk = MemoryDisk()
         let wal = try makeLog(on: disk, entries(1...3), state: state(commit: 3))
         let end = wal.tailPosition
@@ -204,7 +210,9 @@ import Testing
         // As 65faf0b6 wrote it.
         "why: no snapshot could be made of this; the cluster was built anew by restore a b\n",
     ])
-    func `a retired marker names the restore that replaced the data`(text: String) throws {
+    func `a do-not-restart marker file names the restore that replaced the data`(text: String)
+        throws
+    {
         try disk.createDirectory("/b")
         try disk.replace("/data/retired", with: Array(text.utf8))
         let marker = try #require(try RetiredMarker.read(fromDataDirectory: "/data", on: disk))
@@ -225,7 +233,9 @@ import Testing
     }
 
     @Test
-    func `a do-not-restart marker file records reason, time and cluster, and is kept`() throws {
+    func `a do-not-restart marker file records reason, time and cluster, and is not overwritten`()
+        throws
+    {
         let none = try RetiredMarker.read(fromDataDirectory: "/data", on: disk)
         #expect(none == nil)
         try stamp.write(toDataDirectory: "/data/", on: disk)
@@ -244,7 +254,9 @@ import Testing
     }
 
     @Test(arguments: ["", "\n", "moved to b\n", "why:", "when: x", "\u{FF}\n::"])
-    func `a handwritten do-not-restart marker file counts, whatever it contains`(text: String)
+    func `a handwritten do-not-restart marker file is recognized, whatever it contains`(
+        text: String
+    )
         throws
     {
         try disk.replace("/data/retired", with: Array(text.utf8))
@@ -252,7 +264,8 @@ import Testing
         if text.hasPrefix("moved") { #expect(found.why == "moved to b") }
     }
 
-    @Test func `a directory at the do-not-restart marker's path also counts as a marker`() throws {
+    @Test
+    func `a directory at the do-not-restart marker's path is also recognized as a marker`() throws {
         try disk.createDirectory("/data/retired")
         #expect(try RetiredMarker.read(fromDataDirectory: "/data", on: disk) != nil)
     }

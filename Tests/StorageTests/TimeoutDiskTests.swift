@@ -3,7 +3,10 @@ import Foundation
 import Testing
 
 @Suite(.timeLimit(.minutes(1))) struct TimeoutDiskTests {
-    @Test func `a hung disk call fails only its own file system, until it returns`() async throws {
+    @Test
+    func `while a disk call hangs, calls to that file system fail and calls to others succeed`()
+        async throws
+    {
         let root = FileManager.default.temporaryDirectory.path + "/timeout-\(UUID())"
         let (bad, good) = (root + "/bad", root + "/good")
         try FileDisk().createDirectory(bad)

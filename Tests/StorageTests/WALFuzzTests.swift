@@ -80,7 +80,7 @@ import Testing
     }
 
     @Test(arguments: Fuzz.seeds)
-    func `a false WAL frame length allocates no large buffer`(seed: Seed) throws {
+    func `a corrupt WAL frame length does not cause a large allocation`(seed: Seed) throws {
         let original = try Original(seed)
         let before = try Fuzz.residentBytes()
         Fuzz.run(seed, rounds: 500) { generator in

@@ -102,7 +102,8 @@ import Testing
         #expect(contents.entries == entries(501...502))
     }
 
-    @Test func `an installed snapshot counts once the commit index covers it, and not before`()
+    @Test
+    func `a WAL snapshot marker stays ignored if a crash lost the hard state that commits it`()
         throws
     {
         let disk = MemoryDisk()
@@ -142,7 +143,9 @@ import Testing
     }
 
     @Test
-    func `WAL segments before a durable snapshot marker are released, and the rest opens`() throws {
+    func `WAL segments before a durable snapshot marker are deleted, and the WAL still opens`()
+        throws
+    {
         let disk = MemoryDisk()
         let wal = try makeWAL(on: disk)
         for index: UInt64 in 1...200 {

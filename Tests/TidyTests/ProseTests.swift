@@ -17,7 +17,7 @@ import Testing
         "a release": ["RetiredMarker"],
     ]
 
-    @Test func `source code searches only other programs' messages for literal phrases`() throws {
+    @Test func `only allowlisted source files search strings for literal phrases`() throws {
         let search = /\.(contains|hasPrefix|hasSuffix|firstRange|ranges)\((of: )?"[^"]*[a-z] [a-z]/
         let allowed = Set(Self.readers.values.joined().map { "\($0).swift" })
         for file in try SourceTree.files(in: "Sources", endingIn: ".swift") {

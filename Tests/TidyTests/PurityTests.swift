@@ -17,7 +17,9 @@ import Testing
     static let withTasks = ["OperatorSimulator", "KubernetesSimulator"]
 
     @Test(arguments: pure)
-    func `a pure target imports no module for I/O, clocks or randomness`(target: String) throws {
+    func `a side-effect-free target imports no module for I/O, clocks or randomness`(target: String)
+        throws
+    {
         let banned = [
             "Essentials", "Foundation", "Dispatch", "NIOCore", "NIOPosix", "NIOHTTP1", "Logging",
             "Synchronization",

@@ -63,7 +63,8 @@ import YAML
         #expect(edit.bytes == Array(after.utf8))
     }
 
-    @Test func `a YAML edit that would hide merged values is refused`() {
+    @Test
+    func `a YAML edit that would override a mapping inherited through a merge key is refused`() {
         let text = Array("a: &a {spec: {b: 1}}\n<<: *a\n".utf8)
         #expect(throws: YAMLError.self) {
             try ScalarEdit(of: text, setting: ["spec", "replicas"], to: .integer(5))

@@ -18,7 +18,8 @@ import YAML
         #expect(excerpt == "  1 | a [2J b\n    |      ^\n")
     }
 
-    @Test func `an error excerpt is empty past the last line, and clamped past the last column`() {
+    @Test
+    func `a YAML error excerpt is empty past the last line, and its caret stops at line end`() {
         #expect(Excerpt(of: "a", at: Mark(line: 9, column: 1)).description.isEmpty)
         #expect(Excerpt(of: "a", at: Mark(line: 1, column: 9)).description == "  1 | a\n    |  ^\n")
     }

@@ -36,7 +36,7 @@ extension RunningMembers {
         }
 
         @Test(arguments: [true, false])
-        func `etcd and etcd-member share tokens and reject the same entries`(
+        func `etcd and etcd-member in one cluster share auth tokens and deny the same puts`(
             isCurrent: Bool
         ) async throws {
             let etcd = try isCurrent ? CurrentEtcd.tool("etcd") : EtcdRelease.v3_5.tool("etcd")
@@ -68,7 +68,7 @@ extension RunningMembers {
 
         /// A restored log starts after its snapshot, so the member that joins is sent one.
         @Test(arguments: [false, true])
-        func `users and logins reach a new member by snapshot and survive its restart`(
+        func `users and auth tokens reach a new member by snapshot and survive its restart`(
             isUpstream: Bool
         ) async throws {
             let program: String? = try isUpstream ? EtcdRelease.v3_5.tool("etcd") : nil
@@ -121,7 +121,8 @@ extension RunningMembers {
             }
         }
 
-        @Test func `a member refuses data whose authentication an older release did not enforce`()
+        @Test
+        func `a member refuses to start on auth-enabled data from a release that ignored auth`()
             async throws
         {
             try await AuthCluster.with { cluster in

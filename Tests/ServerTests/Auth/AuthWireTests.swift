@@ -39,8 +39,10 @@ extension RunningMembers {
         }
 
         @Test(arguments: [("3.6", "user name is empty"), ("3.7", "OK")])
-        func `AuthStatus needs no login from 3.7 on`(version: String, outcome: String) async throws
-        {
+        func `AuthStatus needs no auth token with --compatibility=3.7, but does with 3.6`(
+            version: String,
+            outcome: String
+        ) async throws {
             try await AuthCluster.with { cluster in
                 try cluster.start(0, ["--compatibility=\(version)"])
                 let anonymous = try await cluster.connect()
@@ -182,7 +184,9 @@ extension RunningMembers {
             }
         }
 
-        @Test func `maintenance needs a login or root, but the anonymous probe works`() async throws
+        @Test
+        func `maintenance RPCs need a user or root, but an anonymous client can probe for quorum`()
+            async throws
         {
             try await AuthCluster.with { cluster in
                 let anonymous = try await start(cluster)
@@ -285,7 +289,10 @@ extension RunningMembers {
         #expect(!Bcrypt.verify(String(repeating: "x", count: 71), against: long))
     }
 
-    @Test func `a password is never truncated`() throws {
+    @Test
+    func `bcrypt hashing rejects a password with a NUL or over 72 bytes instead of truncating it`()
+        throws
+    {
         let hash = try Bcrypt.hash("pw", cost: 4)
         #expect(hash.starts(with: "$2a$04$".utf8))
         #expect(Bcrypt.verify("pw", against: hash))

@@ -49,7 +49,9 @@ extension RunningMembers {
         }
 
         @Test(arguments: [0, 2])
-        func `a member lists its clients' certificates, and can make them reconnect`(threads: Int)
+        func `a member lists its clients' certificates, and can force those clients to reconnect`(
+            threads: Int
+        )
             async throws
         {
             let bed = try TLSTestbed()
@@ -153,7 +155,10 @@ extension RunningMembers {
             #expect(try await bed.status(bed.clientURL() + "/version") != 200)
         }
 
-        @Test func `auto-TLS keeps its certificate and repairs a half-written one`() async throws {
+        @Test
+        func `auto-TLS reuses its certificate after a restart, unless the key does not match`()
+            async throws
+        {
             let bed = try TLSTestbed()
             defer { bed.stop() }
             let flags = ["--auto-tls", "--self-signed-cert-validity=2"]

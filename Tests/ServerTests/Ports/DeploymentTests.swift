@@ -35,7 +35,9 @@ extension RunningMembers {
                 ],
             ]
         )
-        func `the flags of kubeadm work`(versionFlags: [String]) async throws {
+        func `a member serves clients when started with kubeadm's etcd flags`(
+            versionFlags: [String]
+        ) async throws {
             let bed = try TLSTestbed()
             defer { bed.stop() }
             let client = bed.clientURL()
@@ -56,7 +58,8 @@ extension RunningMembers {
             try await expectServing(member, bed, probes: routes.map { metrics + $0 })
         }
 
-        @Test func `the configuration file of k3s works`() async throws {
+        @Test
+        func `a member serves clients when started with k3s's etcd config file`() async throws {
             let bed = try TLSTestbed()
             defer { bed.stop() }
             let metrics = bed.spareURL(0, scheme: "http")
@@ -102,7 +105,10 @@ extension RunningMembers {
             try await expectServing(member, bed, probes: [metrics + "/metrics", http + "/health"])
         }
 
-        @Test func `the variables of kubespray work`() async throws {
+        @Test
+        func `a member serves clients when started with kubespray's environment variables`()
+            async throws
+        {
             let bed = try TLSTestbed()
             defer { bed.stop() }
             let client = bed.clientURL()
@@ -125,7 +131,10 @@ extension RunningMembers {
             try await expectServing(member, bed, probes: [client + "/health"])
         }
 
-        @Test func `the variables of Bitnami's chart work`() async throws {
+        @Test
+        func `a member serves clients when started with the Bitnami chart's environment variables`()
+            async throws
+        {
             let bed = try TLSTestbed()
             defer { bed.stop() }
             let key = try await bed.run("openssl", ["genrsa", "-out", "jwt-token.pem", "2048"])

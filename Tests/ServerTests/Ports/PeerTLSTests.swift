@@ -15,7 +15,8 @@ extension RunningMembers {
         .enabled(if: Programs.member != nil, "etcd-member is not beside the tests")
     )
     struct PeerTLSTests {
-        @Test func `the peer port admits only peer certificates for the caller's address`()
+        @Test
+        func `the peer port requires a peer CA-signed certificate naming the caller's address`()
             async throws
         {
             let bed = try TLSTestbed()
@@ -102,7 +103,9 @@ extension RunningMembers {
         }
 
         @Test(arguments: ["https", "http", "auto"])
-        func `a TLS cluster is shared with real etcd`(mode: String) async throws {
+        func `etcd-member and upstream etcd replicate to each other in one TLS cluster`(
+            mode: String
+        ) async throws {
             let etcd = try EtcdRelease.v3_5.tool("etcd")
             let bed = try TLSTestbed()
             defer { bed.stop() }

@@ -63,19 +63,27 @@ import Testing
             ("--cert-file=a --key-file=b --client-cert-auth", "the system's CAs"),
         ]
     )
-    func `a TLS flag that protects less than it suggests gets a warning`(line: String, text: String)
+    func `ineffective or insecure combinations of TLS flags get a warning`(
+        line: String,
+        text: String
+    )
         throws
     {
         let warnings = try settings(line).warnings.joined(separator: "\n")
         #expect(warnings.contains(text), "\(warnings)")
     }
 
-    @Test func `only client-cert-auth makes a common name a user`() throws {
+    @Test
+    func `--client-cert-auth makes a certificate's CN the user, but --trusted-ca-file does not`()
+        throws
+    {
         #expect(try settings("--client-cert-auth").trustsClientCommonName)
         #expect(try settings("--trusted-ca-file=a").trustsClientCommonName == false)
     }
 
-    @Test func `a repeated log line is counted and does not hide another`() {
+    @Test
+    func `log throttling suppresses and counts a repeated line, but lets a different one through`()
+    {
         var throttle = LogThrottle()
         let start = NIODeadline.uptimeNanoseconds(1)
         var results: [Int?] = []

@@ -10,7 +10,9 @@ import Testing
 
 @Suite struct WatchMessagesTests {
     @Test
-    func `watches that share events get the standard encoding with their own watch ID`() throws {
+    func `events shared by several watches are encoded as by SwiftProtobuf, with each watch's ID`()
+        throws
+    {
         let keyspace = try Keyspace(backend: MemoryBackend())
         let hub = WatchHub(revision: keyspace.revision)
         let ids: [Int64] = [0, 0, 300, 5, 5, 1 << 40]
