@@ -83,7 +83,7 @@ import Testing
     }
 
     @Test(arguments: [5, 6] as [Int64])
-    func `a failed restore is retried only if the cluster had reached the requested revision`(
+    func `a failed restore to a revision is retried only if the cluster ever reached it`(
         revision: Int64
     ) {
         var seen = Orders.healthy()
@@ -96,7 +96,8 @@ import Testing
         #expect((seen.view.restoreToFetch != nil) == (revision == 5))
     }
 
-    @Test func `a restore that exceeds the quota is recorded with a hint at spec.storage.quota`() {
+    @Test
+    func `a restore's history entry mentions spec.storage.quota if the data exceeds the quota`() {
         var prepared = Self.prepared(Self.spec { _ in })
         let spec = ClusterSpec()
         for excess: Int64 in [-1, 1] {
@@ -106,7 +107,8 @@ import Testing
         }
     }
 
-    @Test func `a new cluster waits while no job can check its backup store`() {
+    @Test
+    func `a new cluster does not bootstrap while it cannot run a job to look for its backups`() {
         var seen = Self.new()
         seen.backups = BackupObservation(store: "/backups")
         seen.backupsAbsence = UnavailableReason("Secret s3 does not exist", isTransient: false)
@@ -134,7 +136,8 @@ import Testing
         #expect(plan(seen).steps.isEmpty && seen.view.restoreToFetch == nil)
     }
 
-    @Test func `no restore begins while a member's directory is unreadable or in foreign use`() {
+    @Test func `no restore begins while a member's data is unreadable or used by another process`()
+    {
         var seen = Orders.healthy()
         let wanted = Self.spec { _ in }
         seen.spec.restore = wanted
@@ -147,7 +150,7 @@ import Testing
         #expect(plan(held).notes.contains { $0.reason == .restoreFailed })
     }
 
-    @Test func `a fetched snapshot is deleted when its restore is withdrawn`() {
+    @Test func `a fetched snapshot is deleted when spec.restore is removed`() {
         var seen = Orders.healthy()
         let wanted = Self.spec { _ in }
         seen.spec.restore = wanted
@@ -191,7 +194,7 @@ import Testing
         #expect(told().restore?.phase == .restoring)
     }
 
-    @Test func `rule 1: a restore is carried out once, whatever the spec says later`() {
+    @Test func `rule 1: a completed restore ID does not run again, even if its backup is edited`() {
         var seen = Orders.healthy()
         let wanted = Self.spec { _ in }
         seen.spec.restore = wanted
@@ -264,7 +267,8 @@ import Testing
         #expect(plan(seen).steps == [.rebuild(.beginRestore(Self.prepared(wanted)))])
     }
 
-    @Test func `rule 17: a cluster that is deleted during a restore is stopped and trashed`() {
+    @Test
+    func `rule 17: deleting a cluster during a restore stops its members and discards its data`() {
         var seen = Self.restoring(.stopping).with { $0.want(.deleted) }
             .undeclared
         #expect(plan(seen).steps == [.stop(members: ["orders-1", "orders-2"])])
@@ -272,7 +276,7 @@ import Testing
         #expect(plan(seen).steps == [.discard] && seen.view.restoreToFetch == nil)
     }
 
-    @Test func `rule 1: a cluster inherits the UIDs and requested restore IDs of its predecessors`()
+    @Test func `rule 1: a recreated cluster inherits earlier UIDs and user-requested restore IDs`()
     {
         var record = Orders.record(.planned, launched: false)
         let restores = ["back", "former-life", "data-loss-1"]
@@ -299,7 +303,8 @@ import Testing
         #expect(seen.view.restoreToFetch?.backup == "full-2")
     }
 
-    @Test func `rule 11: a new cluster starts empty only if its store proves to have no backup`() {
+    @Test
+    func `rule 11: a new cluster starts empty only once its backup store is known to be empty`() {
         let seen = Self.new()
         #expect(plan(seen).waitingFor == "the cluster's initial data")
         guard let question = seen.view.restoreToFetch else {
@@ -373,7 +378,8 @@ import Testing
         #expect(report(after: warned).condition(.authenticationEnforced) == nil)
     }
 
-    @Test func `a new cluster skips the backup check with no store or the dataLoss policy Never`() {
+    @Test
+    func `a new cluster looks for no backup if it has no store or its dataLoss policy is Never`() {
         #expect(plan(Self.new(.never)).steps.first == .begin)
         var seen = Self.new()
         seen.spec.backup = ClusterSpec.Backup()

@@ -5,8 +5,8 @@ import Testing
 
 /// Edits with which members fail to start.
 @Suite struct RollBackTests {
-    @Test func `a member that cannot be killed for its rollback does not block restarting others`()
-    {
+    @Test
+    func `exited members restart even while a member that is being rolled back cannot be killed`() {
         var cluster = DryRun()
         cluster.edit { $0.settings.snapshotCount = 77 }
         while cluster.record.members[2].lastGood == nil { _ = cluster.turn() }
@@ -80,7 +80,7 @@ import Testing
         )
     }
 
-    @Test func `rule 15: a rollout does not advance past an updated member whose data differs`() {
+    @Test func `rule 15: a rollout does not continue while an updated member's KV hash differs`() {
         var cluster = DryRun()
         cluster.edit { $0.settings.snapshotCount = 77 }
         while cluster.record.member("orders-2")?.lastGood == nil { cluster.turn() }
@@ -188,7 +188,8 @@ import Testing
         #expect(plan(seen).steps.map(\.description) == ["halt the rollout"])
     }
 
-    @Test func `a learner that failed with a since-corrected spec does not halt the new rollout`() {
+    @Test
+    func `a learner's crashes under a bad spec do not halt the rollout of the corrected spec`() {
         var cluster = surgeWithBadFlag()
         for _ in 0..<100 where cluster.seen.members.last?.exits.streak ?? 0 < 3 { cluster.turn() }
         #expect(cluster.seen.members.last?.exits.streak == 3)
@@ -203,7 +204,8 @@ import Testing
         #expect(cluster.flags("snapshot-count") == ["--snapshot-count=77"], "\(done)")
     }
 
-    @Test func `rule 15: a voter that failed with a since-corrected spec halts no new rollout`() {
+    @Test
+    func `rule 15: a voter's crashes under a bad spec do not halt the corrected spec's rollout`() {
         var cluster = DryRun()
         cluster.flaw = { $0.arguments.contains("--nonsense=1") ? "no such flag" : nil }
         cluster.edit { $0.settings.extraArgs = [.init(name: "nonsense", value: "1")] }

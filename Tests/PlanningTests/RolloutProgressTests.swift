@@ -50,7 +50,7 @@ import Testing
         #expect(progress(seen) == .waiting(plan(seen).reason))
     }
 
-    @Test func `a restore is complete only when the cluster record marks it as done`() {
+    @Test func `rollout status waits until the operator has recorded the restore as done`() {
         #expect(progress(restored(isDone: false)) == .waiting("waiting for restore back"))
         let seen = restored(isDone: true)
         #expect(progress(seen) == .complete(generation: seen.known.accepted.metadata.generation))

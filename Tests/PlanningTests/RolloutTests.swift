@@ -124,8 +124,7 @@ import Testing
         }
     }
 
-    @Test func `a scale-down removes a member without data first, and no hash check waits for it`()
-    {
+    @Test func `a scale-down first removes the member that has lost its data`() {
         var cluster = DryRun(replicas: 4)
         // Another member has used up this hour's one replacement.
         cluster.seen = cluster.seen.lost(2).with { record in
@@ -149,7 +148,8 @@ import Testing
         #expect(cluster.record.members.count == 2 && cluster.record.rollout == nil, "\(done)")
     }
 
-    @Test func `changing the engine replaces each member instead of restarting it`() {
+    @Test
+    func `changing spec.engine to upstream etcd replaces each member instead of restarting it`() {
         var cluster = DryRun()
         cluster.edit { $0.engine = .etcd(version: nil, binary: "/usr/bin/etcd") }
         let done = cluster.settle()
@@ -296,7 +296,7 @@ import Testing
     }
 
     @Test
-    func `correcting a member's flags keeps its binary if its data is specific to that engine`() {
+    func `correcting a member's flags does not switch it between etcd and etcd-member`() {
         var record = Orders.record(.serving)
         let flags = MemberFlags(record: record, spec: record.applied.spec)
         let right = MemberLaunchConfig(
@@ -418,7 +418,7 @@ import Testing
         #expect(cluster.record.rollout == nil && cluster.mostAway == 0, "\(done)")
     }
 
-    @Test func `a rollout does not wait for the hash of a member that was removed by hand`() {
+    @Test func `a rollout's KV hash check does not wait for a member that was removed by hand`() {
         var cluster = DryRun(replicas: 5)
         cluster.edit { $0.settings.snapshotCount = 77 }
         for _ in 0..<100 where cluster.record.members.allSatisfy({ $0.lastGood == nil }) {

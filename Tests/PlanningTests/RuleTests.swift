@@ -4,7 +4,8 @@ import Rules
 import Testing
 
 @Suite struct RuleTests {
-    @Test func `rule 13: while a step is running, only member starts and a recovery may begin`() {
+    @Test
+    func `rule 13: during a defragmentation, only member starts and quorum recovery may begin`() {
         var seen = Orders.healthy().hanging(2, for: .seconds(99))
         #expect(plan(seen).steps == [.restart(member: "orders-2")])
         seen.runningStep = .defragment(member: "orders-1")
@@ -16,7 +17,7 @@ import Testing
         #expect(plan(lost).steps == [.rebuild(.beginRecovery)])
     }
 
-    @Test func `rule 13: no step is planned from an unusable cluster record`() {
+    @Test func `rule 13: the operator takes no action if its cluster state file is corrupt`() {
         var seen = Orders.healthy().ended(0)
         seen.record = .unusable("cluster.json: checksum differs")
         let plan = plan(seen)
@@ -26,14 +27,15 @@ import Testing
         #expect(plan.notes.map(\.reason) == [.recordUnusable])
     }
 
-    @Test func `rule 13: no step is planned while the process table cannot be read`() {
+    @Test func `rule 13: the operator takes no action while it cannot list the host's processes`() {
         var seen = Orders.healthy().ended(0)
         seen.processesUnknown = "/proc: too many open files"
         #expect(plan(seen).steps.isEmpty)
         #expect(plan(seen).notes.map(\.reason) == [.processesUnknown])
     }
 
-    @Test func `rule 13: no step is planned from a cluster record with duplicate members`() {
+    @Test
+    func `rule 13: the operator takes no action if its cluster state file lists a member twice`() {
         let seen = Orders.healthy().ended(0).with { $0.members.append($0.members[0]) }
         #expect(plan(seen).notes.map(\.reason) == [.recordUnusable])
         #expect(plan(seen).steps.isEmpty)
@@ -53,7 +55,8 @@ import Testing
         #expect(plan.notes.map(\.reason) == [.foreignData])
     }
 
-    @Test func `rule 13: no step is planned when a quorum reports a foreign cluster ID`() {
+    @Test
+    func `rule 13: the operator takes no action if a quorum reports an unexpected cluster ID`() {
         let seen = Orders.healthy().ended(2)
             .with(0) { $0.probe.clusterID = "bad" }.with(1) { $0.probe.clusterID = "bad" }
         #expect(plan(seen).steps.isEmpty && plan(seen).blockedBy == .foreignCluster)
@@ -61,7 +64,7 @@ import Testing
         #expect(plan(one).steps == [.start(member: "orders-2", as: .existing)])
     }
 
-    @Test func `rule 13: spec.paused takes precedence over deletion, down and restarts`() {
+    @Test func `rule 13: a paused cluster is not deleted or stopped, and no member is restarted`() {
         var seen = Orders.healthy().ended(0)
         seen.spec.paused = true
         #expect(plan(seen).steps.isEmpty)
@@ -89,8 +92,7 @@ import Testing
     }
 
     @Test
-    func `a missing spec deletes a cluster only with an accepted policy Delete and an intact CRD`()
-    {
+    func `a missing spec deletes a cluster only if its policy was Delete and the CRD is intact`() {
         let record = Orders.record(.serving)
         var spec = ClusterSpec()
         var missing = SpecMissing(lasting: .seconds(600), sourceReadable: true, vanishedTogether: 1)
@@ -113,7 +115,7 @@ import Testing
         (SpecMissing(lasting: .seconds(601), sourceReadable: true, vanishedTogether: 2), false),
         (SpecMissing(lasting: .seconds(601), sourceReadable: true, vanishedTogether: 1), true),
     ])
-    func `rule 10: policy Delete acts after ten minutes, if no other spec is gone or unreadable`(
+    func `rule 10: deletionPolicy Delete waits ten minutes, and holds if other specs vanish too`(
         missing: SpecMissing,
         deletes: Bool
     ) {
@@ -154,7 +156,7 @@ import Testing
         #expect(plan(seen).blockedBy == .foreignProcess)
     }
 
-    @Test func `a spec edit before the first start allocates the cluster's members again`() {
+    @Test func `editing replicas or basePort before the first start reallocates the members`() {
         let planned = Orders.cluster(
             Orders.record(.planned, launched: false),
             directory: .gone,
@@ -178,7 +180,7 @@ import Testing
         #expect(plan(seen).notes.isEmpty)
     }
 
-    @Test func `rule 14: down stops every member and takes precedence over restarts`() {
+    @Test func `rule 14: the down command stops every member, and no exited member is restarted`() {
         let seen = Orders.healthy().ended(0).with { $0.want(.down) }
         #expect(plan(seen).steps == [.stop(members: ["orders-1", "orders-2"])])
         let stopped = Orders.cluster(Orders.record(.serving), running: false)
@@ -201,7 +203,7 @@ import Testing
         #expect(plan(asleep).notes.map(\.reason) == [.scaling])
     }
 
-    @Test func `down stops the leader once all followers have stopped`() {
+    @Test func `the down command stops the leader once all followers have stopped`() {
         let seen = Orders.healthy().with { $0.want(.down) }.ended(1, .stopped).ended(
             2,
             .stopped

@@ -34,7 +34,8 @@ import Testing
         return record.hasSavedSurvivor(status: status, backups: backups)
     }
 
-    @Test func `a survivor's data counts as backed up only if committed and in the delta log`() {
+    @Test
+    func `a surviving member's data counts as backed up only if committed and in the backup log`() {
         #expect(isSaved(logUntil: 7))
         #expect(!isSaved(logUntil: 6))
         #expect(!isSaved(logUntil: 7, isAstray: true))
@@ -42,7 +43,8 @@ import Testing
         #expect(isSaved(logUntil: 7, undecided: 2, reported: 7))
     }
 
-    @Test func `a recovered cluster starts its delta log before its first full backup`() {
+    @Test
+    func `after a quorum recovery, continuous backup starts without waiting for a full backup`() {
         var seen = Orders.healthy().with { record in
             record.incarnation = 2
             record.origins = [TimelineOrigin(record.timeline, .recovery, began: Orders.now.wall)]

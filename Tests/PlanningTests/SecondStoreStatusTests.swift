@@ -30,7 +30,7 @@ import Testing
         status(of: seen, plan: plan(seen), failure: nil, previous: nil)
     }
 
-    @Test func `BackupHealthy names a store that is failing, behind or unable to fence writers`()
+    @Test func `BackupHealthy names a store that fails, lags or cannot prevent concurrent writes`()
         throws
     {
         var seen = Self.cluster()
@@ -62,7 +62,7 @@ import Testing
     }
 
     @Test
-    func `a backup store is checked at once if it lags or is back, and later if it is failing`() {
+    func `a backup store is checked at once if it lags or has recovered, but later if failing`() {
         var seen = Self.cluster()
         #expect(!seen.view.isStoreCheckDue)
         seen.backups?.stores?[1].behindSince = Self.ago(3600)

@@ -83,7 +83,7 @@ import Testing
     }
 
     @Test
-    func `a standby without source heartbeats reports lag, and its promotion carries a warning`() {
+    func `a standby with no heartbeat from its source reports lag, and warns when promoted`() {
         var seen = following()
         var state = SourceState()
         (state.behindSince, state.problem) = (Self.ago(95), "no heartbeat")
@@ -194,7 +194,8 @@ import Testing
         #expect(plan(seen).steps == [.rebuild(.promoteStandby)] && caveats(seen) == [.overQuota])
     }
 
-    @Test func `a standby's promotion does not wait for the other members' copies`() {
+    @Test func `promoting a standby does not wait until its data is copied to all of its members`()
+    {
         var seen = following().with { $0.reserveSeed(at: Self.now) }
         seen.spec.standby?.allMembers = true
         seen.promotionAsked = Self.ago(3)
@@ -243,8 +244,7 @@ import Testing
     }
 
     @Test
-    func `data in a standby's member directory blocks the bootstrap unless a promotion has begun`()
-    {
+    func `a standby refuses to bootstrap over existing member data unless it is being promoted`() {
         var seen = following()
         seen.members[0].directory = .intact
         #expect(plan(seen).blockedBy == .bootstrapRefused)
@@ -285,7 +285,9 @@ import Testing
         #expect(report(seen).warnings == nil)
     }
 
-    @Test func `a promoted standby inherits its source's restores, timelines and revision`() throws
+    @Test
+    func `a promoted standby inherits its source's restore history and starts above its revision`()
+        throws
     {
         var seen = following()
         var learned = InheritedMetadata(

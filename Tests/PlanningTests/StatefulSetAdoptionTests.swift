@@ -69,7 +69,7 @@ import Testing
     }
 
     @Test(arguments: [0, 1])
-    func `during adoption, a member's removal is reported only if the StatefulSet still wants it`(
+    func `adoption reports a removed member only if the StatefulSet's replicas still include it`(
         replicas: Int
     ) {
         var seen = observation(.retiring, leader: "db-1")
@@ -127,7 +127,8 @@ import Testing
         #expect(matched.entries[0].peerURLs == entry.peerURLs)
     }
 
-    @Test func `adoption appends the namespace only to a short endpoint host name`() {
+    @Test
+    func `adoption appends the namespace to an endpoint's host name only if it is unqualified`() {
         for host in ["etcd", "etcd-1.etcd-headless"] {
             let url = Self.source.qualified("http://\(host):2379", in: "shop")
             #expect(url == "http://\(host).shop.svc:2379")
@@ -143,7 +144,7 @@ import Testing
         #expect(plan(observation(.joining)).steps == [.compareHashes])
     }
 
-    @Test func `adoption retires no Pod before cached DNS responses have expired`() {
+    @Test func `adoption removes no original Pod before cached DNS responses have expired`() {
         var seen = observation(.switching)
         #expect(plan(seen).steps == [.setAdoptionStage(.retiring)])
         seen.adoption?.routedSince = seen.now.monotonic - .seconds(30)
@@ -194,7 +195,8 @@ import Testing
         )
     }
 
-    @Test func `an adoption that is canceled before the cluster record exists creates nothing`() {
+    @Test
+    func `an adoption that is canceled before the operator has saved any state creates nothing`() {
         var seen = observation(.joining, action: .cancel)
         seen.record = .absent
         #expect(plan(seen).steps.isEmpty && plan(seen).blockedBy == .adoptionCanceled)

@@ -15,7 +15,8 @@ import Testing
         }
     }
 
-    @Test func `messages name the generation that the API server gave the spec`() {
+    @Test
+    func `a rollout's message shows the API server's generation, not the operator's own count`() {
         var target = Orders.healthy().known.accepted
         target.metadata.generation = 7
         target.metadata.shownGeneration = 2
@@ -96,7 +97,7 @@ import Testing
         #expect(result.condition(.quorumHealthy)?.status == .true)
     }
 
-    @Test func `a failed step shows in the conditions`() {
+    @Test func `a failed operator action sets Degraded with the reason StepFailed`() {
         let seen = Orders.healthy().ended(0)
         let status = status(of: seen, plan: plan(seen), failure: "no such program", previous: nil)
         #expect(status.condition(.degraded)?.reason == "StepFailed")

@@ -34,7 +34,7 @@ import Testing
         #expect(plan(seen).jobs.isEmpty)
     }
 
-    @Test func `a cluster record reverted to an older state does not reuse a timeline ID`() {
+    @Test func `an operator whose state was reverted does not reuse a backup timeline's ID`() {
         let seen = checked { $0.lastIncarnation = 3 }
         var record = seen.known
         record.apply(plan(seen).facts)

@@ -105,7 +105,7 @@ import Testing
     }
 
     @Test(arguments: [1, 3])
-    func `a member that denies the operator with its new TLS settings is rolled back`(
+    func `a member whose new TLS settings reject the operator's certificate is rolled back`(
         replicas: Int
     ) throws {
         var cluster = DryRun(replicas: replicas)
@@ -136,7 +136,9 @@ import Testing
         #expect(!cluster.losesQuorum)
     }
 
-    @Test func `without usable certificates a plaintext cluster is untouched and still heals`() {
+    @Test
+    func `invalid certificates leave a cluster on plaintext, and a lost member is still replaced`()
+    {
         var cluster = DryRun()
         cluster.edit { $0.tls.mode = .provided }
         cluster.seen.certificates = CertificateObservation(problem: "tls.key does not match")

@@ -132,7 +132,9 @@ import Testing
     }
 
     @Test(arguments: [false, true])
-    func `a recovered cluster keeps the URL schemes of its survivor`(isSecured: Bool) throws {
+    func `a cluster recovered from a surviving member keeps that member's URL schemes`(
+        isSecured: Bool
+    ) throws {
         var cluster = DryRun()
         cluster.edit { $0.tls.mode = .auto }
         // Otherwise the first member has certificates, and the applied spec has none yet.

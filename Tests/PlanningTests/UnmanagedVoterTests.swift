@@ -67,8 +67,7 @@ import Testing
     }
 
     @Test
-    func `a recovery begins after five minutes if an unmanaged voter never starts to give quorum`()
-    {
+    func `quorum recovery begins after five minutes if a needed unmanaged voter never starts`() {
         var seen = leaderless(cluster(of: 1, and: absent).with { $0.unmanagedVoters = nil })
         seen.unmanagedSince = ["f9": seen.now.monotonic - .seconds(299)]
         #expect(seen.observedUnmanagedVoters(seen.known) == [])

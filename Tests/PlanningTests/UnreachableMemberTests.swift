@@ -5,7 +5,7 @@ import Testing
 
 /// A member that is out of reach has not lost its data, and may still be running.
 @Suite struct UnreachableMemberTests {
-    @Test func `a bootstrap waits until every member can be reached`() {
+    @Test func `a bootstrap waits until the operator can reach every member`() {
         let planned = Orders.record(.planned, launched: false)
         let seen = Orders.cluster(planned, directory: .gone, running: false)
         let plan = plan(seen.unreachable(1, for: .zero, isTransient: true))
@@ -35,7 +35,8 @@ import Testing
     }
 
     @Test
-    func `a recovery is canceled if a member's data may still exist, but not for an API outage`() {
+    func `quorum recovery is canceled if a member's data may still exist, unless the API is down`()
+    {
         func next(_ cause: UnavailableReason.Cause?) -> Plan {
             var seen = Orders.healthy().ended(0).lost(1).unreachable(2, for: .zero, cause: cause)
                 .with {
@@ -82,7 +83,7 @@ import Testing
     }
 
     @Test(arguments: [UnavailableReason.Cause.outOfMemory, .podCannotRun, nil])
-    func `a Pod edit is applied to a member that is down because of its Pod`(
+    func `a spec.pod edit is applied to a member that is OOM-killed or whose Pod cannot run`(
         cause: UnavailableReason.Cause?
     ) {
         var cluster = DryRun()
@@ -94,8 +95,8 @@ import Testing
         #expect(plan(seen).steps == expected)
     }
 
-    @Test func `a rollout waits 10 minutes for a node, but rolls back on a revert or quorum loss`()
-    {
+    @Test
+    func `an unschedulable update is rolled back after 10 minutes, a spec revert or quorum loss`() {
         var cluster = DryRun()
         cluster.edit { $0.pod.nodeSelector = ["pool": "new"] }
         while cluster.record.members[2].next == nil { _ = cluster.turn() }
@@ -173,7 +174,8 @@ import Testing
         #expect(plan(seen).steps.isEmpty)
     }
 
-    @Test func `a recovery selects no survivor while a member may still be running`() {
+    @Test
+    func `quorum recovery picks no member to recover from while another may still be running`() {
         var seen = Orders.voters(5).ended(0).unreachable(1, for: .seconds(900))
             .lost(2).lost(3).lost(4).withWALs()
             .with {
@@ -184,7 +186,7 @@ import Testing
         #expect(plan(seen).waitingFor == "orders-1 to be reachable")
     }
 
-    @Test func `no learner is added before it can be reached`() {
+    @Test func `a new member is not added as a learner while it is unreachable`() {
         var seen = Orders.joining().unreachable(3, for: .seconds(900)).verified
         seen.spec.replicas = 4
         #expect(plan(seen).steps.isEmpty)

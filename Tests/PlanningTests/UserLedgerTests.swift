@@ -77,7 +77,9 @@ import Testing
     }
 
     @Test
-    mutating func `a restore from another site keeps that site's users and its user deletions`() {
+    mutating func
+        `restoring another site's backup keeps its etcd users, and its deleted ones stay gone`()
+    {
         var source = UserLedger(names: ["gone", "back", "unknown"])
         source.set(["kept": .init(permissions: [Permission(.prefix("/k/"), .read)])])
         source.delete(["gone", "back"])
@@ -120,7 +122,8 @@ import Testing
     }
 
     @Test
-    mutating func `users from a cluster record of an earlier release are deleted once undeclared`()
+    mutating func
+        `a user managed by an earlier operator release is deleted once no longer declared`()
     {
         var earlier = self
         earlier.declare(user("shop"))

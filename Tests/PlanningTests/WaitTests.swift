@@ -93,7 +93,8 @@ extension Orders {
         }
     }
 
-    @Test func `a replacement held by the hourly limit names the command that overrides it`() {
+    @Test
+    func `the Stalled message for a rate-limited member replacement gives the override command`() {
         let seen = Orders.healthy().lost(1).with { record in
             record.allocateMember(in: Orders.slot(7, block: 3_986))
             record.update("orders-3") { member in
@@ -122,7 +123,7 @@ extension Orders {
         #expect(stall?.message.contains("etcd-operator describe orders") == true)
     }
 
-    @Test func `a cluster is not available without an endpoint`() {
+    @Test func `a cluster is not Available if none of its Pods receives client traffic`() {
         var seen = Orders.pods()
         for index in 0..<3 {
             seen = seen.with(index) {

@@ -30,7 +30,7 @@ import Testing
     }
 
     @Test
-    func `the top command drops a client idle for two periods, but the metrics keep its count`() {
+    func `an idle client drops out of the top command's list, but the metrics keep its count`() {
         add(3, by: "shop")
         ledger.beginPeriod()
         add(4, by: "shop")

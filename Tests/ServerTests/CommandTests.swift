@@ -139,7 +139,7 @@ extension RunningMembers {
         }
 
         @Test(arguments: ["https://127.0.0.1:2380", "unix://m0:2380", "unixs://m0:2380"])
-        func `a restore takes peer URLs of every scheme`(url: String) async throws {
+        func `snapshot restore accepts peer URLs of every scheme`(url: String) async throws {
             try makeDatabase("bare.db")
             let restored = try await run(
                 "snapshot",

@@ -121,7 +121,7 @@ import Testing
         #expect(!parsed.warnings.contains { $0.contains("unknown key") })
     }
 
-    @Test func `a config file overrides flags and variables, with a warning`() throws {
+    @Test func `a config file overrides flags and environment variables, with a warning`() throws {
         let parsed = try flags("name: file\nnmae: x", ["--name=flag", "--snapshot-count=7"])
         #expect(parsed.value("name") == "file" && !parsed.isGiven("snapshot-count"))
         let expected = [

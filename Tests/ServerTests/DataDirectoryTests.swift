@@ -34,7 +34,7 @@ extension RunningMembers {
             data.release()
         }
 
-        @Test func `a locked data directory cannot be claimed twice`() throws {
+        @Test func `a data directory cannot be opened again until its lock is released`() throws {
             let held = try DataDirectory(claiming: path, on: disk)
             let error = claimFailure()
             #expect(error?.code == .locked)

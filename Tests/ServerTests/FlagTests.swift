@@ -241,7 +241,9 @@ import Testing
     }
 
     @Test
-    func `a variable that conflicts with a flag is fatal, and an unknown one only warns`() throws {
+    func `an environment variable that conflicts with a flag is fatal; an unknown one only warns`()
+        throws
+    {
         let error = #expect(throws: Fatal.self) {
             try settings(["--name=a"], ["ETCD_NAME": "b"])
         }
@@ -279,7 +281,7 @@ import Testing
             "experimental-compact-hash-check-enabled", "experimental-stop-grpc-service-on-defrag",
         ]
     )
-    func `the flags of 3.6 and their variables are recognized`(name: String) throws {
+    func `etcd 3.6's flags and their environment variables are recognized`(name: String) throws {
         let flag = try #require(FlagTable.flag(named: name))
         let flags = try FlagParser(arguments: [], environment: [flag.variable: flag.fallback])
         #expect(flags.warnings.filter { $0.contains("unrecognized") }.isEmpty)
@@ -304,7 +306,9 @@ import Testing
     }
 
     @Test(arguments: ["3.4", "3.5", "3.6", "3.7"])
-    func `--compatibility caps the version for clients, and peers see at least 3.5`(level: String) {
+    func `--compatibility sets the version reported to clients, and peers see at least 3.5`(
+        level: String
+    ) {
         let announced = AnnouncedVersion(level: level)
         #expect(announced.client.description.hasPrefix(level + "."))
         #expect(announced.peer >= AnnouncedVersion.minimumCluster)

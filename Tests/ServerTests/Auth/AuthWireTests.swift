@@ -239,7 +239,9 @@ extension RunningMembers {
         }
 
         @Test
-        func `a follower relays the leader's authentication error for a promotion`() async throws {
+        func `a follower relays the leader's authentication error for a MemberPromote request`()
+            async throws
+        {
             let etcdctl = try EtcdRelease.v3_5.tool("etcdctl")
             try await AuthCluster.with { cluster in
                 let flags = try secure(cluster, for: "root")
