@@ -15,7 +15,7 @@ extension EndToEndTests {
         ]
 
         @Test(arguments: Kind.firstOrAll([.current, .v3_5, .v3_4]), Seed.batch(1))
-        func `an external etcd is backed up read-only, both before and after its own restore`(
+        func `backups of an external etcd never write to it, and continue after it is restored`(
             kind: Kind,
             seed: Seed
         ) async throws {
@@ -67,7 +67,10 @@ extension EndToEndTests {
             await site.stop()
         }
 
-        @Test func `undelete brings back a namespace, and touches nothing else`() async throws {
+        @Test
+        func `undelete restores a deleted Kubernetes namespace's keys, and keeps newer keys`()
+            async throws
+        {
             let folder = try TemporaryDirectory("etcd-operator-external")
             defer { folder.remove() }
             let etcd = Machine(
@@ -120,7 +123,8 @@ extension EndToEndTests {
         }
 
         @Test
-        func `backups of an external etcd with TLS and a password can seed a clone and a standby`()
+        func
+            `a new cluster and a standby load backups of an external etcd with TLS and a password`()
             async throws
         {
             let folder = try TemporaryDirectory("etcd-operator-external")

@@ -151,7 +151,8 @@ extension EndToEndTests {
             await cluster.stop()
         }
 
-        @Test func `a member that outlived its state directory is reported with its process ID`()
+        @Test
+        func `the operator logs the PID of a member still running from a deleted state directory`()
             async throws
         {
             let network = "{ basePort: \(RunningCluster.nextPort()) }"
@@ -184,7 +185,9 @@ extension EndToEndTests {
         }
 
         @Test
-        func `commands default to the only cluster, and their output is concise`() async throws {
+        func `commands default to the only cluster, and describe omits unset spec fields`()
+            async throws
+        {
             let store = try TemporaryDirectory("etcd-operator-store")
             defer { store.remove() }
             let cluster = try await start(store: store.path)

@@ -129,7 +129,7 @@ import Testing
     }
 
     @Test
-    func `the plugin patches the spec for a restore that fails its pre-check only with --force`()
+    func `the kubectl plugin refuses a restore that fails its pre-check, unless given --force`()
         async throws
     {
         try await withPlugin { _, run in
@@ -141,7 +141,7 @@ import Testing
     }
 
     @Test
-    func `the plugin prints a single error when a command fails in the operator's helper Pod`()
+    func `the kubectl plugin does not repeat the error of a command that it ran in a Pod`()
         async throws
     {
         try await withPlugin { _, run in
@@ -198,7 +198,7 @@ import Testing
     }
 
     @Test
-    func `a multi-cluster rollout restart reads each cluster's namespace and rejects bad flags`()
+    func `rollout restart -A looks up each cluster in its namespace, and bad flags exit with 2`()
         async throws
     {
         try await withPlugin { _, run in

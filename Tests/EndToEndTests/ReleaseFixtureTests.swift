@@ -74,7 +74,7 @@ extension EndToEndTests {
         @Test(
             arguments: releases.flatMap { release in clusters(of: release).map { (release, $0) } }
         )
-        func `an older release's backups and delta logs restore without the state directory`(
+        func `an older release's full and continuous backups restore without the operator's state`(
             release: String,
             name: String
         ) async throws {
@@ -232,7 +232,7 @@ extension EndToEndTests {
         }
 
         @Test(arguments: releases)
-        func `an older release's standby catches up and is promoted without reloading a snapshot`(
+        func `an older release's standby cluster is promoted without reloading the full backup`(
             release: String
         ) async throws {
             let fixture = try await ReleaseFixture(release, case: "standby")
@@ -258,7 +258,7 @@ extension EndToEndTests {
         }
 
         @Test(arguments: releases)
-        func `an older release's EtcdUser keeps its password, and its prefix is not restored again`(
+        func `an upgrade keeps an EtcdUser's password and does not rerun its finished key restore`(
             release: String
         ) async throws {
             let fixture = try await ReleaseFixture(release, case: "users")
@@ -306,7 +306,9 @@ extension EndToEndTests {
         }
 
         @Test(arguments: releases)
-        func `an adoption that an older release began is completed`(release: String) async throws {
+        func `the operator finishes adopting an unmanaged cluster after an upgrade midway`(
+            release: String
+        ) async throws {
             let fixture = try await ReleaseFixture(release, case: "adoption")
             defer { fixture.directory.remove() }
             let clusterID = try #require(try fixture.record("adoption")["clusterID"] as? String)

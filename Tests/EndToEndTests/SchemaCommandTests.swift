@@ -11,7 +11,8 @@ import Testing
 
     private static let samples = "\(repositoryRoot())/Manifests/samples"
 
-    @Test func `crd prints the definitions in Manifests, as YAML or JSON`() async throws {
+    @Test
+    func `the crd command prints the repository's CRD manifests, as YAML or JSON`() async throws {
         var files: [String] = []
         for kind in ["etcdclusters", "etcdbackups", "etcdusers"] {
             let path = "\(repositoryRoot())/Manifests/crds/\(kind).yaml"

@@ -24,7 +24,9 @@ extension EndToEndTests {
             spec: { replicas: 1, engine: { type: etcd, etcd: { binary: /no/such/etcd } } }
             """
 
-        @Test func `--all covers one namespace, and a failing cluster does not block the others`()
+        @Test
+        func
+            `down --all stops only one namespace, and a failing cluster does not block the others`()
             async throws
         {
             let cluster = try await RunningCluster.start(spec: Self.spec)

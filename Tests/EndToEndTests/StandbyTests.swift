@@ -232,7 +232,8 @@ extension EndToEndTests {
         }
 
         @Test
-        func `a standby reports a delta log gap, and fails over to the secondary backup store`()
+        func
+            `a standby cluster reports a backup gap, and falls back to the secondary store`()
             async throws
         {
             let root = try TemporaryDirectory("etcd-operator-standby")

@@ -13,7 +13,7 @@ extension EndToEndTests {
         }
 
         @Test
-        func `top sums a client's leases across members, and each matching write is logged once`()
+        func `top sums a client's leases over all members, and request logging logs a write once`()
             async throws
         {
             let cluster = try await RunningCluster.start(spec: spec(.ours, 3, Self.writeLog))
@@ -40,7 +40,7 @@ extension EndToEndTests {
             await cluster.stop()
         }
 
-        @Test func `top and request logging report that upstream etcd does not support them`()
+        @Test func `the top command and request logging are refused for upstream etcd`()
             async throws
         {
             let cluster = try await RunningCluster.start(spec: spec(.current, 1, ""))

@@ -17,7 +17,10 @@ import Testing
         )
     }
 
-    @Test func `a certificate reads back as it was issued`() throws {
+    @Test
+    func `a parsed certificate has the name, hosts, usage and validity that it was issued with`()
+        throws
+    {
         let chain = try Certificate.all(in: leaf.key + leaf.certificate + authority.certificate)
         #expect(chain.map(\.commonName) == ["member", "test"])
         #expect(chain.map(\.isAuthority) == [false, true])

@@ -25,7 +25,8 @@ struct GzipTests {
         return try reader.next(&chunk)
     }
 
-    @Test func `a message may decompress to the limit and no further`() throws {
+    @Test
+    func `a gzip message is rejected if it decompresses to more than the size limit`() throws {
         let message = try read(framed(Self.letters))
         #expect(message == ByteBuffer(repeating: 97, count: 40_000))
         let error = #expect(throws: GRPCStatus.self) {

@@ -52,7 +52,8 @@ private final class FakeNames: Sendable {
         for lookup in slow { _ = try await lookup.get() }
     }
 
-    @Test func `a DNS lookup is shared while in flight, then cached for as long as it took`()
+    @Test
+    func `concurrent DNS lookups share one query, whose result is cached for the time it took`()
         async throws
     {
         let resolver = names.resolver()

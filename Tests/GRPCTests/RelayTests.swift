@@ -62,7 +62,9 @@ import Testing
     }
 
     @Test
-    func `a slow client blocks a handler on another event loop and loses no data`() async throws {
+    func `a slow client applies backpressure to a handler on another event loop, without loss`()
+        async throws
+    {
         try await withRelay { server, client in
             let stream = await client.stream("/test.Echo/Expand")
             try await stream.send(ByteBuffer(string: "1000 10000"))
@@ -75,7 +77,8 @@ import Testing
         }
     }
 
-    @Test func `a paused handler on another event loop blocks the client and loses no data`()
+    @Test
+    func `a handler on another event loop that stops reading blocks the client, without loss`()
         async throws
     {
         try await withRelay { server, client in

@@ -41,7 +41,10 @@ import Testing
         await server.stop()
     }
 
-    @Test func `large responses are sent completely without further client frames`() async throws {
+    @Test
+    func `the server finishes sending large responses even if the client sends nothing more`()
+        async throws
+    {
         let server = try await TestServer.start()
         let silent = try await RawClient.connect(server.port)
         // A window for all responses, so that no window update wakes the server.

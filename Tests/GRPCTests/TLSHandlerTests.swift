@@ -182,7 +182,8 @@ import Testing
         #expect(connection.server.seen.errors.isEmpty)
     }
 
-    @Test func `unflushed writes make the channel unwritable, and fail at a close`() async throws {
+    @Test
+    func `unflushed writes make the channel unwritable, and fail when it is closed`() async throws {
         let fixture = try TLSFixture()
         defer { fixture.directory.remove() }
         let connection = try await fixture.connect()

@@ -14,7 +14,9 @@ import Testing
         return [response]
     }
 
-    @Test func `a watch requests fragments after an oversized response, until it catches up`() {
+    @Test
+    func `after an oversized response, a watch asks for fragmented responses until it catches up`()
+    {
         let tooLarge = GRPCStatus(.resourceExhausted, "grpc: received message larger than max")
         var cursor = WatchCursor(from: 5)
         var reopens = [

@@ -29,7 +29,9 @@ import Testing
     }
 
     @Test(arguments: Seed.batch(50))
-    func `alarms behave as a set, and survive restarts`(seed: Seed) throws {
+    func `each alarm is listed once per member until it is disarmed, also after a restart`(
+        seed: Seed
+    ) throws {
         var random = seed.generator()
         var driver = try Driver(MemoryBackend())
         var model: [AlarmMember] = []
@@ -92,7 +94,8 @@ import Testing
     }
 
     @Test
-    func `NOSPACE blocks requests that grow the database, and CORRUPT all that access keys`() throws
+    func `NOSPACE blocks requests that grow the database, and CORRUPT blocks all key access`()
+        throws
     {
         for (command, noSpace, corrupt) in commands {
             var driver = try Driver(MemoryBackend())

@@ -94,7 +94,9 @@ import Testing
     }
 
     @Test
-    func `entries from a release without authentication are replayed without checks`() throws {
+    func `Raft entries from a release that had no auth support are replayed without auth checks`()
+        throws
+    {
         var driver = try enabled()
         driver.keyspace.ignoresAuth = true
         let put = try apply(#"put{key:"a"}"#, as: "", revision: 0, &driver)

@@ -33,7 +33,7 @@ import Testing
     }
 
     @Test(arguments: kinds)
-    func `a zero-copy read returns the same row as get, across commits and a defragmentation`(
+    func `a zero-copy read returns the same value as get, across commits and a defragmentation`(
         kind: String
     ) throws {
         try withStore(kind) { store in
@@ -96,7 +96,8 @@ import Testing
         }
     }
 
-    @Test func `commits made while syncs were suspended are there after reopening`() throws {
+    @Test
+    func `commits made while fsync was suspended are present after reopening the backend`() throws {
         let directory = try TemporaryDirectory("keyspace-backend")
         defer { directory.remove() }
         let backend = try LMDBBackend(directory: directory.path, mapSize: 1 << 24)
@@ -179,7 +180,7 @@ import Testing
     }
 
     @Test(arguments: kinds)
-    func `the backend reports corruption on deleting a missing revision, but not a missing key`(
+    func `deleting a missing MVCC revision reports corruption, but a missing auth key does not`(
         kind: String
     )
         throws
@@ -207,7 +208,7 @@ import Testing
         }
     }
 
-    @Test func `an I/O failure counts as no space only on a full file system`() {
+    @Test func `an I/O error is reported as out of space only if the file system is full`() {
         let failed = BackendError(kind: .ioFailure, operation: "commit", path: "/d", detail: "EIO")
         #expect(failed.considering(freeBytes: 4_096).kind == .noSpace)
         #expect(failed.considering(freeBytes: 1 << 30) == failed)

@@ -141,7 +141,9 @@ import Testing
         #expect(driver.keyspace.changes(of: key, since: 6).isEmpty)
     }
 
-    @Test func `counting and limits agree with a full range over many pages`() throws {
+    @Test
+    func `count-only and limited range requests agree with an unlimited one over many keys`() throws
+    {
         var driver = try Driver(MemoryBackend())
         var random = Seed(5).generator()
         for _ in 0..<3_000 { _ = driver.put("key/\(random.below(5_000))") }
@@ -171,7 +173,7 @@ import Testing
         }
     }
 
-    @Test func `exactly three errors had the gRPC code Unavailable only before etcd 3.6`() {
+    @Test func `exactly three errors used the gRPC code Unavailable until etcd 3.6 changed it`() {
         let changed = EtcdError.all.filter { $0.before36 != $0 }
         #expect(changed == [.notCapable, .notSupportedForLearner, .clusterVersionUnavailable])
         for error in changed {
@@ -179,7 +181,7 @@ import Testing
         }
     }
 
-    @Test func `a revision key sorts like its encoding, and decodes to itself`() throws {
+    @Test func `encoded revision keys sort in revision order, and round-trip`() throws {
         var random = Seed(1).generator()
         let keys = (0..<200).map { _ in
             RecordKey(

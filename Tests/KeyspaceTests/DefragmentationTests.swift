@@ -153,7 +153,9 @@ import Testing
         }
     }
 
-    @Test func `the store's hash depends on its rows, not on how they were written`() throws {
+    @Test
+    func `the backend's hash depends on its keys and values, not on how they were written`() throws
+    {
         try with { directory in
             let backend = try filled(directory)
             defer { backend.close() }

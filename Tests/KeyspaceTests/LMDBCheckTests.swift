@@ -172,7 +172,7 @@ import Testing
         #expect(try refusal(bytes).contains("invalid descriptor"))
     }
 
-    @Test func `an LMDB table whose rows were all deleted passes the page check`() throws {
+    @Test func `an LMDB table whose keys were all deleted passes the page check`() throws {
         let directory = try TemporaryDirectory("keyspace-check")
         defer { directory.remove() }
         let backend = try LMDBBackend(directory: directory.path, mapSize: 64 << 20)

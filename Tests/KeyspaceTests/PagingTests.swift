@@ -58,7 +58,9 @@ import Testing
         }
     }
 
-    @Test func `a later page of a range visits only its own keys and the previous page's`() throws {
+    @Test
+    func `a paginated range does not rescan all remaining keys to count them for each page`() throws
+    {
         var driver = try filled(keys: 1_000)
         let revision = driver.keyspace.revision
         var response = try driver.keyspace.range(page(from: bytes("k"), to: bytes("l"), at: 0))

@@ -59,7 +59,7 @@ import Testing
         #expect(batch.records.map(\.value) == [record])
     }
 
-    @Test func `an entry without effect still advances the consistent index`() throws {
+    @Test func `a no-op Raft entry still advances the consistent index`() throws {
         let keyspace = try Keyspace(backend: MemoryBackend())
         keyspace.skip(index: 4, term: 3)
         let batch = try #require(keyspace.sealBatch())
@@ -95,7 +95,10 @@ import Testing
         #expect(reopened.consistentIndex == 2)
     }
 
-    @Test func `a compaction is marked as finished in the batch of its last deletion`() throws {
+    @Test
+    func `finishedCompactRev is written in the same batch as the compaction's last deletion`()
+        throws
+    {
         var driver = try Driver(MemoryBackend())
         for _ in 0..<3 { _ = driver.put("a") }
         _ = driver.compact(4)
@@ -144,7 +147,7 @@ import Testing
     }
 
     @Test(arguments: 0..<50)
-    func `rows are deleted in revision order, even if a second compaction interrupts the first`(
+    func `compaction deletes old revisions in order, even if a second compaction interrupts it`(
         stepsBefore: Int
     ) throws {
         var driver = try Driver(MemoryBackend())
@@ -266,7 +269,10 @@ import Testing
 
     private let record: [UInt8] = [0x0A, 1, 0x61, 0x10, 2, 0x18, 2, 0x20, 1]
 
-    @Test func `a damaged row is an error that names bucket and key`() throws {
+    @Test
+    func `a damaged key-value pair fails startup with an error that names its bucket and key`()
+        throws
+    {
         let row = RecordKey(Revision(main: 2)).bytes
         for value in [[0x0A, 9, 1], [0xFF], [0x0A, 1, 0x61], record + [0x18, 7]] as [[UInt8]] {
             let error = try open([(.key, row, value)])
@@ -297,7 +303,7 @@ import Testing
         }
     }
 
-    @Test func `a backend that cannot be read is an error`() throws {
+    @Test func `opening a keyspace on a closed backend fails with the backend's error`() throws {
         let backend = MemoryBackend()
         backend.close()
         let error = #expect(throws: KeyspaceError.self) { try Keyspace(backend: backend) }

@@ -61,7 +61,10 @@ import Testing
         }
     }
 
-    @Test func `a scan does not count a key that was deleted at the compacted revision`() throws {
+    @Test
+    func `a backend scan's key count omits a key that was deleted at the compacted revision`()
+        throws
+    {
         var driver = try Driver(MemoryBackend())
         _ = driver.put("a")
         _ = driver.put("b")
@@ -94,7 +97,10 @@ import Testing
         try compare(backend, holding: 1)
     }
 
-    @Test func `a scan ignores the rows that an unfinished compaction has left`() throws {
+    @Test
+    func `a backend scan's hash and key count ignore revisions that compaction has yet to delete`()
+        throws
+    {
         var driver = try Driver(MemoryBackend())
         for _ in 0..<3 { for name in ["a", "b", "c", "d"] { _ = driver.put(name) } }
         _ = driver.delete("b")

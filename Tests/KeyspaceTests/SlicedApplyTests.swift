@@ -122,7 +122,7 @@ import Testing
     }
 
     @Test
-    func `one large entry does not count toward the uncommitted backlog, but the next entry does`()
+    func `a large incrementally applied entry is not counted in the backend's commit backlog`()
         throws
     {
         var driver = try Driver(MemoryBackend())

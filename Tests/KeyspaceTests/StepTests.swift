@@ -43,7 +43,9 @@ import Testing
     }
 
     @Test(arguments: Seed.batch(40))
-    func `a range read in steps returns the state at its start, despite later writes`(seed: Seed)
+    func `an incremental range read returns the state at its start, despite later writes`(
+        seed: Seed
+    )
         throws
     {
         var random = seed.generator()
@@ -65,7 +67,8 @@ import Testing
         }
     }
 
-    @Test func `each step of a range read visits at most its budget of keys`() throws {
+    @Test
+    func `each step of an incremental range read visits at most the given number of keys`() throws {
         var driver = try Driver(MemoryBackend())
         for number in 0..<100 { _ = driver.put("k\(number + 100)") }
         let request = RangeRequest.with {
@@ -86,7 +89,9 @@ import Testing
     }
 
     @Test
-    func `a range read overtaken by a compaction restarts, or fails at a fixed revision`() throws {
+    func `a compaction during a range read restarts it, or fails it if it asked for a revision`()
+        throws
+    {
         var random = Seed(1).generator()
         var driver = try filled(&random)
         let request = RangeRequest.with {
@@ -192,7 +197,8 @@ import Testing
     }
 
     @Test
-    func `HashKV does not count a row twice while it is both in memory and in the backend`() throws
+    func `HashKV does not hash a revision twice while it is both in memory and in the backend`()
+        throws
     {
         var driver = try Driver(MemoryBackend())
         for number in 0..<20 { _ = driver.put("k\(number)") }

@@ -141,7 +141,7 @@ extension EndToEndTests {
             }
         }
 
-        @Test func `a NOSPACE alarm from etcd or etcd-member stops writes through the other`()
+        @Test func `a NOSPACE alarm raised by etcd blocks writes on etcd-member, and vice versa`()
             async throws
         {
             try await MixedCluster.with(

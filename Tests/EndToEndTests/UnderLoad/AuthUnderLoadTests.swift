@@ -13,7 +13,7 @@ extension EndToEndTests {
             """
 
         @Test(.nightly)
-        func `a cluster from secure.yaml requires authentication as soon as it has endpoints`()
+        func `the secure.yaml sample cluster requires authentication as soon as it has endpoints`()
             async throws
         {
             try await sideBySide(Self.engines) { kind in
@@ -74,7 +74,7 @@ extension EndToEndTests {
         }
 
         @Test(.nightly)
-        func `the operator rotates passwords and repairs authentication until it is disabled`()
+        func `the operator rotates the root password, and reverts a manual auth disable`()
             async throws
         {
             try await LoadedCluster.each(Self.engines, Self.base) { loaded in

@@ -64,7 +64,9 @@ extension EndToEndTests.HealingUnderLoadTests {
     }
 
     @Test
-    func `the runbook recovers all data after every member's database is deleted`() async throws {
+    func `a snapshot taken from a running member restores a cluster whose db files were deleted`()
+        async throws
+    {
         try await sideBySide(Kind.firstOrAll([.ours, .v3_4])) { kind in
             let network = "{ basePort: \(RunningCluster.nextPort()) }"
             let cluster = try await RunningCluster.start(

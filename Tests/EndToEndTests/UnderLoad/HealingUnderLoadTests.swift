@@ -121,7 +121,10 @@ extension EndToEndTests {
             }
         }
 
-        @Test func `a cluster that exceeds its quota is freed of the NOSPACE alarm`() async throws {
+        @Test
+        func `the operator disarms the NOSPACE alarm after a cluster exceeds its quota`()
+            async throws
+        {
             try await LoadedCluster.each(Kind.all, "storage: { quota: 16Mi }") { loaded in
                 let client = try loaded.client()
                 let value = Data(repeating: 120, count: 1 << 20)

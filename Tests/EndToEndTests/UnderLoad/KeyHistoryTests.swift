@@ -11,7 +11,9 @@ extension EndToEndTests {
             """
 
         @Test
-        func `a key's deletion is found in the delta log, inspected and undone`() async throws {
+        func `a deleted key's history is read from the continuous backup, and the key is restored`()
+            async throws
+        {
             try await LoadedCluster.each([.ours, .v3_5], Self.store) { loaded in
                 try await eventually("changes are saved", within: .seconds(60)) {
                     try loaded.savedRevision() > 0

@@ -4,7 +4,9 @@ import Testing
 
 extension EndToEndTests.HealingUnderLoadTests {
     @Test(arguments: Kind.alike)
-    func `swapped member directories are moved back`(kind: Kind) async throws {
+    func `the operator moves swapped data directories back to their members`(kind: Kind)
+        async throws
+    {
         try await LoadedCluster.with(kind) { loaded in
             let names = LoadedCluster.names(0, 1, 2)
             // Swap two directories while the third member keeps running.

@@ -4,7 +4,9 @@ import Testing
 
 extension EndToEndTests.HealingUnderLoadTests {
     @Test(.nightly)
-    func `a repeatedly killed operator loses no write and repeats no step`() async throws {
+    func `killing the operator during repairs and scaling loses no write and repeats no step`()
+        async throws
+    {
         try await LoadedCluster.each(Kind.firstOrAll([.ours, .v3_4])) { loaded in
             var random = (Seed.batch(1).first ?? Seed(1)).generator()
             let kills = 50

@@ -55,7 +55,9 @@ extension EndToEndTests.HealingUnderLoadTests {
     }
 
     @Test
-    func `a single member restarts in place, and changes address without a restart`() async throws {
+    func `a one-member cluster restarts for new settings, but moves address by adding a member`()
+        async throws
+    {
         try await LoadedCluster.each(Kind.firstOrAll([.ours, .v3_4]), replicas: 1) { loaded in
             let endpoints = try loaded.cluster.endpoints()
             try loaded.edit("settings: { snapshotCount: 500 }")
@@ -118,7 +120,9 @@ extension EndToEndTests.HealingUnderLoadTests {
     }
 
     @Test
-    func `members move to separate disks, and a lost one is replaced on its disk`() async throws {
+    func `members move to separate disks, and a wiped member is replaced on the same disk`()
+        async throws
+    {
         let disks = try TemporaryDirectory("disks")
         defer { disks.remove() }
         let folders = ["a", "b", "c"].map { "\(disks.path)/\($0)" }

@@ -4,7 +4,7 @@ import Testing
 
 extension EndToEndTests.HealingUnderLoadTests {
     @Test(arguments: Kind.alike)
-    func `members are restarted while the spec directory is missing, and later spec edits apply`(
+    func `the operator restarts a killed member even while the spec directory is missing`(
         kind: Kind
     )
         async throws

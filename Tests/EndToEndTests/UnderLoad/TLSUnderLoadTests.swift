@@ -11,7 +11,7 @@ extension EndToEndTests {
         private static let auto = "tls: { mode: Auto }"
         private static let store = "backup: { store: { file: { path: ../backups } } }"
 
-        @Test func `an insecure cluster gets TLS and authentication, then is healed and restored`()
+        @Test func `after TLS and auth are turned on, member replacement and restore still work`()
             async throws
         {
             try await LoadedCluster.each(Self.engines, Self.store) { loaded in
@@ -93,7 +93,9 @@ extension EndToEndTests {
         }
 
         @Test(.nightly)
-        func `provided certificates are renewed, and invalid ones are not rolled out`() async throws
+        func
+            `a renewed user-provided certificate reaches the members, and a wrong one is reported`()
+            async throws
         {
             try await sideBySide(Self.engines) { kind in
                 let folder = try TemporaryDirectory("provided")
@@ -127,7 +129,8 @@ extension EndToEndTests {
             }
         }
 
-        @Test(.nightly) func `a cluster with TLS is adopted with provided certificates`()
+        @Test(.nightly)
+        func `the operator adopts an unmanaged TLS cluster, using user-provided certificates`()
             async throws
         {
             try await sideBySide(Self.engines) { kind in

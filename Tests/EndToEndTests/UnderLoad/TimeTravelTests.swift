@@ -145,7 +145,9 @@ extension EndToEndTests {
         }
 
         @Test
-        func `changes that exceed flushSize are uploaded before flushInterval`() async throws {
+        func `continuous backup uploads at flushSize without waiting for flushInterval`()
+            async throws
+        {
             let fields = Self.store.replacing(
                 "flushInterval: 1s",
                 with: "flushInterval: 10m, flushSize: 64Ki"
@@ -187,7 +189,7 @@ extension EndToEndTests {
         }
 
         /// Safety rule 29: single writer.
-        @Test func `the delta log writer stops when another operator takes over the backup store`()
+        @Test func `continuous backup stops when another operator takes over the backup store`()
             async throws
         {
             try await LoadedCluster.with(.ours, Self.store) { loaded in
@@ -211,7 +213,8 @@ extension EndToEndTests {
         }
 
         /// Safety rule 32: local spooling.
-        @Test func `changes queue on disk, up to a limit, while the backup store is unavailable`()
+        @Test
+        func `continuous backup buffers on disk, up to a limit, while the backup store is down`()
             async throws
         {
             try await LoadedCluster.with(.ours, Self.store) { loaded in

@@ -28,7 +28,7 @@ extension EndToEndTests {
         }
 
         @Test
-        func `a cluster with authentication is healed, backed up and restored`() async throws {
+        func `with auth enabled, backup, member replacement and restore all work`() async throws {
             let engines = Kind.firstOrAll([.current, .v3_5, .v3_4])
             try await LoadedCluster.each(engines, Self.fields) { loaded in
                 _ = try await loaded.cluster.etcdctl("put", "answer", "before")

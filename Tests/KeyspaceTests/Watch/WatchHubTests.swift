@@ -73,7 +73,7 @@ import Testing
     }
 
     @Test
-    func `a watch is confirmed before its first event, and receives each transaction`() throws {
+    func `a watch gets its created response first, then the events of each transaction`() throws {
         var world = try World()
         world.put("a")
         world.watch("a")
@@ -88,7 +88,8 @@ import Testing
         )
     }
 
-    @Test func `transactions that are published together share one watch response`() throws {
+    @Test
+    func `transactions that reach the watchers in one batch share one watch response`() throws {
         var world = try World()
         world.watch("a")
         world.watch("b")
@@ -148,7 +149,10 @@ import Testing
         #expect(world.replies() == ["0 @5: put a 5.0", "0 @6: put a 6.0", "-1 @6: progress"])
     }
 
-    @Test func `a watch from a future revision gets no earlier events from a snapshot`() throws {
+    @Test
+    func `a watch from a future revision gets no earlier events when a snapshot is installed`()
+        throws
+    {
         var world = try World()
         world.watch("a") { $0.startRevision = 6 }
         world.watch("a")
@@ -209,7 +213,9 @@ import Testing
     }
 
     @Test
-    func `a slow watch resumes without duplicates, and progress never overtakes events`() throws {
+    func `a slow watch gets each event once, and no progress notification ahead of its events`()
+        throws
+    {
         var limits = WatchHub.Limits()
         limits.streamBytes = 200
         var world = try World(limits: limits)
@@ -253,7 +259,9 @@ import Testing
     }
 
     @Test
-    func `a slow watch overtaken by a compaction is canceled once its stream drains`() throws {
+    func `a slow watch whose next revision is compacted is canceled after its queued events`()
+        throws
+    {
         var limits = WatchHub.Limits()
         limits.streamBytes = 100
         var world = try World(limits: limits)
