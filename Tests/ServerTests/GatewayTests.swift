@@ -131,7 +131,9 @@ extension RunningMembers {
         }
 
         @Test
-        func `a lock waiter's key is deleted when it disconnects or times out`() async throws {
+        func `a client waiting for a lock has its key deleted when it disconnects or times out`()
+            async throws
+        {
             try await withMember { port, client in
                 let lock = #"{"name":"bA=="}"#
                 #expect(try await post("/v3/lock/lock", lock, port).status == 200)
@@ -150,7 +152,8 @@ extension RunningMembers {
             }
         }
 
-        @Test func `JSON gateway calls above the stream limit wait for an open one to end`()
+        @Test
+        func `a JSON gateway call over --max-concurrent-streams waits until another call ends`()
             async throws
         {
             try await withMember(["--max-concurrent-streams=1"]) { port, client in

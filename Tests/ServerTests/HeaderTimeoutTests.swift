@@ -36,7 +36,9 @@ import Testing
     }
 
     @Test(arguments: ["", "GET / HTTP/1.1\r\nHost: a"])
-    func `a connection is closed if its first header is not finished`(text: String) async throws {
+    func `a connection is closed if the headers of its first HTTP request never finish`(
+        text: String
+    ) async throws {
         let (client, server) = try await connect(sending: text)
         defer { server.close(promise: nil) }
         try await eventually("the server closes the connection") { !client.isActive }

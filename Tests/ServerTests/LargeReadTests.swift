@@ -47,7 +47,8 @@ extension RunningMembers {
             try ResponseOp(serializedBytes: [UInt8](buffer: try #require(message))).responseRange
         }
 
-        @Test func `RangeStream reads at one revision, and has the count in its last part`()
+        @Test
+        func `RangeStream reads at one revision, and only its last response has the key count`()
             async throws
         {
             try await withKeys { client, connection in

@@ -29,7 +29,7 @@ import Testing
         String(decoding: try disk.read("\(directory.path)/\(name)"), as: UTF8.self)
     }
 
-    @Test func `a full log pipe drops lines without blocking the logger`() async throws {
+    @Test func `logging to a full pipe drops lines instead of blocking`() async throws {
         let path = "\(directory.path)/pipe"
         try #require(unsafe mkfifo(path, 0o600) == 0)
         let pipe = unsafe open(path, O_RDWR | O_NONBLOCK)
@@ -56,7 +56,8 @@ import Testing
         #expect(try #require(Int(count)) >= 50)
     }
 
-    @Test func `each log line is appended to every log file, with its caller`() throws {
+    @Test
+    func `each log line is appended to every log file, and names its source location`() throws {
         let files = try outputs(["--log-outputs=a.log,b.log"])
         try log(to: files) { $0.info("first") }
         try log(to: files) { $0.info("second") }
@@ -94,7 +95,10 @@ import Testing
         }
     }
 
-    @Test func `log rotation expires only this log's own old files by age`() throws {
+    @Test
+    func `log rotation's maxage expires only rotated log files that are older than the limit`()
+        throws
+    {
         let rotation = try LogRotation(json: #"{"maxage": 2}"#)
         let old = "etcd-1970-01-07T23-59-59.999.log"
         let names = [old, "etcd-1970-01-09T00-00-00.000.log", "etcd-0.log", "etcd.log"]

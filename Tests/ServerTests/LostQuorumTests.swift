@@ -136,7 +136,7 @@ extension RunningMembers {
         }
 
         @Test
-        func `a member refuses a do-not-restart directory, says why and leaves it unchanged`()
+        func `a member refuses to start on a data directory marked as retired, and says why`()
             throws
         {
             try FileDisk().createDirectory(path("old"))
@@ -160,7 +160,8 @@ extension RunningMembers {
         }
 
         @Test
-        func `snapshot salvage rejects a missing WAL, bad arguments and upstream etcd data`() throws
+        func `an offline snapshot rejects a missing WAL, bad arguments and upstream etcd data`()
+            throws
         {
             try FileDisk().createDirectory(path("empty"))
             let output = path("out.db")

@@ -253,7 +253,7 @@ extension RunningMembers {
         }
 
         @Test
-        func `a stalled snapshot download is spooled to a file only once writes grow the database`()
+        func `a stalled snapshot download is buffered on disk only once writes grow the database`()
             async throws
         {
             try await TestCluster.with(size: 1) { cluster in
@@ -280,7 +280,7 @@ extension RunningMembers {
         }
 
         @Test
-        func `a snapshot stream includes, on request, the member's KV hash and a row digest`()
+        func `a snapshot stream includes, on request, the KV hash and a digest of its contents`()
             async throws
         {
             try await TestCluster.with(size: 1) { cluster in
@@ -311,7 +311,8 @@ extension RunningMembers {
             }
         }
 
-        @Test func `a canceled snapshot download leaves no file`() async throws {
+        @Test
+        func `a canceled snapshot download leaves no temporary file on the member`() async throws {
             try await TestCluster.with(size: 1) { cluster in
                 try await cluster.startAll()
                 let client = await cluster.client(0)

@@ -17,11 +17,11 @@ import Testing
         return seconds
     }
 
-    @Test func `memory is released once, in the first second of low CPU use after a load`() {
+    @Test func `unused memory is released once, as soon as CPU use drops after a heavy load`() {
         #expect(releases([900, 900, 150, 5, 5, 5]) == [4])
     }
 
-    @Test func `under a light load, memory is released periodically`() {
+    @Test func `under a light load, unused memory is released periodically`() {
         #expect(releases([50, 50, 50, 50, 50, 50, 50, 50]) == [4, 8])
     }
 }

@@ -67,7 +67,10 @@ extension RunningMembers {
             }
         }
 
-        @Test func `a follower passes a promotion on to the leader`() async throws {
+        @Test
+        func `a follower forwards MemberPromote to the leader, and returns the leader's errors`()
+            async throws
+        {
             try await TestCluster.with(size: 3) { cluster in
                 for index in 0..<3 {
                     try await cluster.start(index, extra: ["--strict-reconfig-check=false"])

@@ -131,7 +131,8 @@ extension RunningMembers {
             }
         }
 
-        @Test func `a streamed snapshot that is truncated or too large leaves nothing behind`()
+        @Test
+        func `a truncated or oversized snapshot from a peer is rejected, and its data is deleted`()
             async throws
         {
             try await TestCluster.with(size: 1) { cluster in

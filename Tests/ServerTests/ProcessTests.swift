@@ -68,7 +68,7 @@ extension RunningMembers {
         }
 
         @Test
-        func `idle clients cannot exhaust the WAL's file descriptors, and later ones connect`()
+        func `idle client connections cannot use up the file descriptors that the WAL needs`()
             async throws
         {
             let member = try start(openFiles: 256)
@@ -94,7 +94,9 @@ extension RunningMembers {
 
         /// The receiver drops a connection on which no body has arrived for five seconds.
         @Test(.enabled(if: installed("strace") != nil, "strace is not installed"))
-        func `a snapshot that is slow to load is sent once`() async throws {
+        func `a leader's snapshot send does not fail when the receiver is slow to sync it to disk`()
+            async throws
+        {
             let leader = try start([
                 "--snapshot-count=5", "--experimental-snapshot-catchup-entries=1",
             ])

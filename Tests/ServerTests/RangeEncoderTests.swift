@@ -96,7 +96,9 @@ import Testing
     }
 
     @Test(arguments: Seed.batch(4))
-    func `the fast range encoder matches SwiftProtobuf, despite later puts`(seed: Seed) throws {
+    func `a hand-encoded Range response matches SwiftProtobuf's, despite puts during encoding`(
+        seed: Seed
+    ) throws {
         var random = seed.generator()
         for _ in 0..<60 {
             var request = randomRequest(&random)
@@ -118,7 +120,8 @@ import Testing
     }
 
     @Test(arguments: Seed.batch(4))
-    func `the fast range encoder matches SwiftProtobuf for a single key`(seed: Seed) throws {
+    func `a hand-encoded Range response for a single key matches SwiftProtobuf's`(seed: Seed) throws
+    {
         var random = seed.generator()
         for _ in 0..<100 {
             let request = randomRequest(&random)
@@ -157,8 +160,7 @@ import Testing
     }
 
     @Test
-    func `a partly encoded range cannot continue in a read transaction after a compaction`() throws
-    {
+    func `a half-encoded Range response cannot be resumed once its revision is compacted`() throws {
         let encoder = try encoder(everything)
         #expect(encoder.start(keyspace, bytes: 1) == nil)
         try overwriteAndCompact()
@@ -166,7 +168,7 @@ import Testing
     }
 
     @Test
-    func `a partly encoded range that continues in a read transaction survives a compaction`()
+    func `a half-encoded Range response that holds a read transaction survives a compaction`()
         throws
     {
         let wanted = try plain(everything)

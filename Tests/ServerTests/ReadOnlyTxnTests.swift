@@ -40,7 +40,10 @@ extension RunningMembers {
         }
 
         @Test
-        func `a read-only transaction responds as it would through the Raft log`() async throws {
+        func
+            `a read-only transaction gets the same response as one that goes through the Raft log`()
+            async throws
+        {
             try await withKeys { client in
                 let branch = [
                     list(), get("k12"), get("absent"), get("k12") { $0.countOnly = true },

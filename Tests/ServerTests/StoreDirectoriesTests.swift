@@ -51,7 +51,8 @@ import Testing
         #expect(try disk.list(directory.path) == ["store"])
     }
 
-    @Test func `a partially loaded snapshot is not ready to install`() throws {
+    @Test
+    func `a partially received snapshot is not reported as ready to replace the database`() throws {
         try write(nil, into: store.prepare())
         #expect(try store.prepared()?.rawValue == nil)
         try write(9, into: store.prepare())

@@ -77,7 +77,7 @@ import Testing
         #expect(try decode(bytes, kind, &generator) == messages)
     }
 
-    @Test func `a consecutive append is sent in the compact form, without its header`() {
+    @Test func `a MsgApp that directly follows the previous one is sent in the compact encoding`() {
         var encoder = StreamEncoder(.msgApp)
         var bytes = ByteBuffer()
         encoder.encode(append(3, after: 10, [1]), into: &bytes)

@@ -57,7 +57,7 @@ import Testing
     }
 
     @Test(arguments: Fuzz.seeds)
-    func `a fuzzed identity file is rejected or round-trips`(seed: Seed) {
+    func `a fuzzed file of member and cluster IDs is rejected or round-trips`(seed: Seed) {
         let words = ["\"", "\\", "{", "}", ":", ",", "member_id", "cluster_id", "\\u0041", "ffff"]
         let mutation = Mutation(words: words.map { Array($0.utf8) }, maxCount: 1 << 10)
         let identity = Identity(

@@ -48,7 +48,7 @@ import Testing
     }
 
     @Test
-    func `a stream request from an unknown member of this cluster yields its ID and peer URLs`() {
+    func `a peer stream handshake reports an unknown member's ID and advertised peer URLs`() {
         let urls = ["http://127.0.0.1:2", "http://127.0.0.1:3"]
         #expect(
             judge("/raft/stream/message/e") == .stranger(MemberID(rawValue: 0xe), urls: urls)

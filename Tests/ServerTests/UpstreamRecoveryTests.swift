@@ -156,7 +156,7 @@ extension RunningMembers {
 
         /// Safety rule 3: newest survivor.
         @Test(arguments: EtcdTools.all)
-        func `after wal raise-commit, etcd --force-new-cluster keeps uncommitted WAL entries`(
+        func `raising the WAL's commit index makes etcd --force-new-cluster keep every entry`(
             tools: EtcdTools
         ) async throws {
             let ports = FreePorts.find(1)

@@ -65,7 +65,7 @@ extension RunningMembers {
         }
 
         @Test(.enabled(if: Programs.member != nil, "etcd-member is not beside the tests"))
-        func `the check, salvage and restore commands handle a WAL in a separate --wal-dir`()
+        func `offline commands check a separate --wal-dir, restore into one, or ask for its WAL`()
             async throws
         {
             func run(_ arguments: String...) throws -> ChildProcess.Outcome {

@@ -6,7 +6,8 @@ import Testing
 /// Seeds that must pass: a fixed set, and fresh ones that have never been run.
 @Suite(.serialized) struct BatchTests {
     /// `SEED=n` runs that seed alone.
-    @Test func `the store simulation finds no violation in a fixed batch of seeds`() async throws {
+    @Test
+    func `the etcd server simulation finds no violation in a fixed batch of seeds`() async throws {
         let arguments =
             environment("SEED").map { ["--seed", $0] }
             ?? ["--first", "1", "--seeds", environment("SEEDS") ?? "240"]
@@ -15,7 +16,7 @@ import Testing
 
     /// `FRESH_SEEDS=n` sets the number of seeds.
     @Test(.enabled(if: Fuzz.fresh != nil))
-    func `the store simulation finds no violation in a batch of fresh seeds`() async throws {
+    func `the etcd server simulation finds no violation in a batch of fresh seeds`() async throws {
         let first = try #require(Fuzz.fresh).value
         let count = environment("FRESH_SEEDS") ?? "60"
         try await expectNothing(["--first", "\(first)", "--seeds", count])
@@ -55,7 +56,7 @@ import Testing
     }
 
     @Test(arguments: [(5, 10, false), (6, 10, true), (25, 500, false), (26, 500, true)])
-    func `too many undecided linearizability checks fail a simulation batch`(
+    func `a batch of simulations fails if too many linearizability checks are inconclusive`(
         count: Int,
         total: Int,
         fails: Bool

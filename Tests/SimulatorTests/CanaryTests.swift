@@ -280,7 +280,9 @@ import Testing
     }
 
     @Test(arguments: canaries + canariesOfOperators)
-    func `the simulator finds an injected bug with the expected checker`(canary: Canary)
+    func `each bug injected into a simulation is caught by the expected invariant check`(
+        canary: Canary
+    )
         async throws
     {
         let run = try await SimulateProgram.run(

@@ -38,7 +38,10 @@ import Testing
     }
 
     /// In this seed, a second member is killed while the first one's new Pod waits for a node.
-    @Test func `a rollback just after a quorum loss violates no safety rule`() async throws {
+    @Test
+    func `rolling back a member's update just after a quorum loss violates no safety rule`()
+        async throws
+    {
         var arguments = ["--first", "1798681562", "--seeds", "1", "--duration", "53920"]
         for fault in ["clockJump", "restore", "writeConflict", "drain"] {
             arguments += ["--without", fault]
@@ -93,7 +96,7 @@ import Testing
         #expect(summary.occasions[counter] ?? 0 > 0)
     }
 
-    @Test func `a corrected image is applied to the new members of a restore or recovery`()
+    @Test func `an image edited during a restore or quorum recovery is applied to the new members`()
         async throws
     {
         let summary = try await expectNoViolation(["--first", "22", "--seeds", "1"])

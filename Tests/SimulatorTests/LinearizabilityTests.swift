@@ -175,7 +175,7 @@ private typealias Checker = LinearizabilityChecker
         }
     }
 
-    @Test func `a linearizability check with a step limit of zero is undecided`() {
+    @Test func `a linearizability check is inconclusive if its search is limited to zero steps`() {
         let history = [put("a", "1", 0, 10, 2), put("a", "2", 5, 12, 3)]
         for way in Checker.CheckMethod.allCases {
             guard case .undecided = Checker.verdict(on: history, by: way, steps: 0) else {

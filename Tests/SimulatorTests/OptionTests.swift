@@ -42,7 +42,7 @@ import Testing
     }
 
     @Test(arguments: Options.Kind.allCases)
-    func `shrinking a failing simulation yields only options that simulate accepts`(
+    func `minimizing a failing simulation yields a valid set of simulator options`(
         kind: Options.Kind
     ) {
         var overrides = Overrides()
@@ -56,7 +56,9 @@ import Testing
         }
     }
 
-    @Test func `simulate --ignore accepts the name of every operator checker`() throws {
+    @Test
+    func `the simulator's --ignore flag accepts the name of every operator invariant check`() throws
+    {
         let target = "/Sources/Simulation/OperatorSimulator"
         let path = repositoryRoot() + target + "/OperatorChecker+Names.swift"
         let source = String(decoding: try readFile(path), as: UTF8.self)

@@ -75,7 +75,7 @@ import Testing
     }
 
     @Test
-    func `shrinking reduces a failing simulation to the faults, members and duration it needs`()
+    func `a failing simulation is minimized to the faults, members and duration it needs to fail`()
         throws
     {
         var overrides = Overrides()

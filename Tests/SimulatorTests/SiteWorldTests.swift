@@ -91,14 +91,14 @@ import Testing
     /// A stop is announced again after a switchover; a standby is sent to a timeline that has no
     /// backup yet.
     @Test(arguments: ["4206165", "4207012"])
-    func `a second standby's status stays accurate after a switchover or a timeline change`(
+    func `a second standby cluster's status stays accurate when its primary or history changes`(
         seed: String
     ) async throws {
         _ = try await expectNoViolation(["--first", seed, "--seeds", "1"])
     }
 
     @Test
-    func `removing an EtcdUser's file and re-creating it empty violates no safety rule`()
+    func `deleting an EtcdUser's manifest file and re-creating it empty violates no safety rule`()
         async throws
     {
         _ = try await expectNoViolation(["--first", "990003071", "--seeds", "1"])

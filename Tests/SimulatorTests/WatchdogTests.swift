@@ -4,7 +4,8 @@ import Testing
 import simulate
 
 @Suite struct WatchdogTests {
-    @Test func `the watchdog reports an endless loop as exceeding the CPU limit`() async throws {
+    @Test
+    func `a process in an endless loop is reported as exceeding its CPU time limit`() async throws {
         let loop = try Program("/bin/sh", ["-c", "while :; do :; done"])
         defer { loop.signal(SIGKILL) }
         let watchdog = Watchdog(pid: loop.pid, cpuLimit: .milliseconds(10))
@@ -12,7 +13,10 @@ import simulate
         #expect(watchdog.timeout?.hasSuffix("of CPU time") == true)
     }
 
-    @Test func `the watchdog counts idle time only toward the wall clock limit`() async throws {
+    @Test
+    func `a sleeping process is reported as exceeding its wall clock limit, not its CPU limit`()
+        async throws
+    {
         let sleeper = try Program("/bin/sleep", ["600"])
         defer { sleeper.signal(SIGKILL) }
         let watchdog = Watchdog(pid: sleeper.pid, cpuLimit: .seconds(1), wallLimit: .seconds(2))

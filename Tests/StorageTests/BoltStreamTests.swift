@@ -31,7 +31,9 @@ import Testing
     }
 
     @Test(arguments: Seed.batch(10))
-    func `the row digest of a streamed bbolt file does not depend on the chunk size`(seed: Seed)
+    func `the digest of a streamed bbolt file's keys and values does not depend on chunk size`(
+        seed: Seed
+    )
         throws
     {
         var generator = seed.generator()
@@ -43,7 +45,7 @@ import Testing
     }
 
     @Test(arguments: Seed.batch(4))
-    func `verifying a streamed bbolt file detects every flipped bit that changes its rows`(
+    func `verifying a streamed bbolt file detects bit flips that change its keys or values`(
         seed: Seed
     ) throws {
         var generator = seed.generator()

@@ -15,7 +15,9 @@ import Testing
     }
 
     @Test(arguments: [100, 1400, 2100, 4096, 9000])
-    func `bbolt rows of any size leave little padding`(valueBytes: Int) throws {
+    func `a written bbolt file is little larger than its keys and values, for any value size`(
+        valueBytes: Int
+    ) throws {
         let disk = MemoryDisk()
         try disk.createDirectory("/data")
         let rows = (0..<(1 << 20) / valueBytes).map { number in
@@ -83,7 +85,7 @@ import Testing
         return sizes
     }
 
-    @Test func `a small bucket has the same bytes as in bbolt`() throws {
+    @Test func `a small bucket is written inline, with the same bytes that bbolt writes`() throws {
         let disk = try memoryDisk()
         let rows = [
             Row(key: Array("a".utf8), value: Array("1".utf8)),
@@ -128,7 +130,7 @@ import Testing
     }
 
     @Test(arguments: Seed.batch(10))
-    func `a bucket scan from a key returns all later rows and at most a page of earlier ones`(
+    func `a bucket scan from a key returns all later keys and at most a page of earlier ones`(
         seed: Seed
     ) throws {
         var generator = seed.generator()

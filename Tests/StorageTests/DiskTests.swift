@@ -50,7 +50,9 @@ import Testing
     }
 
     @Test(arguments: Subject.allCases)
-    func `a symlink resolves to its target, and is renamed and removed separately`(subject: Subject)
+    func `a symlink resolves to its target, and is renamed or removed independently of it`(
+        subject: Subject
+    )
         throws
     {
         try withDisk(subject) { disk, root in

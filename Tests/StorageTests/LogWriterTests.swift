@@ -104,7 +104,10 @@ import Testing
         writer.stop()
     }
 
-    @Test func `old segments are released on the WAL writer's thread`() async throws {
+    @Test
+    func `the WAL writer deletes old segments on request, and keeps entries after the snapshot`()
+        async throws
+    {
         let disk = MemoryDisk()
         let writer = LogWriter(wal: try makeWAL(on: disk), name: "test")
         for index: UInt64 in 1...150 {

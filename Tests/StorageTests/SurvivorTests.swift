@@ -210,7 +210,9 @@ import Testing
         // As 65faf0b6 wrote it.
         "why: no snapshot could be made of this; the cluster was built anew by restore a b\n",
     ])
-    func `a do-not-restart marker file names the restore that replaced the data`(text: String)
+    func `a retired data directory's marker file names the restore that replaced the data`(
+        text: String
+    )
         throws
     {
         try disk.createDirectory("/b")
@@ -233,7 +235,7 @@ import Testing
     }
 
     @Test
-    func `a do-not-restart marker file records reason, time and cluster, and is not overwritten`()
+    func `a retired data directory's marker keeps its first reason, time and successor cluster`()
         throws
     {
         let none = try RetiredMarker.read(fromDataDirectory: "/data", on: disk)
@@ -254,7 +256,7 @@ import Testing
     }
 
     @Test(arguments: ["", "\n", "moved to b\n", "why:", "when: x", "\u{FF}\n::"])
-    func `a handwritten do-not-restart marker file is recognized, whatever it contains`(
+    func `a handwritten marker file marks a data directory as retired, whatever it contains`(
         text: String
     )
         throws
@@ -265,7 +267,9 @@ import Testing
     }
 
     @Test
-    func `a directory at the do-not-restart marker's path is also recognized as a marker`() throws {
+    func `a subdirectory named 'retired' marks a data directory as retired, as the file does`()
+        throws
+    {
         try disk.createDirectory("/data/retired")
         #expect(try RetiredMarker.read(fromDataDirectory: "/data", on: disk) != nil)
     }

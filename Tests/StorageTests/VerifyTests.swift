@@ -49,7 +49,9 @@ import Testing
     }
 
     @Test
-    func `verifying a WAL with an empty last segment returns the previous one's end`() throws {
+    func `verifying a WAL whose last segment is empty returns the previous segment's last index`()
+        throws
+    {
         let disk = MemoryDisk()
         let wal = try makeWAL(on: disk)
         try wal.append(entries(1...60), hardState: nil)

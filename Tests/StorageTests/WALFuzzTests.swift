@@ -25,8 +25,9 @@ import Testing
     }
 
     @Test(arguments: Fuzz.seeds)
-    func `a fuzzed WAL is rejected, or read as a prefix and permanently repaired`(seed: Seed) throws
-    {
+    func `a fuzzed WAL is rejected, or opens as a prefix of the original and accepts appends`(
+        seed: Seed
+    ) throws {
         let original = try Original(seed)
         let mutation = Mutation(words: frameWords, maxCount: 1 << 17)
         var opened = 0

@@ -169,7 +169,10 @@ import Testing
         #expect(throws: WALError.self) { try openWAL(on: disk, from: .zero) }
     }
 
-    @Test func `a snapshot marker releases no segment until a durable commit covers it`() throws {
+    @Test
+    func `no WAL segment is deleted until the synced commit index reaches the snapshot's index`()
+        throws
+    {
         let disk = MemoryDisk()
         let wal = try makeWAL(on: disk)
         for index: UInt64 in 1...200 {
@@ -235,7 +238,7 @@ import Testing
     }
 
     /// After a failed sync, the kernel still returns the data from its cache, but never writes it.
-    @Test func `data lost by a failed sync is rewritten when the WAL is opened`() throws {
+    @Test func `WAL entries whose sync failed become durable after the WAL is reopened`() throws {
         let disk = MemoryDisk()
         let wal = try makeWAL(on: disk)
         try wal.append(entries(1...2), hardState: state(commit: 0))

@@ -75,7 +75,8 @@ import Testing
         }
     }
 
-    @Test func `the controller uses no system call or process ID`() throws {
+    @Test
+    func `the Controller target imports no libc module and never refers to a process ID`() throws {
         for file in try SourceTree.swift(of: "Controller") {
             #expect(Set(file.imports).isDisjoint(with: ["Glibc", "Libc"]), "\(file.path)")
             for (number, line) in file.lines.enumerated() where line.contains("processID") {
@@ -86,7 +87,9 @@ import Testing
 
     /// Foundation links ICU, which would nearly double the size of the image.
     @Test(arguments: ["etcd-operator", "etcd-member"])
-    func `a shipped program uses only FoundationEssentials`(program: String) throws {
+    func `a shipped executable imports no Foundation module other than FoundationEssentials`(
+        program: String
+    ) throws {
         let targets = manifest.closure(of: program).union([program])
         for target in targets.subtracting(["EtcdProto", "Essentials"]) where folders[target] != "C"
         {

@@ -17,7 +17,8 @@ import Testing
         "a release": ["RetiredMarker"],
     ]
 
-    @Test func `only allowlisted source files search strings for literal phrases`() throws {
+    @Test
+    func `only allowlisted source files match on the wording of error or log messages`() throws {
         let search = /\.(contains|hasPrefix|hasSuffix|firstRange|ranges)\((of: )?"[^"]*[a-z] [a-z]/
         let allowed = Set(Self.readers.values.joined().map { "\($0).swift" })
         for file in try SourceTree.files(in: "Sources", endingIn: ".swift") {

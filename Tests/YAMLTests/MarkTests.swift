@@ -19,7 +19,7 @@ import YAML
     }
 
     @Test
-    func `a YAML error excerpt is empty past the last line, and its caret stops at line end`() {
+    func `a YAML error's source excerpt handles a position past the end of the line or file`() {
         #expect(Excerpt(of: "a", at: Mark(line: 9, column: 1)).description.isEmpty)
         #expect(Excerpt(of: "a", at: Mark(line: 1, column: 9)).description == "  1 | a\n    |  ^\n")
     }

@@ -97,7 +97,10 @@ import YAML
     ]
 
     @Test(arguments: refused)
-    func `an ambiguous YAML edit is refused with its line and column`(text: String, place: String) {
+    func `a YAML edit of an alias, anchor or wrong type is refused with its line and column`(
+        text: String,
+        place: String
+    ) {
         let error = #expect(throws: YAMLError.self) {
             try ScalarEdit(of: Array(text.utf8), setting: Self.path, to: .integer(5))
         }
@@ -128,7 +131,8 @@ import YAML
     }
 
     /// An edit changes one location in a document, and leaves the rest unchanged.
-    @Test func `a string is written in double quotes, replacing a quoted or plain YAML value`()
+    @Test
+    func `a YAML edit writes a string in double quotes, whether or not the old value was quoted`()
         throws
     {
         let value = ScalarValue.string("2026-12-18T10:15:00Z")

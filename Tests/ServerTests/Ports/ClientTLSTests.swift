@@ -129,7 +129,10 @@ extension RunningMembers {
             }
         }
 
-        @Test func `metrics and HTTP URLs serve only their own routes`() async throws {
+        @Test
+        func `metrics URLs serve only metrics and health, and client HTTP URLs serve no gRPC`()
+            async throws
+        {
             let bed = try TLSTestbed()
             defer { bed.stop() }
             let metrics = [bed.spareURL(0, scheme: "http"), bed.spareURL(1, scheme: "https")]

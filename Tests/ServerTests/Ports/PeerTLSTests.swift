@@ -121,7 +121,10 @@ extension RunningMembers {
             try await bed.expectReplication(from: bed.clientURL(1), to: bed.clientURL(0))
         }
 
-        @Test func `clients and peers use Unix sockets, also after a kill`() async throws {
+        @Test
+        func `a member serves clients and peers on Unix sockets that a killed process left behind`()
+            async throws
+        {
             let bed = try TLSTestbed()
             defer { bed.stop() }
             let peers = ["unix://m0.sock:1", "unixs://localhost:2"]

@@ -10,7 +10,9 @@ import Testing
 extension RunningMembers {
     /// Watches of a member that is sent a snapshot.
     @Suite(.timeLimit(.minutes(3))) struct WatchSnapshotTests {
-        @Test func `a watch gets every event that its member received in a snapshot`() async throws
+        @Test
+        func `a watch misses no event when its member catches up from a Raft snapshot`()
+            async throws
         {
             try await watchAcrossSnapshot { client in
                 for number in 0..<40 { try #require(await client.put("k\(number)") == "OK") }
