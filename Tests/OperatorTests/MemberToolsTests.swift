@@ -54,7 +54,7 @@ import Testing
         }
     }
 
-    @Test func `a recovery tool's result is its last line, however long its output is`()
+    @Test func `a recovery tool's result is parsed from its last output line, even after 3 MB`()
         async throws
     {
         let talk = "head -c 3000000 /dev/zero | tr '\\0' 'x'; echo"

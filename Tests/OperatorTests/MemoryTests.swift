@@ -82,7 +82,7 @@ import Testing
         MemberExit(cause: cause, at: time, ranFor: .seconds(1), witnessed: true)
     }
 
-    @Test func `rule 16: a member's timers restart after a gap in observation`() {
+    @Test func `rule 16: a member's failure and uptime timers reset after a pause in monitoring`() {
         var memory = MemberHistory()
         memory.update(member(.unreachable, applied: 5), at: .seconds(1))
         memory.update(member(.unreachable, applied: 5), at: .seconds(2))
@@ -97,7 +97,8 @@ import Testing
         #expect(told(serving).failingSince == nil && told(serving).unservedSince == nil)
     }
 
-    @Test func `a restart counts as failed until the member serves again`() {
+    @Test
+    func `restarting an unresponsive member counts as a failed restart until it serves again`() {
         var memory = MemberHistory()
         memory.update(member(.serving), at: .seconds(1))
         memory.recordRestart()
@@ -117,7 +118,7 @@ import Testing
         #expect(!told(memory).hasFailedRestart)
     }
 
-    @Test func `a member's stop time is kept through failed starts until it serves again`() {
+    @Test func `the time when a member was stopped is remembered until it serves requests again`() {
         var memory = MemberHistory()
         memory.recordExit(exited(.stopped, at: .seconds(2)))
         memory.recordExit(exited(.noSpace(""), at: .seconds(3)))
@@ -127,7 +128,7 @@ import Testing
     }
 
     @Test
-    func `a changed configuration resets a member's restart backoff unless it already failed`() {
+    func `a member's restart backoff starts over for a new configuration, not one that crashed`() {
         var memory = MemberHistory()
         func streak(afterStartWith flag: String) -> Int {
             memory.recordLaunch(MemberLaunchConfig(program: "etcd", sha256: "", arguments: [flag]))
@@ -164,7 +165,8 @@ import Testing
         #expect(told(memory).stalledSince == .seconds(50))
     }
 
-    @Test func `a starting member counts as loading only while it is processing data`() {
+    @Test func `a starting member counts as loading its data only while its I/O byte count grows`()
+    {
         var memory = MemberHistory()
         func observe(_ mebibytes: Int64, at second: Int) -> Duration? {
             var starting = member(.unreachable)
@@ -192,7 +194,7 @@ import Testing
         #expect(ProcFile.processedBytes(by: .max) == nil)
     }
 
-    @Test func `a gap in observation does not change the time when a member first served`() {
+    @Test func `a pause in monitoring does not reset the time when a member began serving`() {
         var memory = MemberHistory()
         memory.update(member(.serving), at: .seconds(1))
         memory.resetTimers(at: .seconds(500))
@@ -238,7 +240,8 @@ import Testing
         return seen
     }
 
-    @Test func `rule 16: a cluster's timers restart after a gap in observation`() {
+    @Test
+    func `rule 16: quorum loss and unmanaged member timers reset after a pause in monitoring`() {
         var memory = ClusterHistory(clocks: .machine)
         var seen = cluster(at: 10)
         for index in 0..<2 {
@@ -285,7 +288,7 @@ import Testing
         #expect(look(at: 60, lost: 0..<1) == nil)
     }
 
-    @Test func `rule 16: timers restart when a stopped cluster is brought up again`() {
+    @Test func `rule 16: starting a stopped cluster again counts as a pause in monitoring`() {
         var memory = ClusterHistory(clocks: .machine)
         let times: [(Int, isUp: Bool, isAnew: Bool)] = [
             (10, true, false), (11, false, false), (12, false, false), (13, true, true),
@@ -378,7 +381,8 @@ import Testing
         #expect(watch.due(scheduled(at: time + 2 * 86_400)) == all)
     }
 
-    @Test func `the last two hash comparisons are kept until a learner is promoted`() {
+    @Test
+    func `the last two comparisons of members' KV hashes are kept until a learner is promoted`() {
         var memory = ClusterHistory(clocks: .machine)
         let seen = cluster(at: 10)
         memory.update(seen, record)

@@ -67,7 +67,8 @@ import Testing
 
     /// A directory gets its marker file before it is moved back. If the operator crashes in between
     /// and loses its state, two directories claim to belong to the same member.
-    @Test func `a lost cluster record is rebuilt even if two directories claim the same member`()
+    @Test
+    func `a lost cluster record is rebuilt even if two data directories name the same member`()
         async throws
     {
         let stage = try WorkerStage()

@@ -22,7 +22,7 @@ import Testing
         "5m", "300s", "2026-11-22T10:15:00Z", "2026-11-22T10:15Z", "2026-11-22T11:15+01",
         "2026-11-22 11:15:00 +0100", "2026-11-22T04:45-05:30", "2026-11-22 10:15 UTC",
     ])
-    func `a time typed by a user is normalized to RFC 3339, also after a timeline prefix`(
+    func `a typed restore time is normalized to RFC 3339, also in the form TIMELINE@TIME`(
         text: String
     ) throws {
         let now = try #require(Timestamp("2026-11-22T10:20:00Z"))

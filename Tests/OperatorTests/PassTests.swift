@@ -165,7 +165,7 @@ import Testing
     }
 
     @Test(.timeLimit(.minutes(1)))
-    func `compatibility defaults to the newest etcd, and an edit lowers it by at most one minor`()
+    func `etcd compatibility defaults to the newest version, and cannot drop two minors at once`()
         async throws
     {
         let stage = try WorkerStage()
@@ -235,7 +235,7 @@ import Testing
     }
 
     @Test(.timeLimit(.minutes(1)))
-    func `a step that an operator crash interrupted is listed in the journal as begun`()
+    func `a compaction interrupted by an operator crash is logged once, as begun`()
         async throws
     {
         let stage = try WorkerStage()
@@ -425,7 +425,7 @@ import Testing
     }
 
     @Test(.timeLimit(.minutes(1)))
-    func `during a long step, members are restarted and commands run, but scaling waits`()
+    func `during a hash check, a crashed member is restarted but a scale-up waits`()
         async throws
     {
         let stage = try WorkerStage()
@@ -460,7 +460,7 @@ import Testing
     }
 
     @Test(.timeLimit(.minutes(1)))
-    func `rule 9: a full disk reports DiskPressure, blocks scaling and frees reserved space`()
+    func `rule 9: a full disk reports DiskPressure, blocks scaling and deletes the ballast file`()
         async throws
     {
         let stage = try WorkerStage()

@@ -47,7 +47,9 @@ import Testing
     }
 
     @Test(arguments: Seed.batch(3))
-    func `rule 40: a power loss keeps saved journal lines in order and drops a torn one`(seed: Seed)
+    func `rule 40: a power loss keeps synced operator journal lines and drops a torn one`(
+        seed: Seed
+    )
         throws
     {
         var syncs = 0

@@ -185,7 +185,7 @@ import Testing
     }
 
     @Test(arguments: [true, false])
-    func `restore points before a standby's promotion are found in the source's timeline`(
+    func `a promoted standby finds earlier restore points in its source cluster's backups`(
         sharesStore: Bool
     ) throws {
         let fixture = try Fixture([.busy(10), .idle(120)])
@@ -217,7 +217,7 @@ import Testing
         }
     }
 
-    @Test func `restoring a user's keys from a missing backup fails only once all stores respond`()
+    @Test func `restoring a user's keys from a missing backup stays pending while a store is down`()
         async throws
     {
         let stores = try TwoStores()

@@ -87,7 +87,8 @@ import Testing
         }
     }
 
-    @Test func `a recovered member's cluster record gets the new incarnation only after its data`()
+    @Test
+    func `a recovery updates a member's copy of the cluster record only after building its data`()
         async throws
     {
         let fixture = try Fixture(survivors: 1)
@@ -102,7 +103,7 @@ import Testing
     }
 
     @Test
-    func `a recovery counts a survivor's failed snapshots, and marks it damaged on giving up`()
+    func `a recovery counts failures to snapshot a member, and marks it damaged on giving up`()
         async throws
     {
         let fixture = try Fixture(survivors: 2)

@@ -17,7 +17,7 @@ import Testing
     }
 
     @Test
-    func `changes after a recovery are restorable if the old delta log has the survivor's data`() {
+    func `writes after a recovery are restorable if the recovered data matches the backups`() {
         var (store, origin) = recovered(at: 20, matches: true)
         #expect(store.contents.choice(.cluster("a")).timeline?.id == origin.timeline)
         #expect(store.contents.route(from: origin).legs.map(\.revision) == [1025])
@@ -27,7 +27,7 @@ import Testing
     }
 
     @Test
-    func `changes after a recovery from unsaved or unverified data are reported as unrestorable`() {
+    func `writes after recovering data not known to match the backups are reported unrestorable`() {
         let cases = [recovered(at: 20, matches: nil), recovered(at: 22, matches: true)]
         for (store, origin) in cases {
             let old = Histories.id("a-1")

@@ -155,7 +155,7 @@ import Testing
         }
     }
 
-    @Test func `a recovery builds a new cluster from the chosen survivor`() async throws {
+    @Test func `a recovery builds a new cluster from the chosen surviving member`() async throws {
         let desk = try Desk()
         try await desk.run(chooseNewest)
         #expect(desk.recovery?.source?.survivor == "orders-1")
@@ -176,7 +176,7 @@ import Testing
         #expect(try desk.directory.memberNames() == ["orders-3"])
     }
 
-    @Test func `a recovery records the lost revisions together with the new incarnation`()
+    @Test func `a recovery persists the revision it recovered and the highest one seen before it`()
         async throws
     {
         let desk = try Desk()
@@ -198,7 +198,7 @@ import Testing
         #expect(loss.highestRevision == 90 && loss.recoveredRevision == 5)
     }
 
-    @Test func `the journal notes when a recovery has to use a survivor with suspect data`()
+    @Test func `a recovery reports when the only surviving member has suspect data`()
         async throws
     {
         let departure = MemberRemoval(.dataDiffers, "", at: Timestamp(seconds: 0))
@@ -270,7 +270,7 @@ import Testing
         return try desk.directory.saved(before: restore)?.file ?? ""
     }
 
-    @Test func `rule 8: a deferred pre-restore backup is made once, from member data in the trash`()
+    @Test func `rule 8: a deferred pre-restore backup is made once, from a replaced member's data`()
         async throws
     {
         let desk = try await deferredRestore()
@@ -296,7 +296,7 @@ import Testing
         #expect(desk.names("backup/safety")?.sorted() == ["a.db", "a.json"])
     }
 
-    @Test func `rule 3: a safety backup deferred before any WAL was read uses the newest WAL`()
+    @Test func `rule 3: a deferred pre-restore backup finds the old member with the newest WAL`()
         async throws
     {
         let desk = try Desk()
@@ -385,7 +385,7 @@ import Testing
         #expect(desk.names("members")?.contains { $0 >= "orders-3" } == false)
     }
 
-    @Test func `a deferred safety backup skips a member whose data was deleted from the trash`()
+    @Test func `a deferred pre-restore backup skips an old member whose data has been deleted`()
         async throws
     {
         let desk = try await deferredRestore()
@@ -396,7 +396,8 @@ import Testing
         #expect(outcome == .changed(from: source, to: "a snapshot at revision 5"))
     }
 
-    @Test func `rule 8: if the safety backup is skipped, undoing a restore uses another member`()
+    @Test
+    func `rule 8: if backing up an old member fails, undoing the restore uses another's data`()
         async throws
     {
         let desk = try await deferredRestore()
@@ -410,7 +411,7 @@ import Testing
         #expect(try savedData(desk).hasSuffix("-orders-0"))
     }
 
-    @Test func `a deferred safety backup succeeds even if the old data directory cannot be locked`()
+    @Test func `a deferred pre-restore backup succeeds even if the old data cannot be locked`()
         async throws
     {
         let desk = try await deferredRestore()
@@ -426,7 +427,7 @@ import Testing
         #expect(desk.names("backup/safety")?.sorted() == ["a.db", "a.json"])
     }
 
-    @Test func `a restore stops deferring its safety backup when it switches to another survivor`()
+    @Test func `a pre-restore backup is no longer deferred once another member becomes its source`()
         async throws
     {
         let desk = try await deferredRestore()
@@ -452,7 +453,8 @@ import Testing
         #expect(try desk.disk.status(disk + "/data/member") != nil)
     }
 
-    @Test func `rule 4: a recovery falls back to the survivor if the newer backup is damaged`()
+    @Test
+    func `rule 4: a recovery falls back to a surviving member if the newer backup is damaged`()
         async throws
     {
         let desk = try Desk()
@@ -478,7 +480,7 @@ import Testing
         #expect(desk.known.incarnation == 2)
     }
 
-    @Test func `an automatic restore after data loss is canceled if a survivor has newer data`()
+    @Test func `an automatic restore is canceled if a surviving member is newer than the backup`()
         async throws
     {
         for (revision, isKept) in [(Int64(4), false), (6, true)] {
@@ -530,7 +532,8 @@ import Testing
         #expect(desk.directory.member("orders-3").state(in: desk.known) == .gone)
     }
 
-    @Test func `a survivor with a damaged database is replaced by the next survivor`() async throws
+    @Test func `a recovery can switch to another surviving member if one's database is damaged`()
+        async throws
     {
         let desk = try Desk()
         try await desk.run(chooseNewest)

@@ -258,7 +258,7 @@ import Testing
         #expect(refusal.contains("/input has authentication enabled"))
     }
 
-    @Test func `decompressing a snapshot stops at the free space reserve and leaves no file`()
+    @Test func `decompressing a snapshot fails and leaves no file if disk space runs low`()
         async throws
     {
         let desk = try Desk { $0.activity = .serving }
@@ -345,7 +345,7 @@ import Testing
         #expect((result == "backup full-1") == !isOld)
     }
 
-    @Test func `data with authentication is restored for upstream etcd once no member is embedded`()
+    @Test func `data with auth is restored only once all members have switched to upstream etcd`()
         async throws
     {
         let secured = DatabaseTraits(isAuthEnabled: true)
@@ -386,7 +386,10 @@ import Testing
         #expect(common == "backup full-1")
     }
 
-    @Test func `a failed backup download records its spec generation`() async throws {
+    @Test
+    func `a failed backup download is recorded with the generation of the spec that asked for it`()
+        async throws
+    {
         let desk = try Desk { $0.accepted.metadata.generation = 4 }
         _ = try await desk.fetch { $0.id = "back" }
         let prepared = try desk.prepared()
@@ -419,7 +422,10 @@ import Testing
         #expect(source == "backup full-3")
     }
 
-    @Test func `rule 1: a restore run by an earlier incarnation is not repeated`() async throws {
+    @Test
+    func `rule 1: if backups show that a restore already ran, the newest backup is used instead`()
+        async throws
+    {
         let desk = try Desk()
         try desk.store("full-1")
         try desk.store("full-2", at: 60, restores: ["back"])
@@ -435,7 +441,9 @@ import Testing
         #expect(try await fetch("forth") == "backup full-1")
     }
 
-    @Test func `rule 1: a cluster restored from a file keeps earlier restore IDs`() async throws {
+    @Test func `rule 1: a cluster restored from a file remembers which restores have already run`()
+        async throws
+    {
         let desk = try Desk()
         try desk.store("full-1", restores: ["back"])
         try desk.disk.replace("/other.db", with: [UInt8](repeating: 7, count: 512))
@@ -521,7 +529,9 @@ import Testing
         #expect(refusal.contains("restorable: revision 7"))
     }
 
-    @Test func `a restore request survives encoding as a job argument, except for its URL`() throws
+    @Test
+    func `a restore request is passed to its job intact, but without its possibly secret URL`()
+        throws
     {
         var wanted = ClusterSpec.Restore()
         wanted.id = "back"

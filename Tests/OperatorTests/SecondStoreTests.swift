@@ -111,7 +111,7 @@ import Testing
         )
     }
 
-    @Test func `an unreachable backup store is reported, loses no backups and blocks deletion`()
+    @Test func `an unreachable backup store is reported, and its backups do not count as lost`()
         throws
     {
         let stores = try TwoStores()
@@ -142,7 +142,7 @@ import Testing
     }
 
     @Test
-    func `a takeover in one backup store stops writes to the other, even if they are swapped`()
+    func `once another operator takes over one backup store, nothing is copied to the other`()
         throws
     {
         let stores = try TwoStores()
@@ -155,7 +155,7 @@ import Testing
     }
 
     @Test
-    func `a backup store that missed two ownership changes rejects the old owner once claimed`()
+    func `a backup store that missed two takeovers accepts only the new owner once it registers`()
         throws
     {
         let stores = try TwoStores()
@@ -171,7 +171,8 @@ import Testing
         #expect(try !away.admitsAsOneOfTwo(stores.fence))
     }
 
-    @Test func `a backup store that ignores conditional writes is detected as unable to fence`()
+    @Test
+    func `a store that ignores conditional writes is detected as unable to enforce one writer`()
         throws
     {
         let stores = try TwoStores()
@@ -205,7 +206,7 @@ import Testing
     }
 
     @Test
-    func `a local delta log segment awaits upload to a healthy store, but not to a failing one`()
+    func `a local delta log segment is kept for a slow backup store, but not for a failing one`()
         throws
     {
         let stores = try TwoStores()
@@ -239,7 +240,10 @@ import Testing
         try series.check(backup, .none)
     }
 
-    @Test func `a new cluster does not start empty while a store is unreachable`() async throws {
+    @Test
+    func `a new cluster does not start empty while an unreachable store may hold its backups`()
+        async throws
+    {
         let stores = try TwoStores()
         try stores.addBackup(at: 10, to: [0])
         stores.record.activity = .planned

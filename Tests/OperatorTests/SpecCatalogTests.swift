@@ -87,7 +87,8 @@ import Testing
         #expect(desk.missing.isEmpty)
     }
 
-    @Test func `rule 37: a half-written or broken spec file changes nothing`() {
+    @Test
+    func `rule 37: a half-written or broken spec file leaves the last accepted spec in effect`() {
         var desk = Desk()
         desk.show(["/s/a.yaml": Self.text(["a"])])
         for broken in ["spec: [", "kind: EtcdCluster", "\u{0}"] {
@@ -146,7 +147,8 @@ import Testing
         )
     }
 
-    @Test func `rule 10: a spec file's absence is timed only while the operator observes it`() {
+    @Test
+    func `rule 10: the timer for a missing spec file resets after a pause in directory scans`() {
         var desk = Desk()
         desk.show(["/s/a.yaml": Self.text(["a"])])
         desk.show([:])
@@ -201,7 +203,8 @@ import Testing
         #expect(desk.names.isEmpty && !desk.catalog.problems.isEmpty)
     }
 
-    @Test func `a cluster known only from its record is missing until a spec file declares it`() {
+    @Test
+    func `a cluster loaded from operator state is marked missing until a spec file declares it`() {
         var desk = Desk()
         let cluster = EtcdCluster(metadata: Metadata(name: "a"))
         desk.catalog.remember(cluster, from: "/s/a.yaml", in: nil, at: desk.now)
@@ -233,7 +236,8 @@ import Testing
         #expect(file.clusters.first?.spec.backup.store.folder == absolutePath("backups"))
     }
 
-    @Test func `EtcdUsers count as loading only until the spec files have first been read`() {
+    @Test
+    func `the list of EtcdUsers is marked as loading only until the spec files are first read`() {
         let name = ClusterName(namespace: "default", name: "a")
         var desk = Desk()
         desk.look(["/s/a.yaml": Self.text(["a"])])

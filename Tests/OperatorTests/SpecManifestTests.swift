@@ -16,7 +16,7 @@ import Testing
         SpecFile(path: "/s/\(name)", bytes: Array(text.utf8))
     }
 
-    @Test func `an EtcdBackup is valid on Kubernetes`() {
+    @Test func `an EtcdBackup manifest is accepted when the operator runs on Kubernetes`() {
         let text = "{\(Self.version), kind: EtcdBackup, metadata: {name: b}, spec: {cluster: a}}"
         let file = SpecFile(path: "/s/a.yaml", bytes: Array(text.utf8), runtime: .kubernetes)
         #expect(file.errors.isEmpty)
@@ -70,14 +70,14 @@ import Testing
         #expect(found.errors.isEmpty && found.skipped.count == 1)
     }
 
-    @Test func `spec file extensions match in any case, and skipped entries get a note`() {
+    @Test func `spec file extensions are case-insensitive, and skipped files are reported`() {
         let names = [".a.yaml", ".git", "a.JSON", "a.YML", "a.txt"]
         #expect(names.filter { SpecFile.isSpec($0) } == ["a.JSON", "a.YML"])
         let notes = SpecFile.skipNotes(for: names, in: "/s")
         #expect(notes.map { String($0.prefix { $0 != ":" }) } == ["/s/.a.yaml", "/s/a.txt"])
     }
 
-    @Test func `unrelated JSON files in the spec directory get a note instead of an error`() {
+    @Test func `unrelated JSON files in the spec directory are reported, but not as errors`() {
         let catalog = read([
             "/s/a.json": Self.json, "/s/package.json": #"{"name": "x"}"#, "/s/broken.json": "{[",
         ])

@@ -110,7 +110,7 @@ import Testing
         }
     }
 
-    @Test func `the spec watcher skips hidden files and other extensions, with a note`()
+    @Test func `the spec watcher skips hidden and non-spec files, and reports a skipped .txt file`()
         async throws
     {
         let desk = try Desk()
@@ -147,7 +147,9 @@ import Testing
     }
 
     @Test(arguments: ["specs", "specs/a.yaml"])
-    func `rule 10: a spec file that was removed from its directory counts as absent`(path: String)
+    func `rule 10: a spec file that was removed from its directory is treated as deleted`(
+        path: String
+    )
         async throws
     {
         let desk = try Desk([path])
@@ -160,7 +162,7 @@ import Testing
     }
 
     @Test(arguments: ["specs", "specs/a.yaml"], ["another folder", "none"])
-    func `rule 10: a spec file is not absent if its directory was replaced or is missing`(
+    func `rule 10: a spec file is not treated as deleted if its directory is gone or replaced`(
         path: String,
         there: String
     ) async throws {
@@ -175,7 +177,7 @@ import Testing
         desk.folder.remove()
     }
 
-    @Test func `rule 10: a spec file that is no longer watched does not count as absent`()
+    @Test func `rule 10: a spec file that is no longer watched is not treated as deleted`()
         async throws
     {
         let desk = try Desk(["specs/a.yaml"])
@@ -196,7 +198,8 @@ import Testing
         desk.folder.remove()
     }
 
-    @Test func `rule 10: a spec directory can vanish and return without any spec going missing`()
+    @Test
+    func `rule 10: a spec directory that vanishes briefly marks no cluster's spec as deleted`()
         async throws
     {
         let desk = try Desk()

@@ -58,7 +58,8 @@ import Testing
         #expect(try course { $0.backup("a-2", 1020, at: 50) }.base?.incarnation == 2)
     }
 
-    @Test func `a standby follows a source that was recreated empty only if the spec names it`()
+    @Test
+    func `a standby follows a source recreated empty only if spec.standby.timeline selects it`()
         throws
     {
         for hasOrigin in [true, false] {
@@ -72,7 +73,7 @@ import Testing
         }
     }
 
-    @Test func `a standby asks for spec.standby.timeline if the store lacks its source's timeline`()
+    @Test func `a standby asks for spec.standby.timeline if the store has only unrelated backups`()
         throws
     {
         let found = try course { store in
@@ -87,7 +88,9 @@ import Testing
         #expect(found.base?.uid == "b" && found.warning == nil)
     }
 
-    @Test func `a standby follows a promoted cluster unless the old source is still active`() throws
+    @Test
+    func `a standby switches to another, promoted standby unless the old source is still active`()
+        throws
     {
         func promote(_ store: inout Histories) {
             store.begin("b-1", .promotion, at: 1000, from: ("a-1", 10))
@@ -146,7 +149,7 @@ import Testing
     }
 
     @Test(arguments: [(30, false), (29, true)] as [(Int64, Bool)])
-    func `a standby reports another cluster's unencrypted backup unless it was superseded`(
+    func `a standby reports another cluster's unencrypted backup unless its source replaced it`(
         replacedAt revision: Int64,
         isMentioned: Bool
     ) throws {
@@ -161,7 +164,9 @@ import Testing
         #expect(found.caveats.contains { $0.text.contains("not encrypted") } == isMentioned)
     }
 
-    @Test func `a standby reports newer data that it cannot use`() throws {
+    @Test func `a standby warns if its source's newer backup data is unencrypted or damaged`()
+        throws
+    {
         let plain = try course { store in
             store.log("a-1", 11...12, at: 200)
             (store.contents.unsealedDeltas, store.contents.deltas) = (store.contents.deltas, [])

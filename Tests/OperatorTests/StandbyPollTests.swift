@@ -139,7 +139,7 @@ import Testing
     }
 
     @Test
-    func `a standby lists a busy source's store once a minute, and old heartbeats are pruned`()
+    func `a standby lists the backup store only once a minute, and old heartbeats are pruned`()
         throws
     {
         let pair = Pair()
@@ -184,7 +184,8 @@ import Testing
         #expect(pair.lag == 325 && pair.state?.problem != nil)
     }
 
-    @Test func `a standby's lag drops only once it has a heartbeat's revision and auth revision`()
+    @Test
+    func `a standby's lag drops only once it reaches its source's revision and auth revision`()
         throws
     {
         let pair = Pair()
@@ -212,7 +213,7 @@ import Testing
     }
 
     @Test
-    func `a standby reports no final revision while it lacks a stopped source's user changes`()
+    func `a standby does not report a stopped source's last revision while it lacks auth changes`()
         throws
     {
         let changes: [(inout Heartbeat) -> Void] = [
@@ -286,7 +287,8 @@ import Testing
         #expect(pair.state?.finalRevision == nil && pair.state?.problem != nil)
     }
 
-    @Test func `a standby reports that its source has moved only once it has left both stores`()
+    @Test
+    func `a standby reports that its source changed backup stores only once both stores say so`()
         throws
     {
         let pair = Pair(stores: 2)
@@ -317,7 +319,8 @@ import Testing
         #expect(pair.state?.problem?.contains("overdue") == true)
     }
 
-    @Test func `without heartbeats, a standby finds a new segment in the store that was behind`()
+    @Test
+    func `without heartbeats, a standby finds a new delta log segment in a store that lagged`()
         throws
     {
         let pair = Pair(stores: 2)

@@ -32,7 +32,9 @@ import Testing
     }
 
     @Test(arguments: Fuzz.seeds)
-    func `a fuzzed record with a valid checksum is refused or survives a round trip`(seed: Seed)
+    func `a fuzzed cluster record with a valid checksum is refused or survives a round trip`(
+        seed: Seed
+    )
         throws
     {
         let file = StateFile.encode(Sample.record(.serving))

@@ -7,7 +7,9 @@ import Testing
 
 @Suite struct StateWatchTests {
     @Test(.timeLimit(.minutes(1)))
-    func `a state watch wakes its waiter when a file is replaced or a log grows`() async throws {
+    func `waiting on the state directory returns when a file is replaced or a log grows`()
+        async throws
+    {
         let folder = try TemporaryDirectory("watch")
         defer { folder.remove() }
         let disk = FileDisk()
@@ -27,7 +29,9 @@ import Testing
     }
 
     @Test(.timeLimit(.minutes(1)))
-    func `ending a state watch wakes the current waiter and every later one`() async throws {
+    func `once a state directory watch is ended, current and later waits return at once`()
+        async throws
+    {
         let watch = try StateWatch()
         #expect(!watch.hasEnded)
         let start = ContinuousClock.now

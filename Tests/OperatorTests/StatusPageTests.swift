@@ -55,8 +55,8 @@ import Testing
         text.ranges(of: part).count
     }
 
-    @Test func `the status page claims no quota or client outage for an unreachable external etcd`()
-    {
+    @Test
+    func `the status page omits the quota and outage warning for an unreachable external etcd`() {
         var external = cluster { status in
             status.replicas = 1
             status.set(.quorumHealthy, .false, reason: "NoQuorum", message: "silent", at: now)

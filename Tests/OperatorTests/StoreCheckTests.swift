@@ -9,7 +9,8 @@ import StorageDoubles
 import Testing
 
 @Suite struct StoreCheckTests {
-    @Test func `a cluster on a rolled-back machine ignores backups made by its later incarnation`()
+    @Test
+    func `a cluster on a rolled-back machine ignores backups of a restore it no longer knows of`()
         throws
     {
         let stores = try TwoStores()
@@ -21,7 +22,8 @@ import Testing
         #expect(seen.last?.name == "full-10" && seen.count == 1 && seen.problems.isEmpty)
     }
 
-    @Test func `a store check skips old delta log segments, but detects the loss of a recent one`()
+    @Test
+    func `a backup store check skips old delta log segments, but detects a missing recent one`()
         throws
     {
         let stores = try TwoStores()

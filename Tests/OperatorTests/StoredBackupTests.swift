@@ -75,7 +75,7 @@ import Testing
     }
 
     @Test(arguments: releases, clusters)
-    func `an earlier release's delta log has the users of each revision`(
+    func `an earlier release's delta log yields the etcd users and roles at a given revision`(
         release: String,
         name: String
     ) async throws {

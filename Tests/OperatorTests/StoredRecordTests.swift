@@ -5,7 +5,7 @@ import TestKit
 import Testing
 
 @Suite struct StoredRecordTests {
-    @Test func `a record stores unmanaged voters under their old JSON key, with IDs as strings`()
+    @Test func `a cluster record keeps the old JSON key for unmanaged voters, with IDs as strings`()
         throws
     {
         var record = Sample.record(.serving)
@@ -48,7 +48,7 @@ import Testing
     }
 
     @Test(arguments: StoredBackupTests.releases)
-    func `an earlier release's record of an external etcd has its member and Raft position`(
+    func `an external etcd's member and Raft position are read from an earlier release's state`(
         release: String
     ) async throws {
         let file = "cases/external/state/clusters/default/external/cluster.json"

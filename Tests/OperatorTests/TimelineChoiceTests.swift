@@ -26,8 +26,8 @@ import Testing
         return store
     }
 
-    @Test func `the latest backup is ambiguous if a replaced cluster writes a heartbeat or backup`()
-    {
+    @Test
+    func `the latest backup is ambiguous if the old primary is still active after a failover`() {
         #expect(latest(drill) == "b-1")
         var (beating, saving, legacy) = (drill, drill, Histories.failover)
         beating.heartbeat("a-1", at: 5120)
@@ -40,7 +40,7 @@ import Testing
         }
     }
 
-    @Test func `a deleted cluster's timeline does not supersede that of a running cluster`() {
+    @Test func `deleting a promoted standby means that its source no longer counts as replaced`() {
         var store = drill
         store.contents.notes.deleted = ["b"]
         #expect(latest(store) == "b-1" && store.seen(by: "a-1").replacement == nil)
@@ -53,7 +53,7 @@ import Testing
     }
 
     @Test
-    func `a primary counts as replaced until it takes over again or its successor is deleted`() {
+    func `a failover no longer counts if the old primary takes over or the new one is deleted`() {
         var store = Histories()
         store.backup("a-1", 10, at: 100)
         store.promoteElsewhere("w-1", from: "a-1")
@@ -95,8 +95,8 @@ import Testing
         #expect(latest(store) == "b-1 over a-1")
     }
 
-    @Test func `the last cluster to take over the store is the latest timeline until a promotion`()
-    {
+    @Test
+    func `the latest backups are those of the store's last owner, until a standby is promoted`() {
         var store = Histories.failover
         store.log("a-1", 21...25, at: 1100)
         store.takeOver(by: "a-1")
@@ -112,7 +112,7 @@ import Testing
     }
 
     @Test(arguments: [TimelineOrigin.Cause.recovery, .restore])
-    func `restoring or recovering the old primary does not make it the latest timeline`(
+    func `restoring or recovering the old primary does not make its backups the latest`(
         cause: TimelineOrigin.Cause
     ) {
         var store = Histories.failover
@@ -124,8 +124,8 @@ import Testing
         #expect(latest(store) == "b-1 against a-2")
     }
 
-    @Test func `the latest timeline is ambiguous after a rolled-back machine resumes an older one`()
-    {
+    @Test
+    func `the latest backup is ambiguous after a rolled-back machine resumes pre-restore data`() {
         var store = Histories()
         store.begin("a-1", .empty, at: 0)
         store.backup("a-1", 10, at: 100)
@@ -145,8 +145,8 @@ import Testing
         #expect(latest(store) == "a-3" && store.seen(by: "a-3").replacement == nil)
     }
 
-    @Test func `the timeline for a completed restore is ambiguous if a later cluster replaced it`()
-    {
+    @Test
+    func `which backups continue a past restore is ambiguous if a new cluster has replaced it`() {
         var store = Histories()
         store.backup("a-2", 10, at: 100) { $0.restores = ["spring"] }
         #expect(latest(store, .restored("spring")) == "a-2")
@@ -155,7 +155,8 @@ import Testing
         #expect(latest(store, .restored("spring")) == "a-2 or x-1")
     }
 
-    @Test func `two standbys promoted from one source leave the latest timeline ambiguous`() {
+    @Test
+    func `the latest backup history is ambiguous if two standbys of one source were promoted`() {
         var store = Histories.failover
         store.begin("c-1", .promotion, at: 1100, from: ("a-1", 20))
         #expect(latest(store) == "b-1 or c-1")
@@ -178,7 +179,7 @@ import Testing
     }
 
     @Test
-    func `a timeline without a backup is restored from an ancestor's backup and the delta logs`()
+    func `a restored cluster with no full backup is restorable from an older one plus delta logs`()
         throws
     {
         var store = Histories()
@@ -209,7 +210,8 @@ import Testing
         #expect(legs.map(\.revokesLeases) == [true])
     }
 
-    @Test func `a timeline restored from a file never falls back to the timeline it replaced`() {
+    @Test
+    func `a cluster restored from a file never falls back to backups of the data it replaced`() {
         var store = Histories()
         store.backup("a-1", 10, at: 100)
         let origin = store.begin("a-2", .restore, at: 300)
@@ -217,14 +219,16 @@ import Testing
         #expect(store.contents.route(from: origin).start == .elsewhere(origin))
     }
 
-    @Test func `a recovered cluster without a backup falls back to its previous timeline`() {
+    @Test
+    func `a recovered cluster without a backup falls back to backups from before the recovery`() {
         var store = Histories()
         store.backup("a-1", 10, at: 100)
         store.begin("a-2", .recovery, at: 300, from: ("a-1", 12))
         #expect(latest(store, .cluster("a")) == "a-1")
     }
 
-    @Test func `forged ancestry cannot make an encrypted cluster restore an unencrypted backup`() {
+    @Test func `forged restore history cannot make an encrypted cluster use an unencrypted backup`()
+    {
         var store = Histories()
         store.backup("a-1", 10, at: 100) { $0.keyID = "k" }
         store.backup("x-1", 10, at: 200)

@@ -20,7 +20,7 @@ import Testing
         try stage.cluster.journal().filter { $0.kind?.hasSuffix("User") == true }
     }
 
-    @Test func `each change of an etcd user gets one journal line, without the password`()
+    @Test func `each change of an etcd user gets one operator journal line, without the password`()
         async throws
     {
         let stage = try await runningStage()
@@ -45,7 +45,8 @@ import Testing
         #expect(!"\(lines)".contains(password))
     }
 
-    @Test func `a user request that keeps failing gets one journal line, with the changes so far`()
+    @Test
+    func `a repeatedly failing etcd user creation is logged once, with the steps that succeeded`()
         async throws
     {
         let stage = try await runningStage()
@@ -63,7 +64,9 @@ import Testing
     }
 
     @Test(arguments: [10, 11])
-    func `changes of more than ten users share one journal line`(count: Int) async throws {
+    func `creating more than ten etcd users at once is logged as one operator journal line`(
+        count: Int
+    ) async throws {
         let stage = try await runningStage()
         let names: [String] = (10..<10 + count).map { "user-\($0)" }
         var users: [String: String] = [:]

@@ -154,7 +154,7 @@ import Testing
     }
 
     @Test
-    func `a restore by an older agent drops only deleted users and those that can be recreated`()
+    func `a restore that cannot update users drops only deleted users and ones it can recreate`()
         throws
     {
         func user(_ name: String, _ fields: String) -> String {

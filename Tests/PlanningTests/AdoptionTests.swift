@@ -32,7 +32,7 @@ import Testing
     }
 
     @Test(arguments: [(3, 3), (1, 3), (1, 1), (5, 3), (3, 5)])
-    func `adoption replaces the adopted members one at a time, the leader last`(
+    func `adopting an existing etcd cluster replaces its members one at a time, the leader last`(
         count: Int,
         wanted: Int
     ) {
@@ -136,7 +136,7 @@ import Testing
         #expect(found.blockedBy == .quorumLost && found.reason.contains("needs the vote"))
     }
 
-    @Test func `spec.adopt applies only if the cluster has no record and no leftover data`() {
+    @Test func `spec.adopt applies only to a new cluster without leftover member data`() {
         var fresh = Orders.fresh()
         fresh.spec.adopt = "http://127.0.0.1:2379"
         #expect(plan(fresh).steps == [.adopt(from: "http://127.0.0.1:2379")])

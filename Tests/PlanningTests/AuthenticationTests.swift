@@ -95,7 +95,8 @@ import Testing
         #expect(plan(seen).steps == [.updateRootUsers])
     }
 
-    @Test func `restored data gets the managed users even if the members have no TLS`() {
+    @Test
+    func `with spec.auth.enabled, a restore applies the operator's etcd users even without TLS`() {
         func outcome(_ edit: (inout ClusterSpec.Auth) -> Void) -> RestoredAuth {
             var record = DryRun().record
             edit(&record.accepted.spec.auth)

@@ -9,7 +9,8 @@ import Testing
         #expect(AwaitedCondition(text) == nil)
     }
 
-    @Test func `waiting for a condition ignores a status from another generation or incarnation`()
+    @Test
+    func `waiting for a condition ignores the status of another spec generation or a rebuild`()
         throws
     {
         let ready = try #require(AwaitedCondition("ready"))

@@ -41,7 +41,7 @@ import Testing
         #expect(report.condition(.backupHealthy)?.message.contains("ahead of the cluster") == true)
     }
 
-    @Test func `a backup is due on schedule, and when the current incarnation has none`() {
+    @Test func `a backup is due on schedule, and when a new or restored cluster has none`() {
         #expect(Self.cluster().view.dueBackup == nil)
         #expect(Self.cluster(dueIn: 0).view.dueBackup?.reason.hasPrefix("scheduled for") == true)
         var none = Self.cluster()
@@ -54,7 +54,7 @@ import Testing
     }
 
     @Test
-    func `without a schedule, a first backup is due only while a safety backup awaits upload`() {
+    func `without a schedule, a first backup is due only if a pre-restore backup awaits upload`() {
         var seen = Self.cluster()
         seen.spec.backup.schedule = nil
         seen.backups?.last = nil
@@ -82,8 +82,7 @@ import Testing
         return report.condition(.backupHealthy).map { "\($0.status.rawValue) \($0.reason)" } ?? ""
     }
 
-    @Test func `a restored cluster starts its delta log once it owns the store, before any backup`()
-    {
+    @Test func `a restored cluster starts continuous backup as soon as it owns the backup store`() {
         var seen = Self.cluster().with { record in
             record.incarnation = 2
             record.origins = [TimelineOrigin(record.timeline, .restore, began: Orders.now.wall)]
@@ -119,7 +118,7 @@ import Testing
         #expect(Self.cluster().with { $0.incarnation = 2 }.view.dueBackup?.isScheduled == false)
     }
 
-    @Test func `an open delta log gap triggers a full backup, and a closed one is only reported`() {
+    @Test func `a delta log gap triggers a full backup, unless a later backup already covers it`() {
         var seen = Self.cluster()
         seen.spec.backup.continuous.isEnabled = true
         seen.backups?.log = LogObservation(incarnation: 1, first: 7, revision: 9)
@@ -135,7 +134,8 @@ import Testing
         #expect(closed.condition(.backupHealthy)?.reason == "BackupTaken")
     }
 
-    @Test func `the delta log needs a full backup at first, after a compaction, and every day`() {
+    @Test
+    func `continuous backup needs a full backup initially, after a compaction, and every day`() {
         var seen = Self.cluster()
         seen.spec.backup.schedule = nil
         seen.backups?.next = nil
