@@ -12,7 +12,8 @@ import Testing
         return new
     }
 
-    @Test func `backups sort by restore count and then sequence number, not by time or revision`() {
+    @Test
+    func `backups sort by the cluster's number of restores, then sequence number, not by time`() {
         let all = [
             taken(1, hour: 5, revision: 90), taken(2, hour: 9, revision: 40),
             taken(2, hour: 1, revision: 50), taken(1, hour: -3, incarnation: 2),

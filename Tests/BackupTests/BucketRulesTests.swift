@@ -123,7 +123,8 @@ import Testing
         #expect(try series.writer(of: stored) == "here")
     }
 
-    @Test func `a missing fencing marker is an error only if the delta segments are gone too`()
+    @Test
+    func `a backup writer fails if both its fencing marker and the delta log have disappeared`()
         throws
     {
         let fence = try pass(nil)
@@ -150,7 +151,9 @@ import Testing
     }
 
     @Test
-    func `a backup writer starts a new epoch if its fencing marker is in archive storage`() throws {
+    func `a backup writer takes a new fencing epoch if its marker has moved to archive storage`()
+        throws
+    {
         let fence = try pass(nil)
         bucket.archived = ["epoch-1"]
         #expect(try series.admits(fence))
@@ -192,7 +195,7 @@ import Testing
         #expect(contents.unreadableBackup("latest", of: "u1") == nil)
     }
 
-    @Test func `an unreadable newest backup is reported for the name latest until it is deleted`()
+    @Test func `looking up the latest backup reports an unreadable newest one until it is deleted`()
         throws
     {
         try add(1)
@@ -210,7 +213,10 @@ import Testing
         #expect(try series.contents().problems.isEmpty)
     }
 
-    @Test func `archived backups and segments do not count as restorable`() throws {
+    @Test
+    func `backups and delta segments in an archive storage class do not count as restorable`()
+        throws
+    {
         let known = [try add(1), try add(2)]
         let segment = try addSegment()
         bucket.archived = ["full-1.db.zst", segment.fileName]
@@ -221,7 +227,7 @@ import Testing
     }
 
     @Test
-    func `a purge succeeds if it cannot remove a backup's tombstone, and the next one removes it`()
+    func `purging a deleted backup succeeds even if its tombstone can only be removed later`()
         throws
     {
         try series.delete(try add(1))
@@ -235,7 +241,8 @@ import Testing
         #expect(try series.contents().deleted.isEmpty)
     }
 
-    @Test func `an undeletable backup does not stop the purge of other backups`() throws {
+    @Test
+    func `deleted backups are purged even if the bucket refuses to remove one of them`() throws {
         for number in 1...2 { try series.delete(try add(number)) }
         bucket.undeletable = ["full-1.json"]
         let contents = try series.contents()

@@ -94,7 +94,7 @@ import Testing
     }
 
     @Test(arguments: Service.allCases)
-    func `writer fencing is not enforced on a store that ignores conditional creates`(
+    func `backup writer fencing is marked unenforced if the store ignores conditional creates`(
         service: Service
     ) async throws {
         try await CloudStores.with(service) { stores in
@@ -116,7 +116,8 @@ import Testing
         }
     }
 
-    @Test func `an interrupted Azure upload reuses only the blocks that match`() async throws {
+    @Test
+    func `a retried Azure upload sends again only the blocks whose content differs`() async throws {
         try await CloudStores.with(.azure) { stores in
             let store = stores.open()
             // The list of blocks and seven blocks are served, and the commit is not.

@@ -36,7 +36,7 @@ import Testing
     }
 
     /// Safety rule 26: gapless delta log.
-    @Test func `a delta segment ends at a complete revision that has a timestamp`() throws {
+    @Test func `a delta segment ends at a fully received revision whose time is known`() throws {
         var builder = DeltaBuilder(of: 7, from: 5)
         #expect(builder.cut() == nil)
         try builder.add(Self.answer([Self.event(5), Self.event(6)]))
@@ -58,7 +58,9 @@ import Testing
 
     /// Safety rule 26: gapless delta log.
     @Test
-    func `a revision gap, a different cluster ID or a compaction ends the delta log`() throws {
+    func `building a delta segment fails on a revision gap, another cluster ID or a compaction`()
+        throws
+    {
         var builder = DeltaBuilder(of: 7, from: 5)
         #expect(throws: DeltaBuilder.Discontinuity.gap(expected: 5, found: 6)) {
             try builder.add(Self.answer([Self.event(6)]))
@@ -93,7 +95,8 @@ import Testing
         #expect(builder.cut()?.leases == [term])
     }
 
-    @Test func `a final delta log flush includes complete revisions that have no timestamp yet`()
+    @Test
+    func `when continuous backup stops, its last segment includes revisions not yet timestamped`()
         throws
     {
         var builder = DeltaBuilder(of: 7, from: 5)
@@ -114,7 +117,9 @@ import Testing
     }
 
     @Test
-    func `a final delta log flush keeps the existing timestamp of the last revision`() throws {
+    func `stopping continuous backup does not change the last revision's recorded timestamp`()
+        throws
+    {
         var builder = DeltaBuilder(of: 7, from: 5)
         try builder.add(Self.answer([Self.event(5)]))
         builder.add(Self.moment(5, at: 100))
@@ -147,7 +152,9 @@ import Testing
     }
 
     @Test
-    func `a revision is restored from the newest earlier backup, never across a gap`() throws {
+    func `restoring to a revision uses the newest earlier backup and needs a gapless delta log`()
+        throws
+    {
         let contents = try Self.contents(fulls: [10, 50], [5...20, 21...40, 41...60, 70...80])
         let timelineName = contents.backups[0].timelineName
         func reach(_ revision: Int64) -> [Int64]? {
@@ -162,7 +169,8 @@ import Testing
         #expect(reach(65) == nil && reach(75) == nil)
     }
 
-    @Test func `a segment with a mismatched predecessor hash ends the delta log`() throws {
+    @Test
+    func `a restore does not use a delta segment whose predecessor hash does not match`() throws {
         var contents = try Self.contents(fulls: [10], [])
         let timelineName = contents.backups[0].timelineName
         /// A segment's revisions, its hash and its predecessor's hash, each hash as one hex digit.
@@ -192,7 +200,10 @@ import Testing
         #expect(reach() == [20, 30, 45, 50])
     }
 
-    @Test func `a missing segment ends the delta log unless a later full backup exists`() throws {
+    @Test
+    func `revisions after a missing delta segment are restorable only from a later full backup`()
+        throws
+    {
         var contents = try Self.contents(fulls: [10], [11...20, 21...30, 31...40])
         let timelineName = contents.backups[0].timelineName
         #expect(contents.end(of: timelineName) == 40)
@@ -219,7 +230,10 @@ import Testing
         }
     }
 
-    @Test func `a later full backup closes a delta log gap until that backup is deleted`() throws {
+    @Test
+    func `a delta log gap is reported as followed by a full backup until that backup is deleted`()
+        throws
+    {
         var contents = try Self.contents(fulls: [10, 35], [11...20, 31...40])
         let closed = "the delta log has a gap at revisions 21 to 30, before backup full-35"
         #expect(contents.gaps(in: "u1-1").map(\.description) == [closed])
@@ -240,7 +254,8 @@ import Testing
     }
 
     @Test
-    func `a time inside a delta log gap does not select the revision before the gap`() throws {
+    func `looking up the revision at a time inside a delta log gap fails and names the gap`() throws
+    {
         let folder = try TemporaryDirectory("deltas")
         defer { folder.remove() }
         let series = BackupSeries(of: orders, in: try FolderStore(folder.path))
@@ -337,7 +352,8 @@ import Testing
         #expect(times.notAfter == noon.advanced(by: .milliseconds(40_001)))
     }
 
-    @Test func `a time after a delta log gap maps to the next backup if no write has followed it`()
+    @Test
+    func `a time in an idle period after a full backup maps to its revision, despite a log gap`()
         throws
     {
         let folder = try TemporaryDirectory("deltas")
@@ -362,7 +378,7 @@ import Testing
 
     /// Safety rule 24: observed times.
     @Test
-    func `looking up the revision at a time fails if the timestamps around it are 61s apart`()
+    func `finding the revision at a time fails if the nearest timestamps are over a minute apart`()
         throws
     {
         let folder = try TemporaryDirectory("deltas")

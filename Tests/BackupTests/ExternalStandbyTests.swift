@@ -23,7 +23,7 @@ import Testing
     }
 
     @Test(arguments: [String?.none, "u1-1"])
-    func `a standby keeps its data and warns when its source etcd is restored or recreated`(
+    func `a standby cluster warns and does not reload when its source is restored or recreated`(
         named: String?
     )
         throws
@@ -34,7 +34,7 @@ import Testing
     }
 
     @Test
-    func `a standby reloads from a recreated source only for the history that its spec names`()
+    func `a standby cluster reloads from a recreated etcd only if its spec names the new history`()
         throws
     {
         let chosen = try plan(loaded: 1, of: 2, named: "u1-2")

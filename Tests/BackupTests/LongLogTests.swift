@@ -33,7 +33,7 @@ import Testing
     }
 
     @Test
-    func `listing recent delta segments returns those after the newest backup, and finds gaps`()
+    func `a listing of only the delta segments since the newest backup still finds gaps in them`()
         throws
     {
         let series = try directory()
@@ -59,7 +59,8 @@ import Testing
         #expect(recent.end(of: "u1-1") == 410 && recent.deltas.first?.first == 181)
     }
 
-    @Test func `a purge deletes obsolete delta segments even if only recent ones were listed`()
+    @Test
+    func `purging a backup deletes its delta segments even if the listing skipped old segments`()
         throws
     {
         let series = try directory()
@@ -72,7 +73,7 @@ import Testing
     }
 
     @Test
-    func `an old segment that only one of two stores lists is not reported as a gap or copied`()
+    func `an old delta segment missing from the second store is not reported as a gap or copied`()
         throws
     {
         let (first, second) = (try directory(), try directory(pageSize: 100))
@@ -86,7 +87,8 @@ import Testing
         #expect(backlog.items.isEmpty)
     }
 
-    @Test func `a purge with outdated operator state keeps the delta segments of a later restore`()
+    @Test
+    func `an operator that is unaware of a restore does not purge the delta segments after it`()
         throws
     {
         let series = try directory()
@@ -120,7 +122,7 @@ import Testing
         }
     }
 
-    @Test func `a listed segment takes 64 bytes of memory`() {
+    @Test func `the listing entry of a delta segment takes 64 bytes of memory`() {
         #expect(MemoryLayout<DeltaObject>.stride == 64)
     }
 }

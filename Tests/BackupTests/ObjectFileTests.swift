@@ -72,7 +72,7 @@ import Testing
     }
 
     @Test
-    func `a snapshot loads if its own checksum matches, even if the stored object's does not`()
+    func `a backup loads if its snapshot's checksum matches, even if the stored file's does not`()
         throws
     {
         let stored = try store([1, 2, 3], .none)

@@ -58,7 +58,9 @@ import Testing
     }
 
     @Test(arguments: [7, 10])
-    func `setting only retention.keepLast adds to the default policy`(keepLast: Int) {
+    func `retention.keepLast alone keeps the newest backups on top of the default policy's`(
+        keepLast: Int
+    ) {
         var policy = Policy()
         policy.keepLast = keepLast
         let now = noon.advanced(by: .seconds(60))
@@ -67,14 +69,15 @@ import Testing
         #expect(ages(policy, every: 1, for: 60) == ages(Policy(), every: 1, for: 60))
     }
 
-    @Test func `setting only retention.window adds to the default policy`() {
+    @Test
+    func `retention.window alone keeps all backups in the window on top of the default policy's`() {
         let byDefault = ages(Policy(), every: 1, for: 60)
         let expected = Set(byDefault).union(0...48)
         #expect(Set(ages(policy(.exponential, days: 2), every: 1, for: 60)) == expected)
     }
 
     @Test(arguments: ["window: 30d", "window: 2d", "policy: Exponential"])
-    func `retention.window without a policy implies policy Window only if it is the default 30d`(
+    func `an omitted retention.policy is Window if window is set to 30d, and else Exponential`(
         field: String
     )
         throws
@@ -142,7 +145,7 @@ import Testing
     }
 
     @Test
-    func `the last pre-restore backup expires only if that is enabled and newer backups exist`() {
+    func `retention deletes the last backup from before a restore only if allowed to expire it`() {
         func remaining(_ policy: Policy, afterDays days: Int, expires: Bool = true) -> Int {
             var all = (0..<9).map { backup("full-a\($0)", at: noon, incarnation: 1) }
             for day in 1...days {
@@ -163,7 +166,7 @@ import Testing
     }
 
     @Test
-    func `retention keeps both the last regular backup and the safety backup before a restore`() {
+    func `retention keeps the backup taken just before a restore, and the regular one before it`() {
         var saved = backup("full-a2", at: noon.advanced(by: .seconds(2)), incarnation: 1)
         saved.cause = .safety
         let new = backup("full-b1", at: noon.advanced(by: .seconds(60)), incarnation: 2)

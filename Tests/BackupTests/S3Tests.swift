@@ -239,7 +239,9 @@ import Testing
 
     /// Safety rule 29: single writer.
     @Test
-    func `writer fencing is reported as unenforced without conditional writes`() async throws {
+    func `backup writer fencing is marked unenforced if the server lacks conditional writes`()
+        async throws
+    {
         let stored = Mutex<[String: [UInt8]]>([:])
         try await Self.withServer { request in
             if request.headers.first(name: "If-None-Match") != nil {
@@ -264,7 +266,9 @@ import Testing
     }
 
     @Test
-    func `writer fencing is not enforced on a store that ignores If-None-Match`() async throws {
+    func `backup writer fencing is marked unenforced if the server ignores If-None-Match`()
+        async throws
+    {
         try await Self.withServer { _ in
             .init()
         } _: { address in
@@ -274,7 +278,8 @@ import Testing
         }
     }
 
-    @Test func `a 403 on the existence check is an error, not proof that the object exists`()
+    @Test
+    func `without conditional writes, creating an object fails if its existence check gets a 403`()
         async throws
     {
         try await Self.withServer { request in

@@ -9,7 +9,7 @@ import Testing
 /// Each store or `S3Credentials` here stands for another job.
 @Suite struct SavedCredentialsTests {
     @Test(arguments: CloudStoreServer.Service.allCases)
-    func `backup jobs share a cloud token until it is refused or about to expire`(
+    func `backup jobs reuse a cached cloud access token until it is refused or about to expire`(
         service: CloudStoreServer.Service
     ) async throws {
         try await CloudStores.with(service) { stores in
@@ -30,7 +30,7 @@ import Testing
     }
 
     @Test
-    func `cached S3 keys are used until expiry if their endpoint is down, for one identity only`()
+    func `an identity's cached S3 keys are used until expiry if the credentials endpoint is down`()
         async throws
     {
         let document = """

@@ -5,7 +5,10 @@ import StorageDoubles
 import Testing
 
 @Suite struct SecretTextTests {
-    @Test func `a key file may have been saved on Windows`() throws {
+    @Test
+    func `an encryption key file is read despite a byte order mark, CRLF or UTF-16 encoding`()
+        throws
+    {
         let disk = MemoryDisk()
         let expected = try disk.ring(0).sealingKey
         let text = "\u{FEFF}\(String(repeating: "A", count: 43))= \r\n"
@@ -18,7 +21,8 @@ import Testing
         }
     }
 
-    @Test func `keys in the environment may end with a line break`() throws {
+    @Test
+    func `whitespace and line breaks around AWS keys in the environment are ignored`() throws {
         let variables = [
             "AWS_ACCESS_KEY_ID": " AK\n", "AWS_SECRET_ACCESS_KEY": "SK\r\n",
             "AWS_SESSION_TOKEN": "\n", "AWS_EC2_METADATA_DISABLED": "true",

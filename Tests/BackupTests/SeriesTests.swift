@@ -43,7 +43,8 @@ import Testing
     }
 
     /// Safety rule 31: no unencrypted fallback.
-    @Test func `with an encryption key, the name latest resolves to the newest encrypted backup`()
+    @Test
+    func `with an encryption key configured, asking for the latest backup skips unencrypted ones`()
         throws
     {
         var series = try series(on: MemoryDisk())
@@ -135,7 +136,9 @@ import Testing
         #expect(error?.kind == .damaged)
     }
 
-    @Test func `a damaged backup is excluded until it passes verification again`() throws {
+    @Test
+    func `a backup that failed verification is not listed as usable until it passes again`() throws
+    {
         let disk = MemoryDisk()
         let series = try series(on: disk)
         let (old, new) = (try add("full-1", to: series), try add("full-2", to: series))
@@ -303,7 +306,8 @@ import Testing
         #expect(throws: StoreError.self) { try series.add(delta) }
     }
 
-    @Test func `an uploaded segment is not deleted when reading it back fails`() throws {
+    @Test
+    func `an uploaded delta segment is not deleted when the read that verifies it fails`() throws {
         let base = try FolderStore("/store", on: MemoryDisk())
         let series = BackupSeries(of: orders, in: CarelessStore(base: base, isSilent: true))
         var delta = Delta()

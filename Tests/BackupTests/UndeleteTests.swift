@@ -60,7 +60,7 @@ private let crd = "apiextensions.k8s.io/customresourcedefinitions/shop.example.c
     }
 
     @Test(arguments: [false, true])
-    func `undelete dates a namespace's deletion from the update that marks it as terminating`(
+    func `undelete treats a namespace's deletion as starting when it was marked as terminating`(
         isEncrypted: Bool
     ) throws {
         let (before, after) = isEncrypted ? (encrypted, encrypted) : (live, marked)
@@ -89,7 +89,8 @@ private let crd = "apiextensions.k8s.io/customresourcedefinitions/shop.example.c
     }
 
     @Test
-    func `without a deletionTimestamp, undelete also covers objects deleted shortly before`() throws
+    func `undeleting a namespace with no deletionTimestamp includes objects deleted just before`()
+        throws
     {
         let writes: [Write] = [(.delete, "pods/shop/a", []), (.delete, shop, [])]
         let (near, far) = (try search(shop, writes), try search(shop, step: 100, writes))
@@ -117,7 +118,7 @@ private let crd = "apiextensions.k8s.io/customresourcedefinitions/shop.example.c
         #expect(plan.written == keys)
     }
 
-    @Test func `undelete overwrites only objects that are being deleted`() throws {
+    @Test func `undelete overwrites an existing object only if it is still being deleted`() throws {
         var differences: [UndeletePlan.Difference] = try [
             .init(key("secrets/shop/held"), past: encrypted, present: encrypted),
             .init(key("pods/shop/new"), past: live, present: marked, isRecreated: true),

@@ -76,7 +76,7 @@ import YAML
         #expect(decoded.resource == EtcdCluster(metadata: Metadata(name: "orders")))
     }
 
-    @Test func `rule 35: omitted fields can take the defaults that an earlier release recorded`()
+    @Test func `rule 35: decoding can fill omitted spec fields with an earlier release's defaults`()
         throws
     {
         var old = EtcdCluster(metadata: Metadata(name: "old"))

@@ -25,7 +25,8 @@ import YAML
             .map { "\($0.path): \($0.message)" }
     }
 
-    @Test func `an external etcd's certificate files and login are accepted outside Kubernetes`()
+    @Test
+    func `an external etcd's spec may name certificate and credentials files outside Kubernetes`()
         throws
     {
         let spec = """

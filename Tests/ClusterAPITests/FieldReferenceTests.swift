@@ -3,7 +3,10 @@ import TestKit
 import Testing
 
 @Suite struct FieldReferenceTests {
-    @Test func `the field reference lists every field and every rejected edit`() throws {
+    @Test
+    func `the field reference lists every CRD field and every edit that a live cluster rejects`()
+        throws
+    {
         let rejected = EtcdCluster.schema.transitions.map { "- `\($0.path)` \($0.summary)." }
         let sections = [
             ["## EtcdCluster"], fields(of: EtcdCluster.schema),

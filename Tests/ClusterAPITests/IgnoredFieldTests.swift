@@ -138,14 +138,15 @@ import YAML
             "settings.extraArgs={max-txn-ops: '256'}",
         ]
     )
-    func `defaults and features that are turned off get no warning`(setting: String) throws {
+    func `a single replica, extra etcd flags or a disabled feature causes no spec warning`(
+        setting: String
+    ) throws {
         let decoded = try decode([setting])
         #expect(decoded.problems.isEmpty, "\(decoded.problems)")
     }
 
     @Test
-    func `a spec with all defaults written out gets warnings only for ignored non-default values`()
-    {
+    func `in a spec with every field set, only an ineffective non-default value gets a warning`() {
         var cluster = EtcdCluster(metadata: Metadata(name: "orders"))
         cluster.spec.settings.autoCompaction.revisions = 5
         let paths = EtcdCluster.decode(cluster.tree).problems.map(\.path)

@@ -80,7 +80,7 @@ import YAML
         "encryption: {keySecretRef: {name: a}}", "encryption: {keySecretRef: {name: a, key: a/b}}",
         "store: {s3: {bucket: a, region: b, profile: c, credentialsSecretRef: {name: d}}}",
     ])
-    func `a malformed claim or Secret reference is an error`(backup: String) throws {
+    func `a malformed PVC or Secret reference in spec.backup is an error`(backup: String) throws {
         let decoded = EtcdCluster.decode(try tree("backup: {\(backup)}"))
         #expect(decoded.errors.count == 1)
     }

@@ -74,7 +74,7 @@ import YAML
         #expect(backup.retention.policy == .keepLast)
     }
 
-    @Test func `the continuous backup sample flushes often enough for its RPO`() throws {
+    @Test func `the continuous backup sample's flush interval is less than half its RPO`() throws {
         let backup = try sample("continuous-backup.yaml").spec.backup
         let twoFlushes: Duration = backup.continuous.flushInterval * 2
         #expect(backup.continuous.isEnabled)
@@ -97,14 +97,17 @@ import YAML
         #expect(spec.backup.store == source.spec.backup.store)
     }
 
-    @Test func `the real etcd sample runs an upstream binary`() throws {
+    @Test func `the real-etcd.yaml sample selects the upstream etcd binary`() throws {
         let spec = try sample("real-etcd.yaml").spec
         let expected = ClusterSpec.Engine.etcd(version: nil, binary: "/usr/bin/etcd")
         #expect(spec.engine == expected)
     }
 
     /// Running the sample unedited must not take over the machine's own etcd.
-    @Test func `the adoption sample names an endpoint other than etcd's default`() throws {
+    @Test
+    func `the sample for adopting an existing cluster does not point at etcd's default port`()
+        throws
+    {
         let spec = try sample("adopt.yaml").spec
         let endpoint = try #require(spec.adopt)
         #expect(!endpoint.hasSuffix(":2379"))

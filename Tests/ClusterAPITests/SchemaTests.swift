@@ -5,7 +5,7 @@ import Testing
 @Suite struct SchemaTests {
     private let schema = EtcdCluster.schema
 
-    @Test func `every schema field has a description and belongs to a described group`() {
+    @Test func `every schema field has a description, and its parent object is in the schema`() {
         for field in schema.fields {
             #expect(schema.group(field.path.parent) != nil, "\(field.path)")
             #expect(field.summary.hasSuffix("."), "\(field.path)")
@@ -56,7 +56,7 @@ import Testing
         #expect(Set(schema.convergences.keys) == paths)
     }
 
-    @Test func `the schema lists the fields and subgroups of a group`() {
+    @Test func `the schema lists the child fields of a given field path`() {
         #expect(schema.names(below: FieldPath()) == ["metadata", "spec"])
         #expect(
             schema.names(below: FieldPath(parsing: "spec.engine")) == ["type", "embedded", "etcd"]

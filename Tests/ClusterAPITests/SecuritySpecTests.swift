@@ -109,7 +109,9 @@ import YAML
     ]
 
     @Test(arguments: warned)
-    func `a field without effect, or plaintext beyond loopback, gets a warning`(row: [String])
+    func `an unused TLS or auth field, or plaintext on a non-loopback address, gets a warning`(
+        row: [String]
+    )
         throws
     {
         let paths: [String] = try decode(row[0]).problems.map(\.path)
@@ -123,7 +125,7 @@ import YAML
         #expect(EtcdCluster.decode(served: try tree("tls: {mode: Auto}")).problems.isEmpty)
     }
 
-    @Test func `certificate directories are valid only locally, and Secrets only on Kubernetes`()
+    @Test func `certificate directories are valid only outside Kubernetes, and Secrets only on it`()
         throws
     {
         let local = try cluster("tls: {mode: Provided, \(Self.directories)}")
@@ -156,8 +158,7 @@ import YAML
         #expect(found.count == problems)
     }
 
-    @Test func `enabling TLS updates the etcd-member binary, but not a local upstream etcd binary`()
-    {
+    @Test func `enabling TLS upgrades the members' binary, unless it is a local upstream etcd`() {
         var plain = ClusterSpec()
         var secure = plain
         secure.tls.mode = .auto

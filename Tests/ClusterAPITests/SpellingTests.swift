@@ -74,7 +74,7 @@ import YAML
     }
 
     @Test(arguments: ["tls: {enabled: true}", "size: 3", "restore: {id: a, backup: latest}"])
-    func `the error for an unknown field like size lists the valid fields instead of guessing`(
+    func `the error for an unknown field with no close match lists the valid fields`(
         field: String
     ) throws {
         let messages: String = try decode(field).errors.map { $0.message }.joined()

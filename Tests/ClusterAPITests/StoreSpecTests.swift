@@ -67,7 +67,9 @@ import YAML
     }
 
     @Test(arguments: Slot.allCases)
-    func `a store's credential file paths are resolved, and invalid on Kubernetes`(slot: Slot)
+    func `a store's credential paths are relative to the spec file, and rejected on Kubernetes`(
+        slot: Slot
+    )
         throws
     {
         let store = "azure: {\(Self.azure), prefix: p, caFile: ca, credentialsFile: key}"
@@ -90,7 +92,9 @@ import YAML
     }
 
     @Test(arguments: Slot.allCases)
-    func `a backup store's unused CA and unexpanded path cause warnings`(slot: Slot) throws {
+    func `a backup store's caFile with an http endpoint, or a ~ in a path, gets a warning`(
+        slot: Slot
+    ) throws {
         let store = "gcs: {bucket: etcd, endpoint: 'http://a', caFile: /a, credentialsFile: ~/b}"
         let paths: [String] = try decode(spec(store, at: slot)).problems.map(\.path)
         #expect(paths == ["\(slot.path).gcs.caFile", "\(slot.path).gcs.credentialsFile"])
@@ -150,7 +154,8 @@ import YAML
         }
     }
 
-    @Test func `an incomplete second store or standby is rejected`() throws {
+    @Test
+    func `an incomplete or conflicting spec.backup.secondary or spec.standby is rejected`() throws {
         let backup = "backup: {\(Self.first)}"
         let cases: KeyValuePairs<String, String> = [
             "backup: {secondary: {store: {gcs: {bucket: etcd}}}}": "spec.backup.secondary",
@@ -169,7 +174,8 @@ import YAML
         }
     }
 
-    @Test func `a standby's backup store and encryption key default to those of spec.backup`()
+    @Test
+    func `a standby cluster's source store and encryption key default to those of spec.backup`()
         throws
     {
         let backup = "backup: {\(Self.first), schedule: '@daily', encryption: {keyFile: own}}"
@@ -189,7 +195,8 @@ import YAML
     }
 
     /// `kubectl apply` keeps a copy in an annotation, which may have 256 KiB.
-    @Test func `the CRD fits in an annotation`() throws {
+    @Test
+    func `the CRD fits in the last-applied-configuration annotation of kubectl apply`() throws {
         let json = try JSONEncoder().encode(CustomResourceDefinition<EtcdCluster>().tree)
         #expect(json.count < 192 << 10)
     }

@@ -54,7 +54,8 @@ import Testing
         #expect(found.allSatisfy { $0.path == "spec.engine" })
     }
 
-    @Test func `a downgrade is rejected together with an engine change or with ephemeral storage`()
+    @Test
+    func `a downgrade is rejected if the edit also switches server type, or storage is ephemeral`()
     {
         var spec = ClusterSpec()
         spec.engine = .etcd(version: nil, binary: "/usr/bin/etcd")

@@ -9,7 +9,10 @@ import Testing
 @Suite(.serialized, .timeLimit(.minutes(5)))
 struct ConformanceTests {
     @Test(arguments: Contender.conforming, Group.all)
-    func `each server's responses match the recorded ones`(contender: Contender, group: Group)
+    func `etcd-member and each etcd release give the recorded responses in every scenario`(
+        contender: Contender,
+        group: Group
+    )
         async throws
     {
         if contender.isOptional, contender.program == nil {
@@ -114,7 +117,9 @@ struct ConformanceTests {
         Dictionary(grouping: names) { $0 }.filter { $0.value.count > 1 }.keys.sorted()
     }
 
-    @Test func `each declared difference from etcd is real and explained in the manual`() throws {
+    @Test
+    func `each declared deviation from etcd differs from etcd's response and is documented`() throws
+    {
         let path = "\(repositoryRoot())/Sources/Documentation/Compatibility.md"
         let article = String(decoding: try readFile(path), as: UTF8.self)
         for scenario in try Group.all.flatMap({ try $0.scenarios() }) {

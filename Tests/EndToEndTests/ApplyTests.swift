@@ -5,7 +5,10 @@ import Testing
 extension EndToEndTests {
     @Suite(.timeLimit(.minutes(5)))
     struct ApplyTests {
-        @Test func `a manifest is applied, awaited and deleted`() async throws {
+        @Test
+        func `the apply, wait and delete commands create, wait for and remove a cluster`()
+            async throws
+        {
             let cluster = try RunningCluster(spec: "# no clusters yet\n", inFolder: true)
             let path = cluster.folder.path + "/k.yaml"
             let port = RunningCluster.nextPort()

@@ -20,7 +20,7 @@ import Testing
     }
 
     @Test
-    func `convert skips unrelated resource kinds, and ends by warning of lost authentication`()
+    func `convert skips unrelated kinds and warns last that the cluster will run without auth`()
         async throws
     {
         let outcome = try await convert(Self.cluster, "apiVersion: v1\nkind: Secret")

@@ -130,7 +130,11 @@ extension EndToEndTests {
             await cluster.stop()
         }
 
-        @Test func `the usage command agrees with a naive count of the keys`() async throws {
+        @Test
+        func
+            `the usage command reports the correct key count, bytes and writes for each key prefix`()
+            async throws
+        {
             let network = "{ basePort: \(RunningCluster.nextPort()) }"
             let cluster = try await RunningCluster.start(
                 spec: try LoadedCluster.spec(.ours, 1, network, "")

@@ -57,7 +57,9 @@ import Testing
     }
 
     @Test(arguments: ["json", "yaml"])
-    func `JSON and YAML escape a value inside double quotes`(format: String) async throws {
+    func `JSON and YAML output escapes a bidi control character inside a quoted string`(
+        format: String
+    ) async throws {
         let outcome = try await run("plan", "-o", format, "-f", name: "a\u{202E}b.yaml")
         #expect(outcome.output.contains(#": "a\u202eb.yaml""#))
     }
