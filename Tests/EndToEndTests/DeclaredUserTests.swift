@@ -131,8 +131,7 @@ extension EndToEndTests {
         }
 
         @Test
-        func
-            `the usage command reports the correct key count, bytes and writes for each key prefix`()
+        func `the usage command counts keys, bytes and writes correctly for each key prefix`()
             async throws
         {
             let network = "{ basePort: \(RunningCluster.nextPort()) }"
