@@ -87,7 +87,9 @@ import Testing
         #expect(lone.member.keyspace.keyCount == 0)
     }
 
-    @Test func `missed ticks count towards lease expiry`() throws {
+    @Test func `time that a stalled member spends without Raft ticks counts towards lease expiry`()
+        throws
+    {
         let lone = try LoneMember()
         try lone.grant(1, ttl: 5)
         lone.tick(1, missed: 48)
@@ -97,7 +99,9 @@ import Testing
         #expect(!lone.has(1))
     }
 
-    @Test func `a lease granted or renewed right after a stall gets its full TTL`() throws {
+    @Test func `a lease granted or renewed right after the member was stalled gets its full TTL`()
+        throws
+    {
         let lone = try LoneMember()
         try lone.grant(1, ttl: 5)
         lone.tick(20)
@@ -185,7 +189,10 @@ import Testing
         #expect(lone.member.keyspace.lease(LeaseID(1))?.remainingTTL == 0)
     }
 
-    @Test func `a checkpoint proposed during a lease renewal is cleared too`() throws {
+    @Test
+    func `a lease renewal also clears a TTL checkpoint that is proposed while it is in flight`()
+        throws
+    {
         let lone = try LoneMember {
             $0.leaseCheckpoint = true
             $0.leaseCheckpointSeconds = 1

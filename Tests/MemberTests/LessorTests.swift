@@ -170,7 +170,8 @@ import Testing
         #expect(lessor.takeExpired(atMost: .max).contains(LeaseID(99_999)))
     }
 
-    @Test func `a new leader does not postpone a lease's expiry for a flood of shorter ones`() {
+    @Test
+    func `after an election, a lease expires on time although 25,000 others expire before it`() {
         var lessor = Lessor(Lessor.Rules(tickMilliseconds: 100))
         let flood = (1...25_000).map { Self.lease($0, 5) }
         lessor.promote(flood + [Self.lease(99_999, 6)], electionTicks: 10)
@@ -211,7 +212,8 @@ import Testing
         #expect(took < .seconds(10))
     }
 
-    @Test func `a lease's remaining TTL is checkpointed every interval until it is short`() {
+    @Test func `a lease is checkpointed periodically while its remaining TTL exceeds the interval`()
+    {
         var rules = Lessor.Rules(tickMilliseconds: 100, checkpointSeconds: 300)
         rules.checkpointsPerBatch = 2
         var lessor = Lessor(rules)

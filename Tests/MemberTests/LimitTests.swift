@@ -58,7 +58,9 @@ import Testing
         #expect(fits.isSuccess)
     }
 
-    @Test func `new requests are refused while too many bytes are pending`() throws {
+    @Test func `new writes are refused while the size of pending proposals is over the limit`()
+        throws
+    {
         var options = WorldOptions()
         options.pendingBytes = 1 << 20
         let world = try single(options)

@@ -126,7 +126,9 @@ import Testing
     }
 
     @Test(arguments: Seed.batch(6))
-    func `a snapshot plus deltas reproduces the keyspace at any revision`(seed: Seed) throws {
+    func `a snapshot plus incremental backups reproduces the keyspace at any revision`(seed: Seed)
+        throws
+    {
         var random = seed.generator()
         let backend = MemoryBackend()
         let owner = try SnapshotTests.Owner(backend, seed)
@@ -168,7 +170,7 @@ import Testing
     }
 
     @Test(arguments: Seed.batch(6))
-    func `a standby's backend matches its source after applying deltas and compacting`(seed: Seed)
+    func `a standby backend fed with incremental backups ends up with its source's keys`(seed: Seed)
         throws
     {
         var random = seed.generator()
@@ -202,7 +204,9 @@ import Testing
         #expect(found.allSatisfy { $0.lease == 0 || leases[$0.lease] != nil })
     }
 
-    @Test func `a gap between a snapshot and its deltas is detected`() throws {
+    @Test func `a revision missing between a snapshot and its incremental backups is an error`()
+        throws
+    {
         var random = Seed(1).generator()
         let backend = MemoryBackend()
         let owner = try SnapshotTests.Owner(backend, Seed(1))

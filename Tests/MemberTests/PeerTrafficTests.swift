@@ -15,7 +15,7 @@ import Testing
     }
 
     @Test(arguments: [(3, true), (5, false)])
-    func `a follower's read needs heartbeats only if it and the leader are not a quorum`(
+    func `a linearizable read on a follower needs a heartbeat round with 5 members, not with 3`(
         size: Int,
         isServed: Bool
     ) throws {

@@ -79,7 +79,7 @@ import Testing
         expectRecovery()
     }
 
-    @Test func `the leader stays if every disk is stalled`() {
+    @Test func `the leader keeps its leadership if every member's disk is stalled`() {
         let term = world.machines[leader].member?.term
         stall(0, 1, 2)
         #expect(write(50, on: leader) == 0)
@@ -163,7 +163,7 @@ import Testing
     }
 
     @Test(arguments: [1, 2])
-    func `the leadership reaches the only member whose database is not stalled`(offset: Int) {
+    func `leadership moves to the only member whose backend commits are not stalled`(offset: Int) {
         let (healthy, stalled) = ((leader + offset) % 3, (leader + 3 - offset) % 3)
         delayCommits(of: leader, stalled, seconds: 100)
         write(seconds: 20)

@@ -286,7 +286,7 @@ import Testing
         }
     }
 
-    @Test func `an empty keyspace is a snapshot with ten empty buckets`() throws {
+    @Test func `a snapshot of an empty keyspace loads at revision 1`() throws {
         let disk = MemoryDisk()
         let file = try disk.open("/snapshot", .create)
         let summary = try SnapshotFile.write(MemoryBackend().openView(), to: file)
@@ -354,7 +354,9 @@ import Testing
     }
 
     @Test
-    func `a snapshot with an invalid row is rejected and leaves no consistent index`() throws {
+    func `loading a snapshot with an invalid MVCC entry fails and writes no consistent index`()
+        throws
+    {
         let good = (0..<20_000).map { number in
             (key: RecordKey(Revision(main: 2, sub: number)).bytes, value: Self.record)
         }

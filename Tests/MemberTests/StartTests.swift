@@ -142,7 +142,9 @@ import Testing
     }
 
     /// The requests are the bytes that a real etcd 3.4.23 had in its log.
-    @Test func `v2 requests of older members are understood`() throws {
+    @Test func `etcd 3.4's v2 WAL entries for member attributes and cluster version are applied`()
+        throws
+    {
         let cluster = try InitialCluster(
             parsing: IdentityTests.vectors[1].cluster,
             token: IdentityTests.vectors[1].token

@@ -29,7 +29,9 @@ import Testing
     }
 
     @Test
-    func `the write log has only the configured prefixes, and no repeats after a crash`() throws {
+    func `the write audit log covers only configured prefixes, with no repeats after a crash`()
+        throws
+    {
         #expect(try write(#"put{key:"/a/1"}"#).isEmpty)
         #expect(try write(#"put{key:"/b/1" lease:9}"#).isEmpty)
         #expect(try write(#"delete_range{key:"/b/1"}"#).isEmpty)
@@ -40,14 +42,17 @@ import Testing
         #expect(lone.loggedWrites.count == 1)
     }
 
-    @Test func `the write log has one line for a range deletion, with the matching keys`() throws {
+    @Test
+    func `the write audit log has one entry per DeleteRange, listing keys under its prefixes`()
+        throws
+    {
         for key in ["/a/1", "/b/1", "/b/x", "/c/1", "/d/1", "/e"] { try write("put{key:'\(key)'}") }
         let taken = ["/b/1", "/b/x", "/d/1"].map { Array($0.utf8) }
         let writes = try write(#"delete_range{key:"/" range_end:"0"}"#)
         #expect(writes.map(\.operation) == [.deleteRange(end: [0x30], count: 3, keys: taken)])
     }
 
-    @Test func `the write log has only the transaction branches that ran`() throws {
+    @Test func `the write audit log records only the transaction branches that ran`() throws {
         for key in ["/a/1", "/a/2", "/d/1"] { try write("put{key:'\(key)'}") }
         let writes = try write(
             """
@@ -63,7 +68,9 @@ import Testing
     }
 
     @Test
-    func `the write log attributes a lease's deleted keys to the revoker or to expiry`() throws {
+    func `the write audit log attributes a lease's deleted keys to the revoker or to expiry`()
+        throws
+    {
         for lease: Int64 in [1, 2] {
             try lone.grant(lease, ttl: 5)
             for prefix in ["/a/", "/b/"] {
@@ -78,7 +85,9 @@ import Testing
         #expect(ends.map(\.operation) == [.leaseEnd(1), .leaseEnd(2)])
     }
 
-    @Test func `a write that commits after its timeout is logged`() throws {
+    @Test func `a write that commits after its request timed out still appears in the audit log`()
+        throws
+    {
         var failure: EtcdError?
         let put = try InternalRaftRequest(textFormatString: #"put{key:"/b/late"}"#)
         lone.member.propose(put, timeoutTicks: 1, author: author) {

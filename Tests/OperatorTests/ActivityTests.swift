@@ -26,7 +26,9 @@ import Testing
         try JSON.decode(ClusterRecord.self, from: Array(text.utf8))
     }
 
-    @Test func `every cluster activity survives a JSON round trip of the cluster record`() throws {
+    @Test func `every lifecycle state survives a JSON round trip of the persisted cluster record`()
+        throws
+    {
         let seed = try #require(Self.seed)
         let rebuilds: [Rebuild] = [
             .standby(nil), .standby(seed), .cloning(Self.recovery, nil), .preparing(seed),
@@ -40,7 +42,7 @@ import Testing
     }
 
     @Test
-    func `a standby's cluster record that an older release marked as started is still a standby`()
+    func `a standby cluster that an older release saved as "started" is decoded as a standby`()
         throws
     {
         let copy = stored(.rebuilding(.standby(nil))).replacing("\"planned\"", with: "\"started\"")

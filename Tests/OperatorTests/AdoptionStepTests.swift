@@ -108,13 +108,14 @@ import Testing
         #expect(refusal(silent).contains("while member orders-7 is unhealthy"))
     }
 
-    @Test func `embedded members can adopt a cluster that has authentication enabled`() async throws
+    @Test func `the operator can adopt an existing cluster that has authentication enabled`()
+        async throws
     {
         let record = try await adopt(hasUsers: true).get()
         #expect(record.activity.isAdopting)
     }
 
-    @Test func `adoption's check for a process supervisor reports a port with no local process`()
+    @Test func `the pre-adoption check objects if no local process listens on a member's port`()
         async throws
     {
         let listener = try Listener()

@@ -94,7 +94,7 @@ import Testing
         #expect(saved.root.password != saved.operator.password && saved.root.password.count == 48)
     }
 
-    @Test func `enabling authentication resets the two managed users' passwords and no others`()
+    @Test func `enabling auth resets the root and operator passwords, but not another user's`()
         async throws
     {
         let bench = try Bench()
@@ -108,7 +108,7 @@ import Testing
         #expect(!bench.members.now.rootUsers.contains("shop"))
     }
 
-    @Test func `a new operator checks the passwords of a Ready cluster within two minutes`()
+    @Test func `a restarted operator notices a manually changed root password within two minutes`()
         async throws
     {
         let bench = try Bench()
@@ -209,7 +209,8 @@ import Testing
         #expect(bench.members.now.saved == before.saved)
     }
 
-    @Test func `a spec edit is rejected if it would upgrade members that do not yet enforce auth`()
+    @Test
+    func `a spec edit that would upgrade members is rejected until auth is enforced or disabled`()
         async
     {
         var record = Sample.record(.serving)

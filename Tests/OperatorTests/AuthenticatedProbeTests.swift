@@ -146,7 +146,10 @@ import Testing
         }
     }
 
-    @Test func `unmanaged voters are identified without logging in`() async throws {
+    @Test
+    func `probing voters that the operator does not manage gets their IDs without logging in`()
+        async throws
+    {
         try await AnsweringMember.with(Self.voter) { healthy in
             try await AnsweringMember.with(Self.leaderless) { isolated in
                 let members = makeMembers(hasCredentials: true)

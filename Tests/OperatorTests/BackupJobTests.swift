@@ -228,7 +228,7 @@ import Testing
 
     /// `/bin/false` stands in for `etcd-member`, which only a spooled snapshot would need.
     @Test(arguments: Stream.allCases)
-    func `a snapshot sent with its hash is stored without spooling, and not at all if damaged`(
+    func `a snapshot sent with its hash is backed up with no temporary copy, unless damaged`(
         stream: Stream
     ) async throws {
         let (name, key, value) = (
@@ -371,7 +371,8 @@ import Testing
         }
     }
 
-    @Test func `a backup spooled during a store outage is uploaded when the store returns`()
+    @Test
+    func `a backup kept on local disk during a store outage is uploaded when the store returns`()
         async throws
     {
         var left: Desk?
@@ -398,7 +399,9 @@ import Testing
         #expect(try desk.stored() == packed)
     }
 
-    @Test func `a spooled backup that a power loss has damaged is not uploaded`() async throws {
+    @Test func `a backup that was damaged on local disk while awaiting upload is not uploaded`()
+        async throws
+    {
         try await withMembers(1) { desk in
             let job = try desk.job { [store = desk.store] word in
                 guard word == "compressing" else { return }

@@ -114,7 +114,7 @@ import Testing
 
     /// With 512 KiB beyond the reserve, the backup and a small segment fit.
     @Test(arguments: [true, false])
-    func `a restore checks free space for the delta log as well as for the backup`(
+    func `a restore checks free space for the incremental backups as well as the full one`(
         isLarge: Bool
     ) async throws {
         let fixture = try Fixture()
@@ -138,7 +138,7 @@ import Testing
     }
 
     @Test
-    func `backups reserve a sixth of the disk under a kubelet, and member data only the minimum`() {
+    func `on a Kubernetes node, backups must leave a sixth of the disk free, but members less`() {
         let (large, small): (Int64, Int64) = (60 << 30, 100 << 20)
         let least = DiskSpace.reserve.bytes
         #expect(DiskReserve.backups.bytes(of: large, hasKubelet: true) == large / 6)
@@ -163,7 +163,9 @@ import Testing
         #expect(try store.create("a/full-1.deleted", []) == .made)
     }
 
-    @Test func `a warning is reported before free space falls to the reserve`() throws {
+    @Test func `low disk space causes a warning before it reaches the minimum that backups need`()
+        throws
+    {
         let fixture = try Fixture()
         let spec = try #require(try fixture.cluster.record()).accepted.spec.backup
         #expect(fixture.cluster.observedBackups(spec)?.roomWarning == nil)
@@ -180,7 +182,7 @@ import Testing
         var member = "orders-0"
     }
 
-    @Test func `a safety backup is left untouched while there is no space to compress it`()
+    @Test func `a pre-restore backup is left untouched while there is no space to compress it`()
         async throws
     {
         try await AnsweringMember.with({ $0.status.dbSize = 512 }) { member in
@@ -218,7 +220,9 @@ import Testing
     }
 
     @Test(arguments: [true, false])
-    func `a leftover spooled backup is deleted unless it was completely written`(isComplete: Bool)
+    func `a backup job deletes a leftover local backup file unless it was completely written`(
+        isComplete: Bool
+    )
         throws
     {
         let fixture = try Fixture()

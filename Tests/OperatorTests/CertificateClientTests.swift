@@ -38,7 +38,7 @@ import Testing
         return try await finishStage()
     }
 
-    @Test func `an old ca.crt stays valid for four CA rotations, and the fifth warns first`()
+    @Test func `a client's old ca.crt works through four CA rotations, and the fifth warns first`()
         async throws
     {
         let oldClient = try bench.text("operator/tls.pem")
@@ -69,7 +69,8 @@ import Testing
         #expect(try Certificate.all(in: bench.file("server.pem")).count == 1)
     }
 
-    @Test func `after the CA keys are lost, an old ca.crt still works and clients get a deadline`()
+    @Test
+    func `after CA key loss, clients' old ca.crt still works and a restart deadline is reported`()
         async throws
     {
         try await rotate("1")

@@ -139,7 +139,9 @@ import Testing
         #expect(try bench.certificate("peer.pem", of: "orders-2").hosts == ["192.0.2.2"])
     }
 
-    @Test func `certificates that cannot be stored are not delivered`() async throws {
+    @Test func `members do not get a new CA certificate if the operator fails to persist it`()
+        async throws
+    {
         let bench = try CertificateBench()
         let hash = try await bench.roll().trustHash
         bench.tls.rotateCA = "now"

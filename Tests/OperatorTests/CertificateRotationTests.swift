@@ -75,7 +75,7 @@ import Testing
         #expect(try bench.canConnect())
     }
 
-    @Test func `the CA grace period ends early when unrenewable certificates are about to expire`()
+    @Test func `a CA rotation stops waiting when certificates that cannot be renewed near expiry`()
         async throws
     {
         let bench = try CertificateBench()

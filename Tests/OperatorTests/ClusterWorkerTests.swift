@@ -132,7 +132,7 @@ final class Workshop: Sendable {
 
     /// `FakePrograms` are all etcd 3.5.1.
     @Test(.timeLimit(.minutes(1)))
-    func `an edit that the cluster refuses leaves the last accepted spec in force`() async throws {
+    func `a spec edit that fails validation leaves the last accepted spec in force`() async throws {
         let shop = try Workshop()
         try await shop.bringUp("engine: { embedded: { compatibility: '3.5' } }")
         let engine = "engine: { type: etcd, etcd: { binary: /bin/etcd, version: VERSION } }"
@@ -179,7 +179,7 @@ final class Workshop: Sendable {
     }
 
     @Test(.timeLimit(.minutes(1)))
-    func `the delete command is refused while a spec file exists, and down while paused`()
+    func `the delete command is refused if a spec file exists, and the down command if paused`()
         async throws
     {
         let shop = try Workshop()
@@ -196,7 +196,9 @@ final class Workshop: Sendable {
     }
 
     @Test(.timeLimit(.minutes(1)), arguments: [ClusterCommand.down, .delete])
-    func `down and delete are refused while the cluster is being adopted`(command: ClusterCommand)
+    func `the down and delete commands are refused while an existing cluster is being adopted`(
+        command: ClusterCommand
+    )
         async throws
     {
         let shop = try Workshop()
@@ -219,7 +221,9 @@ final class Workshop: Sendable {
     }
 
     @Test(.timeLimit(.minutes(1)), arguments: [ClusterCommand.up, .down])
-    func `up and down are refused once a deletion has begun`(command: ClusterCommand) async throws {
+    func `the up and down commands are refused once the cluster's deletion has begun`(
+        command: ClusterCommand
+    ) async throws {
         let shop = try Workshop()
         try await shop.bringUp()
         shop.declare(nil)
@@ -230,7 +234,7 @@ final class Workshop: Sendable {
     }
 
     @Test(.timeLimit(.minutes(1)), arguments: ["cluster.json.previous", "status.json"])
-    func `rule 11: a cluster is not bootstrapped again after losing its record and disk`(
+    func `rule 11: a cluster that lost its state file and member data is not bootstrapped again`(
         left: String
     ) async throws {
         let shop = try Workshop()
@@ -289,7 +293,7 @@ final class Workshop: Sendable {
 
     /// Otherwise losing the record would undo it (`simulate --world operators --seed 25`).
     @Test(.timeLimit(.minutes(1)))
-    func `rule 14: the down command succeeds only once every member's directory records it`()
+    func `rule 14: the down command succeeds only once it is saved in every member's directory`()
         async throws
     {
         let shop = try Workshop()
@@ -317,7 +321,8 @@ final class Workshop: Sendable {
     }
 
     @Test(.timeLimit(.minutes(1)))
-    func `a deleted mount sentinel file is recreated if the members' data is intact`() async throws
+    func `the file that proves the data disk is mounted is recreated if member data is intact`()
+        async throws
     {
         let shop = try Workshop()
         try await shop.bringUp()
@@ -359,7 +364,8 @@ final class Workshop: Sendable {
     }
 
     @Test(.timeLimit(.minutes(1)))
-    func `down reports an error while a member's data is locked, and completes later`() async throws
+    func `the down command fails while a member's data is locked, and the cluster stops later`()
+        async throws
     {
         let shop = try Workshop()
         try await shop.bringUp()
@@ -376,7 +382,9 @@ final class Workshop: Sendable {
     }
 
     @Test(.timeLimit(.minutes(1)))
-    func `a cluster that has never started is planned again from the edited spec`() async throws {
+    func `a cluster that has never started takes its size and ports from the edited spec`()
+        async throws
+    {
         let shop = try Workshop()
         shop.declare("replicas: 3")
         _ = await shop.worker.reconcile()

@@ -12,7 +12,8 @@ import Testing
         #expect(user?.password == "a b")
     }
 
-    @Test func `a password's trailing space is kept for a second login attempt`() {
+    @Test func `a credentials line is also kept untrimmed, in case the password ends with a space`()
+    {
         #expect(etcdUser(inFile: Array("root:a \n".utf8))?.untrimmedLine == "root:a ")
     }
 }

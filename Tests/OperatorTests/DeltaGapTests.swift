@@ -160,7 +160,7 @@ import Testing
     }
 
     @Test(arguments: [0, 1, 2], [true, false])
-    func `a lost delta log segment is reported by every check until the next full backup`(
+    func `a lost incremental backup is reported as a revision gap until the next full backup`(
         index: Int,
         isDeleted: Bool
     ) async throws {
@@ -190,7 +190,9 @@ import Testing
         #expect(try fixture.checkStore() == nil)
     }
 
-    @Test func `a repaired delta log segment is usable again after it is rechecked`() throws {
+    @Test func `a repaired incremental backup passes verification again after it is rechecked`()
+        throws
+    {
         let fixture = try Fixture()
         let path = fixture.segmentPaths[1]
         let original = try FileDisk().read(path)

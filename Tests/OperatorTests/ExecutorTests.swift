@@ -107,7 +107,8 @@ import Testing
         lock.release()
     }
 
-    @Test func `rule 12: a cluster is not moved to the trash while any of its old data is locked`()
+    @Test
+    func `rule 12: deleting a cluster fails while a former member's data directory is locked`()
         async throws
     {
         var desk = try await Desk()
@@ -191,7 +192,7 @@ import Testing
     }
 
     @Test
-    func `rules 1 and 11: a restore that cannot start is not recorded; old data blocks bootstrap`()
+    func `rules 1 and 11: a missing disk blocks a restore, and leftover data blocks a bootstrap`()
         async throws
     {
         let disk = MemoryDisk()

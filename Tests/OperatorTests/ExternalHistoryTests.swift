@@ -21,7 +21,8 @@ import Testing
     }
 
     @Test
-    func `of several operators' backups of one etcd, those with the highest revision rank first`() {
+    func `if several operators back up one etcd, backups with the highest revision are preferred`()
+    {
         var store = threeNodes
         store.takeOver(by: "c-1")
         store.log("a-1", 1001...1005, at: 900)
@@ -30,8 +31,8 @@ import Testing
         for name in ["a-1", "b-1", "c-1"] { #expect(store.seen(by: name).replacement == nil) }
     }
 
-    @Test func `backups taken after an external etcd's data was replaced outrank higher revisions`()
-    {
+    @Test
+    func `after an external etcd's data is replaced, new backups win over higher old revisions`() {
         var store = threeNodes
         store.begin("a-2", .external, at: 50) { $0.firstRevision = 7 }
         store.backup("a-2", 7, at: 51) { $0.historyNumber = 2 }
@@ -41,7 +42,8 @@ import Testing
         #expect(store.seen(by: "b-2").replacement == nil)
     }
 
-    @Test func `backups with different cluster IDs conflict if neither supersedes the other`() {
+    @Test
+    func `choosing a backup reports a conflict if unrelated backups have different cluster IDs`() {
         var store = threeNodes
         store.begin("d-1", .external, at: 0)
         store.backup("d-1", 2000, at: 9) { backup in

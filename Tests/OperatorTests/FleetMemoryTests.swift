@@ -60,7 +60,7 @@ import Testing
     }
 
     @Test
-    func `rule 16: the operator distrusts its probes if over a third of members fail at once`() {
+    func `rule 16: health probes are deemed unreliable if over a third of members fail at once`() {
         let fleet = Controller.Fleet()
         _ = observe(fleet, "a", failing: [90, nil, nil])
         _ = observe(fleet, "b")
@@ -73,14 +73,15 @@ import Testing
         #expect(observe(fleet, "b", at: 700).suspicion == nil)
     }
 
-    @Test func `rule 16: the operator still trusts its probes when members fail 20 seconds apart`()
+    @Test func `rule 16: health probes are still deemed reliable if members fail 20 seconds apart`()
     {
         let fleet = Controller.Fleet()
         _ = observe(fleet, "a", failing: [10, 30, 50])
         #expect(observe(fleet, "b", failing: [70, 90, nil]).suspicion == nil)
     }
 
-    @Test func `rule 16: an operator with only three members trusts its probes even if all fail`() {
+    @Test
+    func `rule 16: with only three members, health probes are deemed reliable even if all fail`() {
         let fleet = Controller.Fleet()
         #expect(observe(fleet, "a", failing: [90, 90, 90]).suspicion == nil)
     }
@@ -122,7 +123,8 @@ import Testing
         #expect(fleet.acquirePermit(for: fewer, of: ClusterName(name: "d")) == nil)
     }
 
-    @Test func `clusters that share no machine do not limit each other's repairs or drills`() {
+    @Test
+    func `clusters on separate machines may replace, defragment and test restores concurrently`() {
         let fleet = Controller.Fleet(sharesMachine: false)
         let removal = MemberRemoval(.dataLost, "", at: Timestamp(seconds: 0))
         for name in ["a", "b", "c"] {
@@ -147,8 +149,8 @@ import Testing
         #expect(fleet.acquirePermit(for: step, of: names[2]) == nil)
     }
 
-    @Test func `rule 16: the operator trusts its probes again once the failing cluster is removed`()
-    {
+    @Test
+    func `rule 16: health probes are deemed reliable again once the failing cluster is removed`() {
         let fleet = Controller.Fleet()
         _ = observe(fleet, "a", failing: [90, 90, 90])
         #expect(observe(fleet, "b").suspicion != nil)

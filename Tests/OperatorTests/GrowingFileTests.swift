@@ -194,7 +194,9 @@ import Testing
 
     /// `events.jsonl` moves to `.1` above 256 KiB.
     @Test(arguments: Seed.batch(3))
-    func `events are followed across the rotation of their file`(seed: Seed) throws {
+    func `tailing the event log yields every event in order across file rotations`(seed: Seed)
+        throws
+    {
         let disk = MemoryDisk()
         let cluster = try StateDirectory(creating: "/state", on: disk).cluster(Sample.name)
         var generator = seed.generator()
@@ -223,7 +225,8 @@ import Testing
         #expect(try late.next().isEmpty)
     }
 
-    @Test func `following the journal skips a torn line and returns the entry that replaces it`()
+    @Test
+    func `tailing the operator's action log skips a half-written line and returns the next entry`()
         throws
     {
         let disk = MemoryDisk()

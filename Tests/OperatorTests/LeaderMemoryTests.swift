@@ -38,7 +38,7 @@ import Testing
         return blank.leaderLosses
     }
 
-    @Test func `rule 17: a leader that is replaced or re-elected counts as a lost leadership`() {
+    @Test func `rule 17: a leader change or a re-election is counted as a leadership loss`() {
         var memory = LeaderHistory()
         memory.update(seen(0, term: 2, at: 1), record)
         memory.update(seen(0, term: 2, at: 2), record)
@@ -93,7 +93,7 @@ import Testing
         #expect(losses(memory).count == 1)
     }
 
-    @Test func `rule 17: slow fsync warnings are counted for five minutes`() {
+    @Test func `rule 17: a member's slow fsync count covers only the last five minutes`() {
         var memory = MemberHistory()
         memory.recordSlowSyncs(2, at: .seconds(10))
         memory.recordSlowSyncs(1, at: .seconds(20))
@@ -106,7 +106,9 @@ import Testing
         #expect(member.slowSyncs == 1)
     }
 
-    @Test func `new matching lines in a member's log are counted across rotations`() throws {
+    @Test func `new "slow fdatasync" lines in a member's log are counted across log rotations`()
+        throws
+    {
         let disk = MemoryDisk()
         let path = "/log/member.log"
         let slow = "{\"level\":\"warn\",\"msg\":\"slow fdatasync\",\"took\":\"1.2s\"}\n"

@@ -435,7 +435,7 @@ import Testing
     }
 
     @Test
-    func `rule 35: the operator copies a binary once, and a changed binary gets a separate copy`()
+    func `rule 35: the operator keeps one copy of each distinct version of a member binary`()
         throws
     {
         let folder = try TemporaryDirectory("program")

@@ -51,7 +51,8 @@ import Testing
         LogStart(in: "/store", after: [full(10)], stored: stored, waiting: waiting, last: last)
     }
 
-    @Test func `the delta log resumes after its last segment, or else after the newest backup`()
+    @Test
+    func `incremental backups resume after the last one, or else after the newest full backup`()
         throws
     {
         #expect(Self.start([]).revisions == [11])
@@ -65,7 +66,8 @@ import Testing
         #expect(hole.seen.needsFull?.contains("gap before revision 31") == true)
     }
 
-    @Test func `during a store outage the delta log resumes after the last known saved revision`()
+    @Test
+    func `in a backup store outage, incremental backups resume after the last saved revision`()
         throws
     {
         var last = LogObservation(incarnation: 1, first: 10, revision: 20)
@@ -87,7 +89,8 @@ import Testing
         #expect(Self.start(nil, [waiting]).seen.needsFull != nil)
     }
 
-    @Test func `the delta log takes its auth revision from the backups, or else its saved state`() {
+    @Test
+    func `incremental backups resume at the full backups' auth revision, or else the saved one`() {
         var last = LogObservation(incarnation: 1, first: 10, revision: 20)
         last.authRevision = 5
         func known(_ fulls: [Backup]) -> UInt64? {

@@ -64,14 +64,17 @@ import Testing
         #expect(choice(.time(Timestamp(seconds: 115), revision: 10), from: later).authRevision == 5)
     }
 
-    @Test func `a restore marks its users as unconfirmed if a later auth snapshot is missing`()
+    @Test
+    func `a restore flags etcd users as possibly stale if a backup of auth changes is missing`()
         throws
     {
         try log(13, after: 9, 20, at: 130)
         #expect(choice(.revision(15)).authRevision == 1 && !choice(.revision(15)).isConfirmed)
     }
 
-    @Test func `a truncated auth snapshot is not listed in the backup store`() throws {
+    @Test func `a truncated backup of users and roles is omitted from the backup store's listing`()
+        throws
+    {
         try log(5, after: 1, 10, at: 110)
         let path = "\(folder.path)/default/orders/a-1"
         let name = try #require(try FileManager.default.contentsOfDirectory(atPath: path).first)
@@ -81,7 +84,8 @@ import Testing
         #expect(store.contents.users.count == 1)
     }
 
-    @Test func `a standby gets user changes without a full backup, unless it runs an older agent`()
+    @Test
+    func `a standby cluster syncs auth changes without a full backup, except on older releases`()
         throws
     {
         try log(5, after: 1, 10, at: 110)
@@ -99,7 +103,7 @@ import Testing
     }
 
     @Test
-    func `a backup store that missed auth snapshots is due one upload for all missed changes`() {
+    func `a backup store that missed several auth changes needs only one upload to catch up`() {
         var progress = UsersProgress(saved: [1, 1], since: check(1, 100))
         progress.note(check(1, 110))
         #expect(progress.dueCopy == nil)
@@ -115,8 +119,8 @@ import Testing
         #expect(progress.lastSavedCheck == check(9, 130))
     }
 
-    @Test func `no auth snapshot is due for user changes that a requested full backup will cover`()
-    {
+    @Test
+    func `auth changes get no backup of their own if a requested full backup will cover them`() {
         var progress = UsersProgress(saved: [1], since: check(1, 100))
         progress.note(check(5, 110))
         progress.leaveToBackup()

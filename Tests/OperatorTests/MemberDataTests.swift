@@ -9,7 +9,8 @@ import Testing
 /// Which member a data directory belongs to, and which data in the trash can be deleted.
 @Suite struct MemberDataTests {
     /// Two members' data directories were swapped, and then their member directories.
-    @Test func `a member's data is intact if the WAL is its own, whatever the marker file says`()
+    @Test
+    func `member data counts as intact if the WAL is its own, even with another's identity file`()
         throws
     {
         let disk = MemoryDisk()
@@ -29,7 +30,8 @@ import Testing
         #expect(member.state(in: record) == .empty)
     }
 
-    @Test func `measuring the trash skips locked and symlinked data, and counts the rest`()
+    @Test
+    func `the reported size of removed members' data excludes locked and symlinked directories`()
         async throws
     {
         let stage = try WorkerStage()

@@ -31,7 +31,7 @@ import Testing
         }
     }
 
-    @Test func `a missing member directory counts as lost only if the mount sentinel file exists`()
+    @Test func `a missing member directory counts as lost only if its disk is known to be mounted`()
         throws
     {
         let place = try Place(record)
@@ -101,7 +101,7 @@ import Testing
     }
 
     @Test
-    func `member data counts as empty without a WAL, and as damaged while a damage marker exists`()
+    func `member data counts as empty without a WAL, and as damaged while marked as corrupt`()
         throws
     {
         let place = try Place(record)
@@ -125,7 +125,9 @@ import Testing
     }
 
     @Test(arguments: ["store/data.mdb", "store.replaced/data.mdb", "snap/db"])
-    func `a member's database is found in the location of either engine`(database: String) throws {
+    func `a member's database is found at both etcd's bbolt path and etcd-member's LMDB path`(
+        database: String
+    ) throws {
         let place = try Place(record)
         defer { place.folder.remove() }
         try place.write(place.member.data + "/member/wal/0-0.wal")
@@ -134,7 +136,8 @@ import Testing
         #expect(!place.member.lacksDatabase)
     }
 
-    @Test func `a member does not take over data with no marker file or with another cluster's`()
+    @Test
+    func `a member does not take over data whose identity file is missing or another cluster's`()
         throws
     {
         let place = try Place(record)
@@ -155,7 +158,9 @@ import Testing
         #expect(error?.code == .foreign)
     }
 
-    @Test func `a lost marker file is recreated if the WAL belongs to the member`() throws {
+    @Test func `a member's lost identity file is recreated if the WAL belongs to the member`()
+        throws
+    {
         let place = try Place(record)
         defer { place.folder.remove() }
         try Sample.beginLog(of: 1, record, in: place.member, on: place.disk)
@@ -182,7 +187,7 @@ import Testing
         #expect(try place.disk.status(place.member.path) != nil)
     }
 
-    @Test func `a damaged marker file leaves the state of the member's data unknown`() throws {
+    @Test func `a member's data is classified as unknown if its identity file is damaged`() throws {
         let place = try Place(record)
         defer { place.folder.remove() }
         try place.member.stamp(record)

@@ -128,7 +128,7 @@ import Testing
     }
 
     @Test(arguments: ["3.4.23", "3.7.0"], [true, false])
-    func `a missing member binary is not replaced by an older minor or one two minors ahead`(
+    func `a missing etcd 3.5 binary is not replaced by an installed 3.4 or 3.7 binary`(
         installed: String,
         hasStatus: Bool
     ) async throws {
@@ -148,7 +148,8 @@ import Testing
         #expect(stopped.record?.members.first?.launch?.sha256 == "3.5.30")
     }
 
-    @Test func `a crash of etcd 3.7 is corruption only if the WAL has lost its first record`()
+    @Test
+    func `an etcd 3.7 startup panic counts as data loss only if the WAL's first record is gone`()
         async throws
     {
         let stopped = try await StoppedCluster(running: "3.7.1")

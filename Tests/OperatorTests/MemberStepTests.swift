@@ -111,7 +111,8 @@ import Testing
 
     // MARK: Removing
 
-    @Test func `rule 9: purging a member in the trash deletes its data and keeps its process log`()
+    @Test
+    func `rule 9: purging a removed member's directory deletes its data but keeps its log file`()
         async throws
     {
         let desk = try Desk()
@@ -135,7 +136,8 @@ import Testing
         #expect(await desk.fails(.purge(data: used)).contains("outside the trash"))
     }
 
-    @Test func `a learner is recorded as launched only immediately before its process starts`()
+    @Test
+    func `a learner is persisted as started only in the last write before its process starts`()
         async throws
     {
         let desk = try Desk(joining: "f9")
