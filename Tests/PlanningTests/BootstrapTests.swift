@@ -33,7 +33,7 @@ import Testing
         }
     }
 
-    @Test func `rule 11: leftover directories, trash or processes prevent a bootstrap`() {
+    @Test func `rule 11: files or processes left by earlier members prevent a bootstrap`() {
         for leftover in ["members/orders-0 exists", "trash exists", "process 99 runs"] {
             var seen = Orders.fresh()
             seen.leftovers = [leftover]
@@ -42,14 +42,16 @@ import Testing
         }
     }
 
-    @Test func `a lost cluster record is rebuilt from member directories that agree`() {
+    @Test
+    func `a lost cluster record is rebuilt if its copies in the members' directories agree`() {
         var seen = Orders.fresh()
         seen.leftovers = ["members/orders-0 exists"]
         seen.rebuilt = Orders.record(.serving)
         #expect(plan(seen).steps == [.rebuildRecord(Orders.record(.serving))])
     }
 
-    @Test func `a rebuilt cluster record does not reuse the name of a member in the trash`() {
+    @Test
+    func `after the cluster record is rebuilt, new members do not reuse removed members' names`() {
         var record = Orders.record(.serving)
         record.passOver(["orders-1", "orders-7", "orders-x", "others-9", "orders-", "orders"])
         #expect(record.nextOrdinal == 8)
@@ -111,7 +113,7 @@ import Testing
     }
 
     @Test(arguments: [DirectoryState.empty, .gone, .damaged("crc")])
-    func `rule 11: a member that loses its WAL during bootstrap is replaced, not reseeded`(
+    func `rule 11: a member that loses its WAL in bootstrap is replaced, not restarted empty`(
         state: DirectoryState
     ) {
         let seen = Orders.cluster(Orders.record(.bootstrapping)).ended(1, .unseen(lastWords: ""))
@@ -145,7 +147,8 @@ import Testing
         #expect(plan(seen.with { $0.members[1].launched = false }).steps != [.markBootstrapped])
     }
 
-    @Test func `a member that an interrupted bootstrap never started is started as new`() {
+    @Test
+    func `a resumed bootstrap starts a never-started member with initial-cluster-state new`() {
         let seen = Orders.cluster(Orders.record(.bootstrapping))
             .with { $0.members[2].launched = false }
             .with(2) {
@@ -167,7 +170,7 @@ import Testing
         #expect(plan(unlisted).steps.isEmpty)
     }
 
-    @Test func `no cluster is created for replicas 0 or for a vanished spec`() {
+    @Test func `no cluster is created if replicas is 0 or its spec has gone missing`() {
         var seen = Orders.fresh()
         seen.spec.replicas = 0
         #expect(plan(seen).steps.isEmpty)

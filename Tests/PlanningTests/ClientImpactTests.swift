@@ -44,7 +44,8 @@ import Testing
         return ClientImpact(changes, survey, members: ["a", "b"], spec: .init(), now: now)
     }
 
-    @Test func `the old CA is dropped only after recent client reports from all members`() {
+    @Test
+    func `the old CA is dropped only if every member recently listed its clients' certificates`() {
         #expect(impact(use("new")).mayDropOldCA)
         #expect(!impact(age: 1).mayDropOldCA)
         #expect(!impact(other: nil).mayDropOldCA)
@@ -82,7 +83,8 @@ import Testing
         #expect(impact(use("old")).mayDropOldCA)
     }
 
-    @Test func `during a CA rotation the clients of upstream etcd get a restart deadline`() {
+    @Test
+    func `a CA rotation sets a deadline to restart clients if a member cannot list its clients`() {
         #expect(impact().advice.restartBy == nil)
         #expect(impact(other: .unsupported).advice.restartBy == now)
         #expect(impact(other: .unsupported).mayDropOldCA)

@@ -28,7 +28,9 @@ import Testing
     }
 
     @Test(arguments: [1, 3, 9])
-    func `a surge rollout ends on the client ports that it began with`(replicas: Int) {
+    func `replacing all members to change storage.paths leaves the same client ports in use`(
+        replicas: Int
+    ) {
         var cluster = DryRun(replicas: replicas)
         let before = ports(cluster)
         for disks in [["/a", "/b", "/c"], ["/d"]] {
@@ -41,7 +43,7 @@ import Testing
         #expect(cluster.mostAway == 0)
     }
 
-    @Test func `a surge rollout that is reverted at any point keeps the client ports`() {
+    @Test func `reverting a rollout that replaces members keeps the client ports, at any stage`() {
         var cluster = DryRun()
         let (spec, before) = (cluster.seen.spec, ports(cluster))
         cluster.edit { $0.storage.paths = ["/a"] }

@@ -48,7 +48,7 @@ extension Orders {
         #expect(plan(corrected).steps == [.update(member: "orders-2")])
     }
 
-    @Test func `no member is stopped for a Pod that the API server refuses`() {
+    @Test func `a rollout stops no member while the API server rejects the updated Pod spec`() {
         var seen = Orders.rollingOut { $0.pod.labels = ["new": "pod"] }
         #expect(plan(seen).steps == [.update(member: "orders-2")])
         seen.successorRefusal = UnavailableReason("failed calling webhook", isTransient: true)

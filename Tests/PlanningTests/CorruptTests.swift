@@ -67,7 +67,7 @@ import Testing
     }
 
     @Test
-    func `rule 19: a hung voter still recorded as a learner is restarted to break a hash tie`() {
+    func `rule 19: a hash tie restarts a hung voter that the cluster record lists as a learner`() {
         var seen = Orders.voters(4).hanging(3, for: .seconds(90)).with { record in
             record.update("orders-3") { $0.isVoter = false }
         }
@@ -109,7 +109,7 @@ import Testing
         #expect(plan(seen).blockedBy == .dataDiverged)
     }
 
-    @Test func `rule 19: a voter whose hash is unavailable is still restarted`() {
+    @Test func `rule 19: a CORRUPT alarm does not block the restart of an exited or hung voter`() {
         var seen = Orders.healthy().ended(1)
         seen.alarms = [Alarm(.corrupt, memberID: "0")]
         seen.comparisons = [comparison(5, [7, 0, 7]), comparison(1, [7, 0, 7])]

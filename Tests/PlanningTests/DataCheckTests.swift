@@ -51,7 +51,8 @@ import Testing
         #expect(plan(seen).notes.contains { $0.message.hasPrefix("not promoting orders-3") })
     }
 
-    @Test func `promotion needs the leader's hash confirmed, unless hash checks are disabled`() {
+    @Test
+    func `with hash checks on, promoting a learner needs a voter's hash to match the leader's`() {
         var seen = Orders.voters(3, learner: true)
         seen.spec.replicas = 4
         seen.comparisons = [comparison(1, [0, 7, 7])]
@@ -118,7 +119,8 @@ import Testing
         #expect(plan(seen).steps == [.promote(member: "orders-2")])
     }
 
-    @Test func `a learner is promoted after three seconds, once it has caught up`() {
+    @Test
+    func `a learner is promoted only once it has caught up and been healthy for three seconds`() {
         func steps(healthyFor seconds: Int, applied: UInt64) -> [Step] {
             var seen = joined.verified
             for index in 0..<2 { seen.members[index].probe.appliedIndex = 1_000_000 }

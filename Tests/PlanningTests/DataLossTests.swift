@@ -49,7 +49,10 @@ import Testing
         record.lossOfRecovery(status: statusBeforeLoss(), backups: nil, at: Orders.now.wall)
     }
 
-    @Test func `a recovery from a stale survivor reports the revisions and the time lost`() throws {
+    @Test
+    func `a recovery from a lagging member reports how many revisions and seconds were lost`()
+        throws
+    {
         let loss = try #require(measure(recovering(survivorAt: 630, restore: nil)))
         #expect(loss.highestRevision == 3062 && loss.recoveredRevision == 630)
         #expect(loss.seconds == 60)
@@ -57,7 +60,7 @@ import Testing
     }
 
     @Test
-    func `a recovery warns of possible loss even if the survivor has every observed revision`()
+    func `a recovery warns of possible loss even if it recovers the highest revision ever seen`()
         throws
     {
         let loss = try #require(measure(recovering(survivorAt: 4000, restore: nil)))

@@ -38,8 +38,8 @@ import Testing
         ClusterModel.status(of: seen, plan: plan(seen), failure: nil, previous: nil)
     }
 
-    @Test mutating func `a briefly missing EtcdUser keeps its past restore IDs and stays managed`()
-    {
+    @Test
+    mutating func `a briefly missing EtcdUser stays managed and keeps its key restore history`() {
         ask("undo-1")
         var seen = observe([shop])
         seen.users.claimed = ["shop"]
@@ -65,7 +65,7 @@ import Testing
     }
 
     @Test
-    mutating func `an EtcdUser that is kept because its file is broken is named in a warning`() {
+    mutating func `a status warning names an EtcdUser whose manifest can no longer be read`() {
         remember(observe([shop]))
         var seen = observe([])
         seen.users.isComplete = false
@@ -91,7 +91,8 @@ import Testing
         #expect(available?.message == "Service orders is missing")
     }
 
-    @Test func `a cluster that still has authentication gets no open-access warning`() {
+    @Test
+    func `the status does not warn of unauthenticated access while etcd still has auth enabled`() {
         var seen = observe([])
         seen.specWarnings = ["spec.tls: \(EtcdCluster.openAccessWarning) the Pods"]
         seen.auth = AuthObservation()

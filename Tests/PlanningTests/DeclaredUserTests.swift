@@ -56,7 +56,8 @@ import Testing
         }
     }
 
-    @Test func `a managed user restored with the root role loses that role but keeps its password`()
+    @Test
+    func `a managed user that has the root role after a restore loses it, but keeps its password`()
     {
         let restored = UserObservation(roles: ["root"], grants: nil)
         #expect(restored.conflict(over: "shop", isManaged: true) == nil)
@@ -112,7 +113,7 @@ import Testing
     }
 
     @Test
-    func `if EtcdUsers share a username, the one with that name wins, or else the first by name`() {
+    func `a duplicate username goes to the EtcdUser of that name, else the first alphabetically`() {
         func declaring(_ name: String) -> UserResource {
             var resource = user(name)
             resource.spec.username = "shop"

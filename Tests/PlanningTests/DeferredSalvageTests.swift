@@ -42,7 +42,8 @@ import Testing
         return seen
     }
 
-    @Test func `only a requested restore of a cluster with quorum defers its safety backup`() {
+    @Test
+    func `backing up the old data is deferred only in a user-requested restore with quorum`() {
         var seen = Orders.healthy().with(0) { $0.probe.appliedIndex = 9 }
         let expected = DeferredSafetyBackup(revision: 5, appliedIndex: 9)
         #expect(DeferredSafetyBackup(for: prepared(), seen) == expected)
@@ -63,8 +64,7 @@ import Testing
     }
 
     @Test
-    func `a restore postpones reading the WALs, unless a member lost its data or 10 minutes pass`()
-    {
+    func `a restore defers the old data's backup, unless a member lost data or 10 minutes pass`() {
         var seen = Orders.cluster(Orders.record(.serving), running: false).with { record in
             record.advance(.beginSwitch(Recovery(why: "restoring", at: Orders.now.wall)))
             record.updateRecovery {
@@ -79,7 +79,7 @@ import Testing
         #expect(needsWALEnds(seen))
     }
 
-    @Test func `rule 3: the safety backup is made from the newest WAL`() {
+    @Test func `rule 3: the backup of pre-restore data prefers the member with the newest WAL`() {
         let ends = [
             "a": WALEnd(term: 2, index: 9, commit: 1), "c": WALEnd(term: 3, index: 4, commit: 1),
         ]
@@ -87,7 +87,7 @@ import Testing
     }
 
     @Test
-    func `after a restore, the safety backup of the old data waits two minutes for new members`() {
+    func `the backup of pre-restore data waits up to two minutes for new members to be added`() {
         var done = RestoreRecord(id: "back", begun: Orders.now.wall, source: "x", revision: 4)
         (done.isDone, done.asked, done.served) = (true, Orders.now.wall, Orders.now.wall)
         var seen = unsaved().with { $0.restores = [done] }
@@ -99,16 +99,17 @@ import Testing
     }
 
     @Test
-    func `rule 28: a safety backup is not deferred if the WAL is far ahead of the applied index`() {
+    func `rule 28: a restore first backs up old data if the WAL is far past the applied index`() {
         #expect(plan(selected(lastIndex: 600_000_000)).steps == [.rebuild(.salvage)])
     }
 
-    @Test func `a member is dropped as the safety backup's source if it loses its data`() {
+    @Test func `a member that loses its data is no longer used to back up the pre-restore data`() {
         let seen = selected(lastIndex: 9).with(1) { $0.directory = .gone }
         #expect(plan(seen).steps == [.rebuild(.abandonSurvivor(damage: nil))])
     }
 
-    @Test func `the safety backup is made once the cluster serves, before its first full backup`() {
+    @Test
+    func `pre-restore data is backed up once the restored cluster serves, before its own backup`() {
         var seen = unsaved()
         seen.backups = BackupObservation(store: "/backups")
         seen.backups?.hasUnsaved = true
@@ -123,7 +124,7 @@ import Testing
     }
 
     @Test
-    func `a cluster with fewer members than replicas is not Running during the safety backup`() {
+    func `a restored cluster that lacks replicas is not Running while its old data is backed up`() {
         var seen = unsaved()
         #expect(plan(seen).phase == .running)
         seen.spec.replicas = 5
@@ -132,8 +133,8 @@ import Testing
         #expect(plan(seen).phase != .running)
     }
 
-    @Test func `a failed safety backup is retried after a minute, and skipped after five attempts`()
-    {
+    @Test
+    func `a failed backup of pre-restore data is retried after a minute, up to five attempts`() {
         var seen = unsaved()
         seen.unsavedData?.failures = 4
         seen.unsavedData?.lastFailure = Recovery.Failure(message: "killed", isDamage: false)
@@ -148,7 +149,7 @@ import Testing
         #expect(plan(seen).steps == [skip])
     }
 
-    @Test func `a cluster's deletion waits for a running safety backup`() {
+    @Test func `a cluster's deletion waits for a running backup of its pre-restore data`() {
         let stopped = Orders.cluster(Orders.record(.serving), running: false)
         var seen = stopped.with { $0.want(.deleted) }.undeclared
         #expect(plan(seen).steps == [.discard])

@@ -13,7 +13,7 @@ import Testing
         Event(time: now, cluster: nil, type: type, reason: reason.rawValue, message: message)
     }
 
-    @Test func `the event digest reduces a restore to three events`() {
+    @Test func `the event summary shows only three of a restore's events`() {
         let reasons: [Reason] = [
             .restorePreparing, .restoreBegun, .membersStopping, .memberStopped, .notServing,
             .survivorChosen, .seedBuilt, .recovered, .memberStarted, .servingAgain, .memberServing,
@@ -23,7 +23,9 @@ import Testing
         #expect(shown == ["RestoreBegun", "NotServing", "ServingAgain"])
     }
 
-    @Test func `the event digest shows a killed member's restart as three distinct events`() {
+    @Test
+    func `the event summary shows a killed member's exit, restart and return to health once each`()
+    {
         var healthy = event(.memberServing, "a is healthy")
         healthy.count = 2
         let shown = EventDigest.of([
@@ -36,11 +38,12 @@ import Testing
         #expect(shown.last?.count == 1)
     }
 
-    @Test func `the event digest shows a warning even if its reason is a routine step`() {
+    @Test
+    func `the event summary includes a Warning event even if its reason is normally hidden`() {
         #expect(EventDigest.of([event(.memberPending, type: .warning)]).count == 1)
     }
 
-    @Test func `describe shows only the Ready condition for a healthy cluster, and no plan`() {
+    @Test func `the describe command shows only the Ready condition for a healthy cluster`() {
         let seen = Orders.healthy()
         let healthy = status(of: seen, plan: plan(seen), failure: nil, previous: nil)
         let kinds: [Condition.Kind] = healthy.notableConditions.map { $0.type }

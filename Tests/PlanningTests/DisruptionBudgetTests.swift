@@ -48,7 +48,7 @@ import Testing
     }
 
     @Test(arguments: disruptions)
-    func `no disruptive step is planned without a confirmed member list`(step: Step) {
+    func `no disruptive step is planned while etcd's member list is unavailable`(step: Step) {
         var seen = Orders.healthy()
         seen.memberList = nil
         #expect(plan(proposing: [step], seen).steps.isEmpty)

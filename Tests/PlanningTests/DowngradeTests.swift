@@ -72,7 +72,8 @@ import Testing
         #expect(plan(seen).steps == [.cancelDowngrade])
     }
 
-    @Test func `a downgrade that a user enabled is left alone until a rollout begins`() {
+    @Test
+    func `the operator does not cancel a user-enabled downgrade while no rollout is running`() {
         let seen = reporting(DryRun().seen, storage: "3.6.0", downgrade: "3.6.0")
         #expect(plan(seen).steps.isEmpty)
     }

@@ -70,7 +70,7 @@ import Testing
         }
     }
 
-    @Test func `an etcd 3.7 panic on an entry from 3.5 is reported, but not as corruption`() {
+    @Test func `an etcd 3.7 panic while decoding a 3.5 Raft entry is a failure, not corruption`() {
         let panic = "unmarshal should never fail (proto: cannot parse invalid wire-format data)"
         let line = #"{"level":"panic","msg":"execute job failed","panic":"\#(panic)"}"#
         let cause = ExitCause(.code(2), log: line + "\npanic: \(panic) [recovered]")

@@ -126,7 +126,7 @@ extension Observation {
     }
 
     @Test
-    func `an external etcd's first response starts a backup timeline and gives its member URLs`() {
+    func `an external etcd's first response sets its cluster ID, first revision and member URLs`() {
         let first = ExternalEtcd.declared().probing([etcd.response(of: 1)])
         #expect(note(.externalReplaced, first).isEmpty)
         let seen = first.afterExternalSteps
@@ -156,7 +156,7 @@ extension Observation {
 
     // MARK: - Members
 
-    @Test func `behind a load balancer, only the external member that responds is recorded`() {
+    @Test func `behind a load balancer, the cluster record lists only the member that responded`() {
         let balancer = "http://etcd.example:2379"
         var seen = ExternalEtcd.declared([balancer])
         for number in [1, 2] {
@@ -170,7 +170,7 @@ extension Observation {
     }
 
     @Test
-    func `replacing an external etcd's member updates the client URLs, not the backup timeline`() {
+    func `replacing an external etcd's member updates client URLs and keeps the backup history`() {
         var changed = etcd
         changed.entries = [2, 3, 4].map(ExternalEtcd.entry)
         let responses = [ExternalEtcd.silence(at: 1)] + [2, 3, 4].map { changed.response(of: $0) }
@@ -179,7 +179,8 @@ extension Observation {
         #expect(seen.known.origins?.count == 1)
     }
 
-    @Test func `external learners are not recorded, and an unusable name is replaced by the ID`() {
+    @Test
+    func `the cluster record omits external learners, and uses the ID if a name is invalid`() {
         var odd = etcd
         odd.entries[1].name = "../etcd"
         odd.entries[2].isLearner = true
@@ -232,7 +233,7 @@ extension Observation {
             (4, 1_000_000_502, 1_000_000_500, "revision jumped"),
         ] as [(UInt64, UInt64, Int64, String)]
     )
-    func `a new backup timeline begins if term, index or revision drops, or the revision jumps`(
+    func `backups start a new history if term, index or revision drops, or the revision jumps`(
         term: UInt64,
         index: UInt64,
         revision: Int64,
@@ -277,7 +278,7 @@ extension Observation {
     }
 
     @Test
-    func `a diverged history that a backup job reports starts exactly one new backup timeline`() {
+    func `backups start a new history once when a backup job finds that etcd's data diverged`() {
         var seen = scheduled(ExternalEtcd.known())
         let timeline = seen.known.timeline
         seen.backups?.divergence = .init(from: timeline, evidence: "revision 7 differs")
@@ -322,7 +323,7 @@ extension Observation {
 
     // MARK: - Status
 
-    @Test func `an external member that is down stays recorded, and only degrades the cluster`() {
+    @Test func `an external etcd with one member down is Degraded but still Ready`() {
         let responses = [etcd.response(of: 1), etcd.response(of: 2), ExternalEtcd.silence(at: 3)]
         let seen = ExternalEtcd.known().probing(responses)
         #expect(plan(seen).steps.isEmpty)

@@ -62,7 +62,7 @@ import Testing
         #expect(plan(seen).steps.map(\.description) == replacement)
     }
 
-    @Test func `the status names a stalled member at once`() {
+    @Test func `a member whose disk is stalled is reported at once`() {
         let seen = Orders.healthy().with(2) { member in
             member.probe.verdict = .stalled
             member.probe.message = "its disk is stalled"

@@ -20,7 +20,8 @@ import Testing
         return upgrade
     }
 
-    @Test func `at maxParallel, a fleet upgrade starts a cluster only when another has finished`() {
+    @Test
+    func `at maxParallel, a fleet upgrade moves to the next cluster only when one has finished`() {
         var upgrade = started()
         #expect(upgrade.restarting == [a, b] && !upgrade.isFinished)
         // Its rollout is over, but it is not Ready yet.
@@ -48,8 +49,8 @@ import Testing
         #expect(upgrade.isFinished && upgrade.summary == "1 upgraded, 1 failed, 1 not started")
     }
 
-    @Test func `a resumed fleet upgrade awaits earlier restarts, and halts at an earlier failure`()
-    {
+    @Test
+    func `a resumed fleet upgrade waits for restarts in progress, and halts if one has failed`() {
         var resumed = upgrade([.current, .outdated, .restarting("")], maxParallel: 1)
         #expect(resumed.next == nil && !resumed.isFinished)
         resumed.observe(c, .current, at: .seconds(1))
@@ -96,7 +97,9 @@ import Testing
         #expect(state(restartedAt: "now") { $0.applied.spec.restartedAt = "now" } == .current)
     }
 
-    @Test func `a fleet upgrade excludes paused, hibernated, standby and pinned clusters`() {
+    @Test
+    func `a fleet upgrade skips paused, hibernated and standby clusters, and any with spec.image`()
+    {
         #expect(state { $0.accepted.spec.paused = true } == .excluded("it is paused"))
         #expect(state { $0.accepted.spec.replicas = 0 } == .excluded("it is hibernated"))
         #expect(state { $0.activity = .rebuilding(.standby(nil)) } == .excluded("it is a standby"))

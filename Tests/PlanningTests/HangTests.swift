@@ -31,7 +31,7 @@ import Testing
         #expect(plan(seen).steps == [.allocateMember])
     }
 
-    @Test func `down stops every member that it can, and reports those that cannot be killed`() {
+    @Test func `the down command stops the other members, and reports one that cannot be killed`() {
         var seen = Orders.healthy().with { $0.want(.down) }.stuck(2)
         #expect(plan(seen).steps == [.stop(members: ["orders-1"])])
         seen = seen.ended(1, .stopped)
@@ -153,8 +153,8 @@ import Testing
         #expect(plan(seen).steps == [.restart(member: "orders-1")])
     }
 
-    @Test func `rule 16: a hung member being removed is restarted if the only other has no leader`()
-    {
+    @Test
+    func `rule 16: a hung member being removed is restarted if its only peer has no leader`() {
         // `simulate --world operators`, seeds 1797800472 and 79008319: the other member has no
         // leader, so it may not know that the removal was committed.
         for unlistedAt in [nil, Timestamp(seconds: 1)] {

@@ -34,7 +34,9 @@ import Testing
 
     private let t = Orders.now.wall
 
-    @Test func `a member removed by hand is cleaned up even if its disk is dead`() {
+    @Test
+    func `a member removed by hand has its directory moved to the trash even if its disk is dead`()
+    {
         var seen = Orders.healthy().ended(1).with(1) { $0.directory = .unknown("not mounted") }
         seen.memberList?.entries.remove(at: 1)
         guard case .markForRemoval("orders-1", let departure)? = plan(seen).steps.first else {
@@ -223,7 +225,7 @@ import Testing
     }
 
     @Test
-    func `rule 6: a member at a new member's peer URL is removed unless it is an unused learner`() {
+    func `rule 6: a member at a new member's peer URL is kept only as a never-started learner`() {
         let joining = Orders.joining()
         var seen = joining
         seen.spec.replicas = 4
@@ -278,7 +280,7 @@ import Testing
         #expect(stalled(600).steps.map(\.description) == ["mark orders-3 for removal"])
     }
 
-    @Test func `rule 17: a learner that has caught up with an idle cluster is not stalled`() {
+    @Test func `rule 17: a learner that makes no progress is not removed if it has caught up`() {
         var seen = Orders.voters(3, learner: true).with(3) { member in
             member.servingSince = Orders.now.monotonic - .seconds(1)
             member.stalledSince = Orders.now.monotonic - .seconds(9000)

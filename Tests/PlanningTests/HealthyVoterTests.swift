@@ -47,7 +47,7 @@ import Testing
     }
 
     @Test
-    func `a member is asked to confirm its own promotion only if it leads and no other serves`() {
+    func `a member is trusted to confirm its own promotion only as the leader with no peer up`() {
         let confirming = healthyVoters(Orders.healthy(), confirmingVoteOf: "orders-0")
         #expect(confirming == ["orders-1", "orders-2"])
         // The stale record knows only the other two voters, and they are down.

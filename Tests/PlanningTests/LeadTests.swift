@@ -68,7 +68,8 @@ import Testing
         #expect(status.condition(.available)?.status == .true)
     }
 
-    @Test func `the Degraded condition reports lost data once, and SlowDisk is not its reason`()
+    @Test
+    func `the Degraded condition mentions a member's lost data once, and ranks it above SlowDisk`()
         throws
     {
         let seen = Orders.voters(5).lost(1).ended(2).with(2) { $0.directory = .unknown("EIO") }
@@ -240,8 +241,8 @@ import Testing
         plan(seen).notes.first { $0.reason == .diskPressure }?.message ?? ""
     }
 
-    @Test func `rule 9: deleting trash is advised only if the cluster is healthy and hashes match`()
-    {
+    @Test
+    func `rule 9: deleting removed members' data is advised only with healthy, matching members`() {
         let message = advice(withTrash())
         // Data that a recovery or a user moved to the trash is not suggested for deletion.
         #expect(message.contains("`rm -r /s/trash/1-orders-3/data` frees 3Mi"))
@@ -336,7 +337,7 @@ import Testing
         #expect(stays(roomy))
     }
 
-    @Test func `rule 17: a process that uses data of no current member is reported`() {
+    @Test func `rule 17: a process that uses a removed member's data directory is reported`() {
         var seen = Orders.healthy()
         seen.strays = ["process 12 uses /s/trash/1-orders-3/data"]
         let found = plan(seen)

@@ -55,8 +55,8 @@ import Testing
         #expect(marked(stuck) == "orders-1")
     }
 
-    @Test func `once its replacement is a voter, a member is removed even if its node fits again`()
-    {
+    @Test
+    func `once its replacement is a voter, a member is removed even if it could keep its node`() {
         #expect(marked(moving.withVotingSuccessor) == "orders-1")
         #expect(marked(Orders.pods().withVotingSuccessor) == "orders-1")
     }
@@ -153,7 +153,7 @@ import Testing
     }
 
     @Test
-    func `the status advises the lost-members annotation for a lost node only without quorum`()
+    func `the status suggests annotating a lost node's member as lost only if quorum is lost`()
         throws
     {
         var seen = Orders.pods()

@@ -37,7 +37,8 @@ import Testing
         plan(seen).notes.first { $0.reason == .lastWritesUnsaved }?.message
     }
 
-    @Test func `a cluster's stop waits at most five seconds for its delta log to be flushed`() {
+    @Test
+    func `stopping a cluster waits at most five seconds for the continuous backup to flush`() {
         #expect(next(stopping(nil, running: true))?.stage == .flushing)
         var seen = stopping(.flushing, running: true)
         #expect(next(seen)?.lastRunning == Self.names)
@@ -47,7 +48,8 @@ import Testing
         #expect(next(seen)?.stage == .stopping)
     }
 
-    @Test func `a deletion on Kubernetes warns unless a clean stop has backed up every write`() {
+    @Test
+    func `deleting a cluster on Kubernetes warns unless a clean stop has backed up every write`() {
         func warning(after stage: PlannedStop.Stage?, problem: String? = nil) -> String? {
             var record = stopping(stage, running: false).known
             record.accepted.spec = stopping(stage, running: false).spec
@@ -80,13 +82,15 @@ import Testing
         #expect(warning(paused)?.hasSuffix("the cluster is paused") == true)
     }
 
-    @Test func `stopping a cluster without quorum does not wait for a delta log flush`() {
+    @Test
+    func `stopping a cluster without quorum does not wait for the continuous backup to flush`() {
         var seen = stopping(.flushing, running: false)
         seen.backups?.isFollowed = true
         #expect(next(seen)?.stage == .stopping && next(seen)?.lastRunning == nil)
     }
 
-    @Test func `down takes a backup first if users have changed, unless the store is unreachable`()
+    @Test
+    func `the down command first takes a backup if etcd users changed and the store is reachable`()
     {
         var seen = stopping(.flushing, running: true).with { $0.want(.down) }
         seen.backups?.log?.needsFull = "users or roles have changed"
@@ -97,7 +101,8 @@ import Testing
         #expect(next(seen)?.stage == .stopping)
     }
 
-    @Test func `a stopping cluster without a delta log gets a last backup, even if no key changed`()
+    @Test
+    func `without continuous backup, a stop takes a last full backup even if no key changed`()
         throws
     {
         var seen = stopping(.flushing, running: true)
@@ -129,7 +134,8 @@ import Testing
         #expect(next(seen)?.stage == .ended && warning(seen) == nil)
     }
 
-    @Test func `deleting a stopped cluster notifies the backup store, and warns if that fails`()
+    @Test
+    func `deleting a stopped cluster marks it deleted in the backup store, or warns if it cannot`()
         throws
     {
         var seen = stopping(.ended, running: false).undeclared.with { $0.want(.deleted) }
@@ -142,7 +148,8 @@ import Testing
         #expect(warning(seen)?.contains("access denied") == true)
     }
 
-    @Test func `starting a stopped cluster waits up to five seconds to notify the backup store`()
+    @Test
+    func `a stopped cluster's start waits up to five seconds to be recorded in the backup store`()
         throws
     {
         var seen = stopping(.ended, running: false)
@@ -162,7 +169,8 @@ import Testing
     }
 
     @Test
-    func `a stopped cluster's backup counts as complete only if clean exits or the WALs show it`() {
+    func `a stopped cluster's backup is complete only if clean exits or WALs show no later write`()
+    {
         var record = stopping(.stopping, running: false).known
         record.plannedStop?.lastRunning = Self.names
         var evidence = StopEvidence(record)

@@ -117,20 +117,21 @@ import Testing
         #expect(!record.revokesLeases)
     }
 
-    @Test func `member data built for a restore is outdated once healing.leases changes`() {
+    @Test func `member data built for a restore is outdated if spec.healing.leases changes`() {
         var record = reserved().known
         let built = SeedBuildInputs(record.members, token: "t", in: record)
         record.accepted.spec.healing.leases = .revoke
         #expect(built != SeedBuildInputs(record.members, token: "t", in: record))
     }
 
-    @Test func `a restore falls back to one new member at once if the others cannot be placed`() {
+    @Test
+    func `a restore starts with one member, not all, if there is no capacity for the others`() {
         var seen = reserved()
         seen.otherSeedsAbsence = noRoom
         #expect(plan(seen).steps == [.rebuild(.keepOneSeed)])
     }
 
-    @Test func `a restore falls back to one new member if an old member's Pod cannot run`() {
+    @Test func `a restore starts with one member, not all, if an old member's Pod cannot run`() {
         var seen = reserved()
         let absence = UnavailableReason(
             "no volume is left",
@@ -142,7 +143,7 @@ import Testing
     }
 
     @Test(arguments: [(false, 120), (true, 15)])
-    func `a restore falls back to one new member after 120 s, or 15 s if the cluster is stopped`(
+    func `a restore starts with one member if the other Pods take 120 s, or 15 s during downtime`(
         isStopped: Bool,
         seconds: Int64
     ) {
@@ -179,7 +180,8 @@ import Testing
         #expect(plan(later(10, seen)).steps == [build])
     }
 
-    @Test func `a restore that falls back to one new member is not reported as failed`() {
+    @Test
+    func `a restore that can build only one of its members at first is not reported as failed`() {
         var seen = reserved()
         seen.seedBuild = SeedBuild(seed: "orders-3", restore: Self.prepared, at: seen.now.monotonic)
         seen.seedBuild?.failure = "no space left on device"
@@ -193,7 +195,8 @@ import Testing
         #expect(report(seen).condition(.stalled)?.status != .true)
     }
 
-    @Test func `a restore reserves its members' names, and releases them if it is withdrawn`() {
+    @Test
+    func `a restore reserves new member names, and releases them if spec.restore is removed`() {
         var seen = reserved()
         var record = seen.known
         record.allocateMember(in: .init(address: "127.0.0.1", block: record.block, number: 5))
@@ -248,8 +251,7 @@ import Testing
     }
 
     @Test
-    func `a restore without capacity deletes the old Pods, and is canceled if that does not help`()
-    {
+    func `a restore deletes old Pods to fit its new Pod, and is canceled if that does not help`() {
         let all = ["orders-0", "orders-1", "orders-2"]
         #expect(plan(building()).steps == [.rebuild(.makeRoom(members: all))])
         var seen = building().with {
@@ -261,7 +263,8 @@ import Testing
         #expect(plan(later(90, seen)).steps == [.rebuild(.buildSeed)])
     }
 
-    @Test func `a recovery that lacks capacity keeps its survivor's Pod, and is never canceled`() {
+    @Test
+    func `a recovery short of Pod capacity keeps its source member's Pod, and is not canceled`() {
         let others = ["orders-0", "orders-2"]
         var seen = building(isRestore: false)
         #expect(plan(seen).steps == [.rebuild(.makeRoom(members: others))])

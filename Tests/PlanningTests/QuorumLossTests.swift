@@ -42,8 +42,7 @@ import Testing
     }
 
     @Test
-    func `rule 5: a learner with lost data counts as promoted if the only voter stays leaderless`()
-    {
+    func `rule 5: a learner's lost data starts a recovery if the only known voter cannot lead`() {
         let two = Orders.voters(2).with { $0.update("orders-1") { $0.isVoter = false } }
         func waiting(for duration: Duration) -> Observation {
             var seen = two.hanging(0, for: duration)
@@ -119,7 +118,7 @@ import Testing
         }
     }
 
-    @Test func `rule 14: down and hibernation cancel an automatic recovery`() {
+    @Test func `rule 14: the down command or scaling to 0 cancels an automatic recovery`() {
         for phase in [Recovery.Phase.stopping, .salvaging, .building, .retiring] {
             let lost = Orders.healthy().lost(0).lost(1).lost(2, .intact).with { record in
                 record.advance(.beginSwitch(Recovery(why: "it is lost", at: Orders.now.wall)))
@@ -185,7 +184,7 @@ import Testing
         }
     }
 
-    @Test func `rule 12: a recovery does not snapshot data that a foreign process uses`() {
+    @Test func `rule 12: a recovery does not snapshot data that an unmanaged process is using`() {
         let seen = Orders.healthy().lost(1).lost(2).ended(0).with { record in
             record.advance(.beginSwitch(Recovery(why: "it is lost", at: Orders.now.wall)))
         }.with(0) { $0.process = .foreign("process 99") }
@@ -223,7 +222,7 @@ import Testing
     }
 
     @Test(arguments: [Probe.Verdict.noLeader, .unreachable])
-    func `a survivor running on a deleted database is not stopped, even if unresponsive`(
+    func `the last member with data is not stopped if its database is deleted, even if it hangs`(
         verdict: Probe.Verdict
     ) {
         var seen = Orders.healthy().lost(1).lost(2).with(0) { member in
@@ -234,7 +233,8 @@ import Testing
         #expect(plan(seen).steps.isEmpty && plan(seen).blockedBy == .dataVanished)
     }
 
-    @Test func `a survivor running on deleted files is not stopped, as it has the last copy`() {
+    @Test
+    func `a member running on deleted files is not stopped if it has the last copy of the data`() {
         var seen = Orders.healthy().lost(1).lost(2).with(0) { member in
             member.directory = .gone
             member.probe = Probe(.noLeader)
@@ -244,7 +244,7 @@ import Testing
         #expect(plan(seen).steps.isEmpty && plan(seen).blockedBy == .dataVanished)
     }
 
-    @Test func `a recovery is canceled when its only survivor's data is damaged`() {
+    @Test func `a recovery is canceled when the only surviving member's data is damaged`() {
         let seen = Orders.healthy().lost(1).lost(2).lost(0, .damaged("torn")).with { record in
             record.advance(.beginSwitch(Recovery(why: "lost", at: Orders.now.wall)))
         }
@@ -252,7 +252,7 @@ import Testing
         #expect(plan(seen.with { $0.advance(.endSwitch) }).blockedBy == .everythingLost)
     }
 
-    @Test func `a recovery uses a learner as its survivor only with a user's consent`() {
+    @Test func `a recovery in progress takes its data from a learner only with a user's consent`() {
         var seen = Orders.voters(3, learner: true).lost(0).lost(1).lost(2, .damaged("torn"))
             .ended(3).with { $0.advance(.beginSwitch(Recovery(why: "lost", at: Orders.now.wall))) }
         #expect(plan(seen).steps == [.rebuild(.cancelRecovery)])
@@ -279,7 +279,7 @@ import Testing
     /// `simulate --world operators`, seeds 74001599 and 74001682: the record is rebuilt from copies
     /// that predate the promotion.
     @Test
-    func `rule 5: a member that reports itself as a voter counts as one despite a stale record`() {
+    func `rule 5: a member that reports being a voter overrides a stale cluster record`() {
         var seen = Orders.voters(2)
             .with { $0.update("orders-1") { ($0.isVoter, $0.hasLog) = (false, true) } }.lost(0)
         seen.memberList = nil

@@ -44,7 +44,8 @@ import Testing
         #expect(!needsWALEnds(Orders.healthy()))
     }
 
-    @Test func `a recovery chooses the survivor with the highest term, then the highest index`() {
+    @Test
+    func `a recovery uses the data of the member with the highest term, then the highest index`() {
         let byTerm = recovering().withWALs([0: (2, 9), 1: (3, 4)])
         #expect(plan(byTerm).steps == [.rebuild(.chooseSurvivor(member: "orders-1"))])
         let byIndex = recovering().withWALs([0: (3, 5), 1: (3, 4)])
@@ -55,7 +56,7 @@ import Testing
         (MemberRemoval.Cause.dataDiffers, "orders-0"), (.removed, "orders-0"),
         (.scaledDown, "orders-1"),
     ])
-    func `a recovery chooses a member with suspect data only as a last resort`(
+    func `a recovery prefers another member's data to that of a diverged or hand-removed member`(
         cause: MemberRemoval.Cause,
         chosen: String
     ) {
@@ -67,12 +68,13 @@ import Testing
         #expect(plan(seen).steps == [.rebuild(.chooseSurvivor(member: chosen))])
     }
 
-    @Test func `another survivor is selected when the chosen one is damaged`() {
+    @Test func `a recovery abandons its source member when that member's data is found damaged`() {
         let seen = salvaging(failures: 0).with(0) { $0.directory = .damaged("crc") }
         #expect(plan(seen).steps == [.rebuild(.abandonSurvivor(damage: nil))])
     }
 
-    @Test func `a survivor's snapshot is lost together with its volume only on Kubernetes`() {
+    @Test
+    func `a recovery's snapshot is lost with the source member's volume only on Kubernetes`() {
         let salvaged = Recovery.SourceSnapshot(snapshot: "s", hasHash: true, revision: 5, bump: 0)
         let local = salvaging(failures: 0).lost(0).with { record in
             record.updateRecovery {
@@ -95,7 +97,7 @@ import Testing
     }
 
     @Test
-    func `a recovery gives up on a survivor after 60 failed snapshots, if it has another source`() {
+    func `a recovery abandons a member after 60 failed snapshots, if it has another data source`() {
         let abandon = [Step.rebuild(.abandonSurvivor(damage: "cannot snapshot its data: killed"))]
         #expect(plan(salvaging(failures: 59)).steps == [.rebuild(.salvage)])
         #expect(plan(salvaging(failures: 60)).steps == abandon)
@@ -106,7 +108,10 @@ import Testing
     }
 
     @Test(arguments: [(4, Step.rebuild(.salvage)), (5, .rebuild(.skipSalvage))])
-    func `a restore goes without a safety backup after five failures`(failures: Int, step: Step) {
+    func `a restore skips the backup of the old data after five failed attempts`(
+        failures: Int,
+        step: Step
+    ) {
         let wanted = restore(id: "r1")
         var seen = salvaging(failures: failures).with { record in
             record.updateRecovery { $0.restore = PreparedRestore(wanted, tried: Orders.now.wall) }
@@ -120,7 +125,7 @@ import Testing
         (9, false, 1799, .rebuild(.buildSeed)),
         (5, false, 1800, .rebuild(.dropRestore)),
     ])
-    func `a recovery falls back to the survivor if a newer backup cannot be restored`(
+    func `a recovery falls back to a surviving member's data if a newer backup fails to restore`(
         failures: Int,
         isDamage: Bool,
         waited: Int,
@@ -146,7 +151,8 @@ import Testing
         #expect(plan(seen).steps == [step])
     }
 
-    @Test func `the plan adds newly seen WALs and data damage to the cluster record`() {
+    @Test
+    func `the cluster record is updated when a member is first seen with a WAL or damaged data`() {
         let seen = Orders.healthy().with { $0.update("orders-0") { $0.hasLog = true } }
             .with(1) { $0.unmarkedDamage = "crc" }
         let expected: [Fact] = [

@@ -34,7 +34,8 @@ import Testing
         #expect(plan(seen.verified).replacement == seen.replacement)
     }
 
-    @Test func `no member is replaced while directories are swapped`() {
+    @Test
+    func `a replacement request is refused while a member's directory is at another's path`() {
         var seen = asking(for: 1, Orders.healthy().verified)
         seen.members[2].directory = .misplaced(owner: "orders-1")
         expectRefusal(seen, "another member's directory is at the path of orders-2")
@@ -88,7 +89,7 @@ import Testing
     }
 
     @Test
-    func `a refused replacement request shows in the status, not in conditions, and is not rerun`()
+    func `a refused replacement request is reported without changing conditions, and not retried`()
     {
         let alone = asking(for: 0, Orders.voters(1))
         let shown = status(of: alone, plan: plan(alone), failure: nil, previous: nil)

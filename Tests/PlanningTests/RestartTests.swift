@@ -167,8 +167,7 @@ import Testing
         #"{"level":"fatal","msg":"failed to unmarshal mvccpb.KeyValue","error":"unexpected EOF"}"#,
         #"{"level":"panic","msg":"failed to open database","error":"checksum error"}"#,
     ])
-    func `rule 15: an exit over undecodable database rows is classified as corruption`(line: String)
-    {
+    func `rule 15: an exit over undecodable bbolt data is classified as corruption`(line: String) {
         #expect(ExitCause(.code(1), log: line).reason.rawValue == "DataCorrupt")
     }
 
@@ -239,7 +238,7 @@ import Testing
         }
     }
 
-    @Test func `client key names in a member's log are not mistaken for signs of corruption`() {
+    @Test func `a key named "corrupted" in a member's log is not mistaken for data corruption`() {
         let key = #"request":"key:\"/jobs/corrupted/7\""#
         let routine = [
             #"{"level":"warn","msg":"apply request took too long","\#(key)"}"#,
