@@ -130,7 +130,9 @@ import Testing
     }
 
     @Test
-    func `adoption keeps a Service's type, and warns of a client's egress policy`() async throws {
+    func `adoption keeps a NodePort, and warns if an egress policy would cut a client off`()
+        async throws
+    {
         var release = Release()
         let selector: Object = ["app": "etcd"]
         var service: Object = ["metadata": ["name": "etcd"]]
@@ -167,7 +169,9 @@ import Testing
         #expect(!plan.omitted.contains { $0.hasPrefix("--") })
     }
 
-    @Test func `adoption reads etcd's configuration file instead of its variables`() async throws {
+    @Test func `adoption reads etcd's config file, if any, instead of its environment variables`()
+        async throws
+    {
         var release = Release()
         release.setVariables(["ETCD_SNAPSHOT_COUNT": "7000"])
         let data: Object = ["etcd.yaml": "election-timeout: 2500\nheartbeat-interval: 250\n"]

@@ -195,7 +195,10 @@ struct AgentFixture: Sendable {
 @Suite struct AgentTests {
     private let stop = MemberCommand.stop(gracePeriod: .seconds(10))
 
-    @Test func `the agent refuses stale commands, even after a restart`() async throws {
+    @Test
+    func `a Pod's agent refuses out-of-order or older operators' commands, even after a restart`()
+        async throws
+    {
         let pod = try AgentFixture()
         try await pod.bootstrap()
         #expect(await pod.failure(stop, 2) == .refused)
@@ -299,7 +302,7 @@ struct AgentFixture: Sendable {
     }
 
     @Test(.timeLimit(.minutes(1)))
-    func `while taking a recovery snapshot, the agent refuses starts but serves status and stops`()
+    func `during a recovery snapshot, the agent refuses to start etcd but accepts a stop command`()
         async throws
     {
         let pod = try AgentFixture()

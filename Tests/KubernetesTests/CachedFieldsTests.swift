@@ -3,7 +3,9 @@ import KubernetesRuntime
 import Testing
 
 @Suite struct CachedFieldsTests {
-    @Test func `a cached Node keeps the fields that the operator uses, and no heartbeat`() throws {
+    @Test func `a cached Node keeps the fields that the operator uses, and drops heartbeat times`()
+        throws
+    {
         let text = """
             {"metadata": {"name": "n", "resourceVersion": "unused"},
              "spec": {"unschedulable": true, "podCIDR": "unused",

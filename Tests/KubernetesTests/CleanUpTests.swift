@@ -245,7 +245,9 @@ import Testing
         #expect(adoption.warning(about: [], firstPod: pod, uid: "u", isDeclared: false) == nil)
     }
 
-    @Test func `the status warns for as long as a Service belongs to Helm`() throws {
+    @Test func `the status warns for as long as an adopted Service still has Helm's annotations`()
+        throws
+    {
         let release = Release(workloads: [:])
         var service = try #require(release.objects["Service"]?.first)
         let warning = release.adoption.warning(about: [service], uid: "u", isDeclared: false)

@@ -111,7 +111,9 @@ final class RecordServer: APIServer {
     }
 
     @Test
-    func `a new operator raises the record's epoch, which fences the old operator`() async throws {
+    func `once a new operator loads the cluster record, the old operator can no longer save it`()
+        async throws
+    {
         let old = makeRecords()
         try await old.save(record(source: "first"))
         try await old.saveNodes(["orders-0": "node-1"])
@@ -158,7 +160,10 @@ final class RecordServer: APIServer {
         #expect(new.epoch == 3)
     }
 
-    @Test func `a deleted cluster record is recreated from memory`() async throws {
+    @Test
+    func `a running operator recreates the cluster record's deleted ConfigMap from its own copy`()
+        async throws
+    {
         let records = makeRecords()
         await readSpec(resource(), records)
         try await records.save(record(source: "first"))
@@ -193,7 +198,8 @@ final class RecordServer: APIServer {
         #expect(ready["observedGeneration"].intValue == 8)
     }
 
-    @Test func `frequent backup and standby revision updates do not delay other status updates`()
+    @Test
+    func `frequent changes to backup and replication progress do not delay other status updates`()
         async throws
     {
         let records = makeRecords()
@@ -211,7 +217,9 @@ final class RecordServer: APIServer {
         #expect(server.status["readyReplicas"].intValue == 3)
     }
 
-    @Test func `a status update that changes only the revision is deferred`() async throws {
+    @Test func `a status update that changes only etcd's revision is written after a delay`()
+        async throws
+    {
         let records = makeRecords()
         await readSpec(resource(), records)
         try await records.saveStatus(edited(ClusterStatus()) { $0.revision = 1 }, creating: true)

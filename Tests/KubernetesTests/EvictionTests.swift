@@ -85,7 +85,7 @@ private final class EvictionServer: APIServer {
         return runtime
     }
 
-    @Test func `the PDB's minAvailable stays raised briefly after a disruption, then drops again`()
+    @Test func `the PDB blocks evictions briefly when the operator itself disrupts a member`()
         async throws
     {
         let first = await start()
@@ -103,7 +103,7 @@ private final class EvictionServer: APIServer {
     }
 
     @Test
-    func `the PDB's minAvailable stays raised while a removed voter's Pod still exists`()
+    func `the PDB keeps blocking evictions while a removed voter's Pod still exists`()
         async throws
     {
         let runtime = await start()

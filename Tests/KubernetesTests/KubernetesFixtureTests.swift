@@ -19,7 +19,7 @@ import Testing
     static let releasesWithRecords = ["10a1ba88", "55a1731c", "65faf0b6"]
 
     @Test(arguments: releases)
-    func `an older release's record, journal and status load without losing a field`(
+    func `an older release's cluster record, action journal and status load without loss`(
         release: String
     ) async throws {
         let objects = try await read("objects.json", of: release)["items"].items
@@ -50,7 +50,7 @@ import Testing
     /// Loading a record writes it back with a new epoch. Agents of the release still decode it, so
     /// it must neither lose nor gain a field.
     @Test(arguments: releasesWithRecords)
-    func `an older release's standby, restore and adoption records are saved unchanged`(
+    func `an older release's cluster records for standby, restore and adoption resave unchanged`(
         release: String
     ) async throws {
         let states = try await read("records.json", of: release).fields

@@ -40,7 +40,7 @@ import Testing
     }
 
     @Test
-    func `a held Lease is timed from when its renewal was sent, and a late renewal is ignored`() {
+    func `a Lease's validity counts from when its renewal was sent; a late response is ignored`() {
         var candidate = LeaseCandidate(identity: "a")
         candidate.confirm(sentAt: .seconds(1), now: .seconds(4))
         #expect(candidate.remaining(at: .seconds(4)) == Duration.seconds(7))

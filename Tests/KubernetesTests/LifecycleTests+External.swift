@@ -62,7 +62,7 @@ extension LifecycleTests {
         #expect(server.all(.disruptionBudgets).isEmpty)
     }
 
-    @Test func `an edit of the Pod settings reaches an external etcd's work Pod`() async {
+    @Test func `a nodeSelector change is applied to the backup Pod of an external etcd`() async {
         var record = externalRecord()
         let runtime = makeRuntime(makeRecords())
         await runtime.maintain(record)
@@ -102,7 +102,7 @@ extension LifecycleTests {
     }
 
     @Test
-    func `an external etcd's credentials Secret may use the name reserved for managed clusters`()
+    func `an external etcd's credentials Secret may be named like a managed cluster's own Secret`()
         async throws
     {
         var record = externalRecord()

@@ -14,7 +14,7 @@ extension LifecycleTests {
 
     /// The server applies no patch to a spec, as if Argo CD put the selector back each time.
     @Test
-    func `a repeated patch of an adopted Service's selector is journaled at most once an hour`()
+    func `the action journal logs repeated patches of an adopted Service at most once an hour`()
         async throws
     {
         var service: Object = ["metadata": ["name": "legacy"]]
@@ -52,7 +52,9 @@ extension LifecycleTests {
         #expect(Array(kinds.suffix(2)) == ["PatchService", "DeleteEndpointSlice"])
     }
 
-    @Test func `a PVC's expansion is journaled once Kubernetes accepts it`() async throws {
+    @Test func `the action journal logs a PVC's expansion only once Kubernetes accepts it`()
+        async throws
+    {
         var record = launchedRecord()
         record.accepted.spec.storage.size = Quantity(bytes: 8 << 30)
         server.put(.claims, claim(of: "db-0"))

@@ -75,7 +75,7 @@ extension LifecycleTests {
         #expect(pod("db-0") == nil && eventReasons == ["PodDeleted"])
     }
 
-    @Test func `object creations and deletions are journaled`() async throws {
+    @Test func `the action journal logs the creation and deletion of Pods and PVCs`() async throws {
         let records = makeRecords()
         let runtime = makeRuntime(records)
         var record = newRecord()
@@ -97,7 +97,9 @@ extension LifecycleTests {
         #expect(server.all(.claims).map { $0.name } == ["db-7-u1"])
     }
 
-    @Test func `a reconcile labels the PVC of a discarded bootstrap member as trash`() async {
+    @Test func `the leftover PVC of a member dropped from a cluster rebuild is labeled as trash`()
+        async
+    {
         for name in ["db-7", "db-8"] { server.put(.claims, claim(of: name)) }
         var record = launchedRecord()
         record.keepOneSeed(leaving: ["db-8"])
@@ -121,7 +123,7 @@ extension LifecycleTests {
         #expect(planObjects(state, for: .upkeep).map { $0.change } == expected)
     }
 
-    @Test func `the work Pod is not recreated when a webhook prepends a volume and a sidecar`()
+    @Test func `the backup Pod is not recreated when a webhook prepends a volume and a sidecar`()
         async throws
     {
         let record = recordWithStore()
@@ -136,7 +138,9 @@ extension LifecycleTests {
         #expect(pod("db-work") == admitted)
     }
 
-    @Test func `repeated deletions of the work Pod back off, and are reported`() async throws {
+    @Test func `the operator backs off and reports it after deleting the backup Pod three times`()
+        async throws
+    {
         let record = recordWithStore()
         let runtime = makeRuntime(makeRecords())
         for number in 1...4 {
@@ -175,7 +179,9 @@ extension LifecycleTests {
         #expect(policy(record) == "Always")
     }
 
-    @Test func `a user's anti-affinity rules for members exclude the work Pod`() async throws {
+    @Test func `a user's anti-affinity selector for members is narrowed to exclude the backup Pod`()
+        async throws
+    {
         var record = newRecord()
         let rule: Object = ["labelSelector": ["matchLabels": ["app": "db"]], "topologyKey": "host"]
         let required = "requiredDuringSchedulingIgnoredDuringExecution"

@@ -25,7 +25,7 @@ extension LifecycleTests {
     }
 
     @Test
-    func `the plan lists a PVC that a quota refuses, and its Pod, until both are created`()
+    func `a PVC that a quota refuses, and its Pod, are listed as pending actions until created`()
         async throws
     {
         let records = makeRecords()
@@ -41,7 +41,9 @@ extension LifecycleTests {
         #expect(created.isEmpty && server.all(.pods).count == 3)
     }
 
-    @Test func `the plan shows a PVC expansion until the volume has grown`() async throws {
+    @Test func `a PVC expansion is listed as a pending action until the volume has grown`()
+        async throws
+    {
         var record = launchedRecord()
         record.accepted.spec.storage.size = Quantity(bytes: 8 << 30)
         var volume = claim(of: "db-0")

@@ -54,7 +54,9 @@ extension LifecycleTests {
     }
 
     @Test
-    func `a joining member's Pod gets its incarnation label once it has a node`() async throws {
+    func `a joining member's Pod gets the client Service's selector label only once scheduled`()
+        async throws
+    {
         let (runtime, label) = (makeRuntime(makeRecords()), "etcd-operator.dev/incarnation")
         var record = launchedRecord()
         record.allocateMember(in: .init(member: "db-3", domain: "db-peers.default.svc"))
@@ -92,7 +94,7 @@ extension LifecycleTests {
     }
 
     @Test(arguments: [("pod", "d", true), ("pod", "a", false), ("workPod", "a", true)])
-    func `the work Pod drops an inherited nodeSelector that excludes its backup PVC's node`(
+    func `the backup Pod drops an inherited nodeSelector that excludes its backup PVC's node`(
         field: String,
         node: String,
         keepsSelector: Bool

@@ -58,7 +58,9 @@ extension LifecycleTests {
     }
 
     @Test(arguments: [true, false])
-    func `neither a stale cache nor a refused edit reports a Service as missing`(isPaused: Bool)
+    func `a Service is not reported as missing because of a stale cache or a refused update`(
+        isPaused: Bool
+    )
         async
     {
         let runtime = runtimeWatchingServices(isStale: true)

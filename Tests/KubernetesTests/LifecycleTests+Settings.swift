@@ -70,7 +70,7 @@ extension LifecycleTests {
     }
 
     @Test
-    func `the work Pod uses spec.workPod's settings, and inherits the members' memory limit`()
+    func `the backup Pod uses spec.workPod's settings, and inherits the members' memory limit`()
         async throws
     {
         let settings = """

@@ -8,7 +8,10 @@ import Testing
 extension LifecycleTests {
     private var firstWorkClaim: Object? { server.all(.claims).first { $0.name == "db-work-u1-1" } }
 
-    @Test func `many edits in a row each reach the work Pod at once`() async {
+    @Test
+    func `each of many consecutive spec.workPod edits is applied to the backup Pod without delay`()
+        async
+    {
         var record = recordWithStore()
         let runtime = makeRuntime(makeRecords())
         for edit in 1...8 {
@@ -19,7 +22,10 @@ extension LifecycleTests {
         }
     }
 
-    @Test func `a trashed work PVC expires once no Pod mounts it`() async throws {
+    @Test
+    func `the backup Pod's discarded PVC becomes due for deletion only once no Pod mounts it`()
+        async throws
+    {
         var record = recordWithStore()
         let runtime = makeRuntime(makeRecords())
         await runtime.maintain(record)
@@ -45,7 +51,10 @@ extension LifecycleTests {
         }
     }
 
-    @Test func `a work PVC that may hold a safety backup never expires`() async throws {
+    @Test
+    func `the backup Pod's discarded PVC does not expire if it may hold a pre-restore backup`()
+        async throws
+    {
         let record = recordWithStore()
         let runtime = makeRuntime(makeRecords())
         await runtime.maintain(record)
@@ -82,7 +91,9 @@ extension LifecycleTests {
     }
 
     @Test
-    func `a running work Pod gets changed Pod settings only after the members`() async throws {
+    func `a running backup Pod gets changed Pod settings only after the members have them`()
+        async throws
+    {
         var record = recordWithStore()
         let runtime = makeRuntime(makeRecords())
         await runtime.maintain(record)
@@ -95,7 +106,8 @@ extension LifecycleTests {
         #expect(try await workEdit(runtime, record) == "1")
     }
 
-    @Test func `a work Pod that cannot start is retried with the old and the new settings in turn`()
+    @Test
+    func `a backup Pod that cannot start is retried with the old and the new settings in turn`()
         async throws
     {
         var record = recordWithStore()

@@ -163,7 +163,7 @@ final class LifecycleServer: APIServer {
     }
 
     @Test
-    func `rebuilding a lost cluster record starts and awaits a Pod for each PVC not in the trash`()
+    func `rebuilding a lost cluster record waits for a new Pod on each PVC not labeled as trash`()
         async
     {
         server.put(.claims, claim(of: "db-0", isTrashed: true))
@@ -204,7 +204,7 @@ final class LifecycleServer: APIServer {
     }
 
     @Test
-    func `a rollback of the cluster record is detected if an agent has a newer epoch or record`() {
+    func `a cluster record rollback is detected if a Pod has seen a newer operator or record`() {
         let record = newRecord()
         let first = RollbackCheck(record, epoch: 4, hasSentOrders: false)
         #expect(first.evidence(from: "db-0", epoch: 3, copy: .init(record)) == nil)
@@ -218,7 +218,7 @@ final class LifecycleServer: APIServer {
     }
 
     @Test
-    func `a cluster record rolled back to mid-recovery is detected from an agent's newer copy`() {
+    func `a cluster record rollback is detected if a Pod's copy shows a later quorum recovery`() {
         var record = newRecord()
         let recovery = Recovery(why: "a majority is lost", at: Timestamp(seconds: 0))
         record.activity = .rebuilding(.switching(recovery, nil))
@@ -243,7 +243,7 @@ final class LifecycleServer: APIServer {
     }
 
     @Test
-    func `cluster record revisions lost in a rollback are still known as lost after later writes`()
+    func `a cluster record's history still excludes rolled-back revisions after later writes`()
         throws
     {
         var old = RecordRevisions()
@@ -264,7 +264,9 @@ final class LifecycleServer: APIServer {
     }
 
     @Test(arguments: [true, false])
-    func `a rollback of the cluster record is detected from a newer PVC alone`(isRolledBack: Bool)
+    func `a cluster record rollback is detected from a PVC created under a later record version`(
+        isRolledBack: Bool
+    )
         async throws
     {
         let first = makeRecords()
@@ -302,7 +304,9 @@ final class LifecycleServer: APIServer {
         )
     }
 
-    @Test func `only a former member's PVC expires, a day after it was trashed`() async throws {
+    @Test func `a PVC labeled as trash expires after a day, unless a current member owns it`()
+        async throws
+    {
         for member in ["db-0", "db-7"] {
             var trashed = claim(of: member, isTrashed: true)
             let key = "etcd-operator.dev/trashed-at"

@@ -90,7 +90,7 @@ import Testing
         #expect(process(evidence) == ProcessState.none)
     }
 
-    @Test func `a terminating PVC counts as lost data only while its member is running`() {
+    @Test func `a running member with a terminating PVC counts as having lost its data`() {
         var terminating = claim
         terminating["metadata", "deletionTimestamp"] = .string(createdAt.description)
         var evidence = launched(pod: pod(["running": [:]]), claim: terminating)
@@ -100,7 +100,8 @@ import Testing
         #expect(directory(evidence) == .intact)
     }
 
-    @Test func `a removed member whose PVC is already in the trash does not block recovery`() {
+    @Test func `a removed member whose PVC is labeled as trash counts as stopped and without data`()
+    {
         var trashed = claim
         trashed["metadata", "labels", "etcd-operator.dev/trash"] = "true"
         var evidence = launched(claim: trashed)
@@ -117,7 +118,8 @@ import Testing
         #expect(!found.isTransient)
     }
 
-    @Test func `a blank volume counts as lost data only while its member runs`() {
+    @Test
+    func `a member whose volume turns blank while its process runs counts as having lost data`() {
         let blank = DirectoryState.unreachable(
             UnavailableReason("its volume is blank", isTransient: false)
         )
@@ -143,7 +145,9 @@ import Testing
         #expect(absence(failing) == expected)
     }
 
-    @Test func `a Pod's time to start counts from when it gets a node`() throws {
+    @Test func `a Pod's startup grace period begins when it is scheduled, not when it is created`()
+        throws
+    {
         var late = pod(["waiting": ["reason": "ContainerCreating"]])
         let scheduled = Timestamp(seconds: createdAt.seconds + 280).description
         late["status", "conditions"] = [
@@ -204,7 +208,9 @@ import Testing
     }
 
     @Test(arguments: ["", ". preemption: not helpful.", ". no new claims to deallocate, and so on"])
-    func `the scheduler's message is shortened, and never used for decisions`(rest: String) throws {
+    func `an unschedulable Pod's scheduler message is shortened, and no advice is based on it`(
+        rest: String
+    ) throws {
         let cause = "anti-affinity, volume node affinity conflict"
         let evidence = launched(pod: unschedulable(cause + rest), claim: claim)
         #expect(absence(evidence, after: 5)?.isTransient == true)

@@ -21,7 +21,10 @@ import Testing
         String(decoding: try bench.pod.disk.read("\(Self.files)/\(name)"), as: UTF8.self)
     }
 
-    @Test func `a plaintext cluster requests only the agents' Secret`() async throws {
+    @Test
+    func `a cluster without TLS accesses no Secret but the one for operator-to-Pod connections`()
+        async throws
+    {
         var bench = try await SecurityBench()
         bench.record.accepted.spec.tls.mode = .disabled
         let observed = try await bench.reconcile()
@@ -31,7 +34,10 @@ import Testing
         #expect(port?.fields.keys.sorted() == ["name", "port"])
     }
 
-    @Test func `members, applications and the operator get matching certificates`() async throws {
+    @Test
+    func `applications and the operator get the CA that verifies the members' server certificate`()
+        async throws
+    {
         let bench = try await SecurityBench()
         let observed = try #require(try await bench.reconcile())
         #expect(observed.problem == nil)
@@ -170,7 +176,8 @@ import Testing
         #expect(try bench.pod.disk.list(Self.files).isEmpty)
     }
 
-    @Test func `a deleted CA Secret is recreated from memory, or else reported without new CAs`()
+    @Test
+    func `a running operator restores a deleted CA Secret; a restarted one only reports the loss`()
         async throws
     {
         var bench = try await SecurityBench()
@@ -191,7 +198,9 @@ import Testing
     }
 
     @Test(arguments: ["orders-pki", "orders-client"])
-    func `a user's Secret of the same name is reported and left alone`(name: String) async throws {
+    func `a user's Secret named like a generated TLS Secret is reported and not overwritten`(
+        name: String
+    ) async throws {
         let bench = try await SecurityBench()
         bench.putSecret(name, ["tls.key": "theirs"])
         let before = bench.secret(name)
@@ -258,7 +267,7 @@ import Testing
     }
 
     @Test
-    func `an outdated agent blocks enabling TLS only if the operator's image tag is unchanged`()
+    func `an outdated Pod agent blocks enabling TLS only if the operator image tag is unchanged`()
         async throws
     {
         let upgraded = try await SecurityBench(image: "b", hasOldAgent: true)

@@ -57,7 +57,7 @@ private func newRecord() -> ClusterRecord {
     }
 
     @Test
-    func `a Pod mounts only the agent's TLS files, and node affinity keeps its anti-affinity`() {
+    func `a member Pod mounts only its agent's TLS files, and has both node and anti-affinity`() {
         var record = newRecord()
         let affinity: Object = ["nodeAffinity": ["key": "value"]]
         record.applied.spec.pod.affinity = affinity.tree
@@ -146,7 +146,9 @@ extension PodRuntimeTests {
         return record
     }
 
-    @Test func `a missing backup PVC is reported, and blocks only the work Pod`() async throws {
+    @Test func `a missing backup PVC is reported, and blocks the backup Pod but not member Pods`()
+        async throws
+    {
         let runtime = makeRuntime()
         let record = recordWithStore()
         await runtime.maintain(record)
@@ -164,7 +166,8 @@ extension PodRuntimeTests {
         pod["spec", "volumes"].items.first { $0["name"].stringValue == name } ?? .null
     }
 
-    @Test func `the work Pod starts without one of two backup stores, and mounts it later`()
+    @Test
+    func `the backup Pod is created while one of two stores lacks its PVC, and mounts it later`()
         async throws
     {
         var secret = ClusterSpec.Backup.SecretRef()
@@ -212,7 +215,8 @@ extension PodRuntimeTests {
         #expect(pod.labels["azure.workload.identity/use"] == nil)
     }
 
-    @Test func `the peer Service does not select the work Pod, and a trashed work PVC is replaced`()
+    @Test
+    func `the backup Pod is not in the peer Service, and gets a new PVC if its own is discarded`()
         async throws
     {
         let runtime = makeRuntime()
@@ -242,7 +246,7 @@ extension PodRuntimeTests {
     }
 
     @Test
-    func `a new etcd image in the spec does not change the work Pod before it is rolled out`()
+    func `a new etcd image in the spec does not change the backup Pod before it is rolled out`()
         async throws
     {
         let runtime = makeRuntime()

@@ -78,7 +78,7 @@ import Testing
     }
 
     @Test
-    func `a recovered cluster's first member is fenced if its Pod vanishes before it starts`()
+    func `a recovery's unstarted first member counts as stopped a minute after its Pod vanishes`()
         async throws
     {
         var record = AgentFixture.record(launched: true)
@@ -94,7 +94,8 @@ import Testing
         try await expectFencing(after: next)
     }
 
-    @Test func `a promoted standby's member is fenced if its Pod vanishes before it starts`()
+    @Test
+    func `a promoted standby's unstarted member counts as stopped a minute after losing its Pod`()
         async throws
     {
         var record = AgentFixture.record()

@@ -26,7 +26,9 @@ import Testing
         #expect(seconds == [10])
     }
 
-    @Test func `a Service drain starts over after a long pause, but not after a slow reconcile`() {
+    @Test
+    func `the wait for a member to leave the Service resets after a 99 s gap, but not a 30 s one`()
+    {
         let resumed = admitted(at: [0, 1, 100, 103, 105]) { $0 < 103 }
         #expect(resumed == [105])
         let slow = admitted(at: [0, 30, 60]) { _ in true }
@@ -49,7 +51,10 @@ import Testing
         #expect(pod.agent.wantsClients)
     }
 
-    @Test func `a terminating Pod serves for two more seconds, unless it is idle`() async throws {
+    @Test
+    func `a terminating Pod keeps etcd running for two seconds, or exits at once if none runs`()
+        async throws
+    {
         let pod = try AgentFixture()
         try await pod.bootstrap()
         #expect(try pod.agent.shutDown() == false)

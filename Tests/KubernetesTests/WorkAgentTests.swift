@@ -143,7 +143,7 @@ private final class HeldWork: BackupWork {
         #expect(mounts.localSpec.backup.store.pvc == nil)
     }
 
-    @Test func `backup jobs use the etcd binary that the work Pod has installed`() throws {
+    @Test func `backup jobs use the etcd binary that is installed in their Pod`() throws {
         var declared = record()
         declared.accepted.spec.engine = .etcd(version: "3.6", binary: "", image: "etcd:1")
         declared.applied = declared.accepted
@@ -233,7 +233,10 @@ private final class HeldWork: BackupWork {
         #expect(started.job != nil)
     }
 
-    @Test func `a standby needs its source's Secrets until it is promoted`() throws {
+    @Test
+    func `a standby cluster needs the Secrets for its source's backups only until it is promoted`()
+        throws
+    {
         var keys = ClusterSpec.Backup.SecretRef()
         keys.name = "keys"
         keys.key = "key"
@@ -253,7 +256,7 @@ private final class HeldWork: BackupWork {
         #expect(try observe(declared).problem == nil)
     }
 
-    @Test func `the cluster record given to backup jobs omits the members' launch configuration`()
+    @Test func `the cluster record given to backup jobs omits the members' images and arguments`()
         throws
     {
         var declared = record()
@@ -267,7 +270,7 @@ private final class HeldWork: BackupWork {
         #expect(stored.members[0].launch == nil)
     }
 
-    @Test func `the work Pod refuses requests from a superseded operator or for another cluster`()
+    @Test func `the backup Pod refuses requests from a superseded operator or for another cluster`()
         async throws
     {
         try observe(record(), epoch: 3)
@@ -330,7 +333,7 @@ private final class HeldWork: BackupWork {
     }
 
     @Test
-    func `the work Pod accepts a pre-restore backup, even twice, only if its SHA-256 matches`()
+    func `the backup Pod accepts a pre-restore backup, even twice, only if its SHA-256 matches`()
         async throws
     {
         var restore = ClusterSpec.Restore()
@@ -365,7 +368,7 @@ private final class HeldWork: BackupWork {
     }
 
     @Test
-    func `the work Pod serves a downloaded snapshot, but refuses to serve the cluster record`()
+    func `the backup Pod's file read API serves a downloaded snapshot, but not cluster.json`()
         async throws
     {
         try observe(record())

@@ -6,7 +6,7 @@ import DiskIO
 import Testing
 
 @Suite struct WorkReportTests {
-    @Test func `a work Pod's volume counts as full by the type of an error, not by its text`() {
+    @Test func `the backup Pod's volume is reported full based on an error's type, not its text`() {
         var report = WorkReport(agent: "a")
         report.backups = BackupObservation(store: "s3")
         report.backups?.failure = "the store responded: not enough free space"

@@ -75,7 +75,7 @@ import Testing
         #expect(served(by: member) == inspection.union([.hash, .snapshot]))
     }
 
-    @Test func `a restarted member whose proposal is lost catches up after an election timeout`()
+    @Test func `a restarted member catches up even if its first proposal to the leader is dropped`()
         throws
     {
         let (world, follower) = try clusterWithCrashedFollower()

@@ -87,7 +87,8 @@ import Testing
         #expect(asked == [[10, 0], [15, 5], [20, 10], [25, 15], [30, 20]])
     }
 
-    @Test func `ticks longer than the sampling interval do not compact early`() {
+    @Test
+    func `periodic compaction is not early when clock ticks are coarser than revision sampling`() {
         var compaction = AutoCompaction(
             .periodic(milliseconds: 500),
             now: 0,

@@ -58,7 +58,9 @@ import Testing
         #expect(world.stage.now < 1_300_000)
     }
 
-    @Test func `a single member serves at once, without waiting for any tick`() throws {
+    @Test func `a single-member cluster serves writes at once, without waiting for a Raft tick`()
+        throws
+    {
         let world = try World(members: 1)
         try world.start(0)
         // A server takes its first turn before it accepts clients.

@@ -74,7 +74,10 @@ import Testing
         #expect(refusal == .versionTooLow(own: Self.v3_5, cluster: Self.v3_6))
     }
 
-    @Test func `a member starts if its log downgrades the cluster to its version`() throws {
+    @Test
+    func `an older binary starts if the downgrade to its version is in the WAL but not in bbolt`()
+        throws
+    {
         let lone = try lone()
         lone.tick(20)
         lone.losesBatches = true

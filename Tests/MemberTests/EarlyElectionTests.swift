@@ -95,7 +95,9 @@ import Testing
     }
 
     @Test(arguments: 1...5 as ClosedRange<UInt64>)
-    func `the leader stays while its inbound proxy restarts`(seed: UInt64) throws {
+    func `no follower campaigns early while a proxy in front of the leader restarts`(seed: UInt64)
+        throws
+    {
         let (world, leader, followers) = try cluster(seed: seed)
         world.refuse(followers, at: leader, .inboundProxy, milliseconds: 500)
         world.run(milliseconds: 3_000)

@@ -112,7 +112,7 @@ import Testing
         try expectWrites(1)
     }
 
-    @Test func `a forwarded write that survives in a log succeeds`() throws {
+    @Test func `a forwarded write succeeds if the leader replicated it before crashing`() throws {
         let node = world.machines[old].id.node
         world.drops = { $0.kind == .appendResponse && $0.to == node }
         let write = world.put("k", "v", on: follower)

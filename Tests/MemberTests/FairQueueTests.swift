@@ -4,7 +4,10 @@ import Testing
 @Suite struct FairQueueTests {
     private var queue = FairQueue<String, String>()
 
-    @Test mutating func `the fair queue alternates between owners, however many jobs each has`() {
+    @Test
+    mutating func
+        `the fair queue alternates between submitters, however many jobs each has queued`()
+    {
         for _ in 0..<300 { queue.append("storm", of: "storm") }
         for _ in 0..<100 { _ = queue.popFirst() }
         for _ in 0..<3 { queue.append("calm", of: "calm") }
@@ -12,7 +15,8 @@ import Testing
         #expect(next == ["storm", "calm", "storm", "calm", "storm", "calm"])
     }
 
-    @Test mutating func `a small job overtakes the large jobs of many owners`() {
+    @Test
+    mutating func `a small job overtakes large jobs that many other submitters queued earlier`() {
         for owner in 0..<60 { queue.append("\(owner)", of: "\(owner)", cost: 20_000) }
         for _ in 0..<150 {
             if let owner = queue.popFirst() { queue.append(owner, of: owner, cost: 20_000) }
@@ -31,7 +35,8 @@ import Testing
         #expect(served.contains("large"))
     }
 
-    @Test mutating func `the fair queue evicts the newest job of the owner with the most jobs`() {
+    @Test mutating func `the fair queue evicts the newest job of the submitter with the most jobs`()
+    {
         for number in 0..<5 { queue.append("storm \(number)", of: "storm") }
         queue.append("calm", of: "calm")
         let dropped = queue.popLast()

@@ -137,7 +137,9 @@ import Testing
         #expect(try member.keys == ["k1", "k2", "k3", "k4"])
     }
 
-    @Test func `force-new-cluster adds a member whose log lacks its own addition`() throws {
+    @Test func `force-new-cluster adds the local member if its log has no entry that adds it`()
+        throws
+    {
         let lost = try LostMajority()
         let stranger = MemberID(rawValue: 0xE)
         let disk = MemoryDisk()

@@ -21,7 +21,10 @@ import Testing
         ($0.deleteRange.key, $0.deleteRange.rangeEnd) = (Data("k".utf8), Data("l".utf8))
     }
 
-    @Test func `a lease renews during a large apply, unless a committed entry revokes it`() throws {
+    @Test
+    func `a lease is renewed while a large entry is applied, unless a committed entry revokes it`()
+        throws
+    {
         let member = lone.member
         var deleted: Int64?
         member.propose(deletion) {
@@ -38,7 +41,8 @@ import Testing
         #expect(renewals[2] == .notFound)
     }
 
-    @Test func `after a stall, a lease renewal waits for the quorum but not for queued writes`() {
+    @Test
+    func `a leader unsure of its leadership renews a lease without waiting for unapplied writes`() {
         var isDeleted = false
         lone.member.propose(deletion) { _ in isDeleted = true }
         while lone.member.committedIndex == lone.member.appliedIndex { lone.takeTurn() }
