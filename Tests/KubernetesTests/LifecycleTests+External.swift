@@ -62,7 +62,8 @@ extension LifecycleTests {
         #expect(server.all(.disruptionBudgets).isEmpty)
     }
 
-    @Test func `a nodeSelector change is applied to the backup Pod of an external etcd`() async {
+    @Test func `a nodeSelector change is applied to the backup work Pod of an external etcd`() async
+    {
         var record = externalRecord()
         let runtime = makeRuntime(makeRecords())
         await runtime.maintain(record)

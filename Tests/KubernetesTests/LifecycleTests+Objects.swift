@@ -123,7 +123,8 @@ extension LifecycleTests {
         #expect(planObjects(state, for: .upkeep).map { $0.change } == expected)
     }
 
-    @Test func `the backup Pod is not recreated when a webhook prepends a volume and a sidecar`()
+    @Test
+    func `the backup work Pod is not recreated when a webhook prepends a volume and a sidecar`()
         async throws
     {
         let record = recordWithStore()
@@ -138,7 +139,8 @@ extension LifecycleTests {
         #expect(pod("db-work") == admitted)
     }
 
-    @Test func `the operator backs off and reports it after deleting the backup Pod three times`()
+    @Test
+    func `the operator backs off and reports it after deleting the backup work Pod three times`()
         async throws
     {
         let record = recordWithStore()
@@ -179,7 +181,8 @@ extension LifecycleTests {
         #expect(policy(record) == "Always")
     }
 
-    @Test func `a user's anti-affinity selector for members is narrowed to exclude the backup Pod`()
+    @Test
+    func `a user's anti-affinity selector for members is narrowed to exclude the backup work Pod`()
         async throws
     {
         var record = newRecord()

@@ -94,7 +94,7 @@ extension LifecycleTests {
     }
 
     @Test(arguments: [("pod", "d", true), ("pod", "a", false), ("workPod", "a", true)])
-    func `the backup Pod drops an inherited nodeSelector that excludes its backup PVC's node`(
+    func `the backup work Pod drops an inherited nodeSelector that excludes its backup PVC's node`(
         field: String,
         node: String,
         keepsSelector: Bool

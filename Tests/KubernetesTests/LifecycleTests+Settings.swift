@@ -70,7 +70,8 @@ extension LifecycleTests {
     }
 
     @Test
-    func `the backup Pod uses spec.workPod's settings, and inherits the members' memory limit`()
+    func
+        `the backup work Pod uses spec.workPod's settings, and inherits the members' memory limit`()
         async throws
     {
         let settings = """

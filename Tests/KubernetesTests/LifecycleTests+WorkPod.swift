@@ -9,7 +9,8 @@ extension LifecycleTests {
     private var firstWorkClaim: Object? { server.all(.claims).first { $0.name == "db-work-u1-1" } }
 
     @Test
-    func `each of many consecutive spec.workPod edits is applied to the backup Pod without delay`()
+    func
+        `many consecutive spec.workPod edits each reach the backup work Pod without delay`()
         async
     {
         var record = recordWithStore()
@@ -23,7 +24,7 @@ extension LifecycleTests {
     }
 
     @Test
-    func `the backup Pod's discarded PVC becomes due for deletion only once no Pod mounts it`()
+    func `the backup work Pod's discarded PVC becomes due for deletion only once no Pod mounts it`()
         async throws
     {
         var record = recordWithStore()
@@ -52,7 +53,7 @@ extension LifecycleTests {
     }
 
     @Test
-    func `the backup Pod's discarded PVC does not expire if it may hold a pre-restore backup`()
+    func `the backup work Pod's discarded PVC does not expire if it may hold a pre-restore backup`()
         async throws
     {
         let record = recordWithStore()
@@ -91,7 +92,7 @@ extension LifecycleTests {
     }
 
     @Test
-    func `a running backup Pod gets changed Pod settings only after the members have them`()
+    func `a running backup work Pod gets changed Pod settings only after the members have them`()
         async throws
     {
         var record = recordWithStore()
@@ -107,7 +108,8 @@ extension LifecycleTests {
     }
 
     @Test
-    func `a backup Pod that cannot start is retried with the old and the new settings in turn`()
+    func
+        `a backup work Pod that cannot start is retried with the old and the new settings in turn`()
         async throws
     {
         var record = recordWithStore()

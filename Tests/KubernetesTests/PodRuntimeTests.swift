@@ -146,7 +146,8 @@ extension PodRuntimeTests {
         return record
     }
 
-    @Test func `a missing backup PVC is reported, and blocks the backup Pod but not member Pods`()
+    @Test
+    func `a missing backup PVC is reported, and blocks the backup work Pod but not member Pods`()
         async throws
     {
         let runtime = makeRuntime()
@@ -167,7 +168,8 @@ extension PodRuntimeTests {
     }
 
     @Test
-    func `the backup Pod is created while one of two stores lacks its PVC, and mounts it later`()
+    func
+        `the backup work Pod starts while one of two stores lacks its PVC, and mounts it later`()
         async throws
     {
         var secret = ClusterSpec.Backup.SecretRef()
@@ -216,7 +218,8 @@ extension PodRuntimeTests {
     }
 
     @Test
-    func `the backup Pod is not in the peer Service, and gets a new PVC if its own is discarded`()
+    func
+        `the backup work Pod is not in the peer Service, and its discarded PVC is replaced`()
         async throws
     {
         let runtime = makeRuntime()
@@ -246,7 +249,8 @@ extension PodRuntimeTests {
     }
 
     @Test
-    func `a new etcd image in the spec does not change the backup Pod before it is rolled out`()
+    func
+        `a new etcd image in the spec does not change the backup work Pod before it is rolled out`()
         async throws
     {
         let runtime = makeRuntime()

@@ -270,7 +270,8 @@ private final class HeldWork: BackupWork {
         #expect(stored.members[0].launch == nil)
     }
 
-    @Test func `the backup Pod refuses requests from a superseded operator or for another cluster`()
+    @Test
+    func `the backup work Pod refuses requests from a superseded operator or for another cluster`()
         async throws
     {
         try observe(record(), epoch: 3)
@@ -333,7 +334,8 @@ private final class HeldWork: BackupWork {
     }
 
     @Test
-    func `the backup Pod accepts a pre-restore backup, even twice, only if its SHA-256 matches`()
+    func
+        `the backup work Pod accepts a pre-restore backup, even twice, only if its hash matches`()
         async throws
     {
         var restore = ClusterSpec.Restore()
@@ -368,7 +370,7 @@ private final class HeldWork: BackupWork {
     }
 
     @Test
-    func `the backup Pod's file read API serves a downloaded snapshot, but not cluster.json`()
+    func `the backup work Pod's file read API serves a downloaded snapshot, but not cluster.json`()
         async throws
     {
         try observe(record())

@@ -6,7 +6,8 @@ import DiskIO
 import Testing
 
 @Suite struct WorkReportTests {
-    @Test func `the backup Pod's volume is reported full based on an error's type, not its text`() {
+    @Test
+    func `the backup work Pod's volume is reported full based on an error's type, not its text`() {
         var report = WorkReport(agent: "a")
         report.backups = BackupObservation(store: "s3")
         report.backups?.failure = "the store responded: not enough free space"
