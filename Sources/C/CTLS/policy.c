@@ -141,11 +141,11 @@ bool ctls_config_accepts(const struct ctls_config *config, X509_STORE_CTX *chain
                       ctls_certificate_serial(revoked));
     }
     if (!is_allowed(leaf, config->common_names, has_common_name)) {
-        return refuse(chain, X509_V_ERR_CERT_REJECTED, "its common name is not allowed",
+        return refuse(chain, X509_V_ERR_CERT_REJECTED, CTLS_NAME_NOT_ALLOWED,
                       ctls_certificate_common_name(leaf));
     }
     if (!is_allowed(leaf, config->hosts, ctls_covers)) {
-        return refuse(chain, X509_V_ERR_CERT_REJECTED, "it is valid for no allowed host; its hosts",
+        return refuse(chain, X509_V_ERR_CERT_REJECTED, CTLS_HOST_NOT_ALLOWED "; its hosts",
                       ctls_certificate_hosts(leaf));
     }
     return true;

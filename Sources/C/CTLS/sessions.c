@@ -139,7 +139,7 @@ static void explain_failure(const struct ctls_session *session) {
                             : "refused the server's certificate",
                   session->refusal);
     } else if (alert) {
-        ctls_fail(is_server ? "the client sent an alert" : "the server sent an alert",
+        ctls_fail(is_server ? "the client " CTLS_SENT_ALERT : "the server " CTLS_SENT_ALERT,
                   alert + strlen("alert "));
     } else if (reason == SSL_R_WRONG_VERSION_NUMBER || reason == SSL_R_HTTP_REQUEST) {
         ctls_fail(is_server ? "the client does not use TLS" : "the server does not use TLS", NULL);

@@ -5,6 +5,10 @@ package struct TLSError: Error, Sendable, CustomStringConvertible {
     package static let handshakePrefix = "TLS handshake failed: "
     /// Precedes the duration in the error of a handshake or connection attempt that took too long.
     package static let timeoutWords = "timed out after"
+    /// Precedes the name of the alert with which the other side ended a handshake.
+    package static let alertWords = CTLS_SENT_ALERT + ": "
+    /// The error for a trusted certificate whose names are not allowed contains one of these.
+    package static let notAllowedWords = [CTLS_NAME_NOT_ALLOWED, CTLS_HOST_NOT_ALLOWED]
 
     package let description: String
 

@@ -13,6 +13,11 @@
 /// Why the last call on this thread failed. Valid until the thread's next call.
 const char *_Nonnull ctls_error(void);
 
+// The parts of errors that a caller recognizes.
+#define CTLS_SENT_ALERT "sent an alert"
+#define CTLS_NAME_NOT_ALLOWED "its common name is not allowed"
+#define CTLS_HOST_NOT_ALLOWED "it is valid for no allowed host"
+
 // Certificates
 
 enum { CTLS_PEM_SIZE = 16384 };

@@ -1,6 +1,7 @@
 import Logging
 package import NIOCore
 import Synchronization
+import TLS
 
 /// Logs rejected connections, at a rate that a retrying client cannot raise.
 final class RejectionLog: Sendable {
@@ -32,10 +33,10 @@ final class RejectionLog: Sendable {
 
     /// Runbooks and etcd's own tests search the log for these two phrases.
     private static func withEtcdWording(_ reason: String) -> String {
-        if let alert = reason.firstRange(of: "sent an alert: ") {
+        if let alert = reason.firstRange(of: TLSError.alertWords) {
             return "remote error: tls: \(reason[alert.upperBound...])"
         }
-        if reason.contains("common name is not allowed") || reason.contains("no allowed host") {
+        if TLSError.notAllowedWords.contains(where: { reason.contains($0) }) {
             return "client certificate authentication failed: \(reason)"
         }
         return reason
