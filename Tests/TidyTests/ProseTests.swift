@@ -13,8 +13,7 @@ import Testing
         "Kubernetes": ["APIError", "ClusterObjects+Pod"],
         "Google Cloud Storage": ["GCSFailure"],
         "the Swift runtime": ["WorkerProcess"],
-        "the TLS library's errors, to log them as etcd does": ["RejectionLog"],
-        "a release": ["RetiredMarker"],
+        "a release": ["PodAdvice", "RetiredMarker"],
     ]
 
     @Test

@@ -1,17 +1,23 @@
 import ClusterAPI
 
 /// Replaces advice that applies only to the local runtime. Agents share their disk code with that
-/// runtime, and agents of earlier releases run until their Pods are recreated.
+/// runtime, and agents of earlier releases run until their Pods are recreated. The literals are the
+/// wording of those releases.
 package func podAdvice(_ message: String) -> String {
     let permissions = "check runAsUser and fsGroup in spec.pod.securityContext"
     var text = message
     // The advice ends with a command in parentheses.
-    if let start = text.firstRange(of: Phrase.runAsOwner.rawValue),
+    if let start = text.firstRange(of: Phrase.runAsOwner.rawValue)
+        ?? text.firstRange(of: "run the command as the owner"),
         let end = text[start.upperBound...].firstRange(of: "`)")
     {
         text.replaceSubrange(start.lowerBound..<end.upperBound, with: permissions)
     }
-    text.replace(Phrase.grantAccess.rawValue, with: permissions)
-    text.replace(Phrase.freeUpSpace.rawValue, with: "raise spec.storage.size")
+    for advice in [Phrase.grantAccess.rawValue, "make it readable and writable for this user"] {
+        text.replace(advice, with: permissions)
+    }
+    for advice in [Phrase.freeUpSpace.rawValue, "free up space on its file system"] {
+        text.replace(advice, with: "raise spec.storage.size")
+    }
     return text
 }
