@@ -411,6 +411,7 @@ import Testing
         let owner = try Owner(MemoryBackend(), Seed(5))
         try owner.work(800)
         let summary = try SnapshotFile.write(owner.backend.openView(), to: file)
+        var failures = 0
         for page in stride(from: 2, to: summary.size / 4096 - 1, by: 7) {
             let copy = try disk.open("/copy\(page)", .create)
             try copy.write(disk.read("/snapshot"), at: 0)
@@ -420,8 +421,10 @@ import Testing
             do throws(SnapshotError) {
                 _ = try SnapshotFile.load(copy, into: backend)
             } catch {
+                failures += 1
                 #expect(try Self.rows(backend.openView())[.meta] == [])
             }
         }
+        #expect(failures > 0)
     }
 }
