@@ -110,7 +110,8 @@ import Testing
     }
 
     @Test
-    func `the message for a member without a Pod says that its PVC is labeled as trash`() throws {
+    func `a member without a Pod is reported as having a PVC that is labeled for deletion`() throws
+    {
         var trashed = claim
         trashed["metadata", "labels", "etcd-operator.dev/trash"] = "true"
         let found = try #require(absence(launched(claim: trashed)))

@@ -71,7 +71,8 @@ import Testing
         #expect(planned.brokenInvariant == "beginSwitch is not possible in its state (planned)")
     }
 
-    @Test func `a step with an illegal state transition fails, and saves no cluster record`()
+    @Test
+    func `marking a cluster as bootstrapped before its members start fails, and saves nothing`()
         async throws
     {
         let disk = MemoryDisk()

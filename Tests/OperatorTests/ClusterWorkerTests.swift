@@ -256,7 +256,7 @@ final class Workshop: Sendable {
     }
 
     @Test(.timeLimit(.minutes(1)), arguments: [ClusterCommand.down, .up])
-    func `rule 14: the last down or up command survives the loss of the cluster record`(
+    func `rule 14: a cluster stays stopped or running after the operator loses its state file`(
         last: ClusterCommand
     ) async throws {
         let shop = try Workshop()

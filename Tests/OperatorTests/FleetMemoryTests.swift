@@ -73,7 +73,8 @@ import Testing
         #expect(observe(fleet, "b", at: 700).suspicion == nil)
     }
 
-    @Test func `rule 16: health probes are still deemed reliable if members fail 20 seconds apart`()
+    @Test
+    func `rule 16: members that fail 20 seconds apart do not make the operator suspect its probes`()
     {
         let fleet = Controller.Fleet()
         _ = observe(fleet, "a", failing: [10, 30, 50])

@@ -472,7 +472,9 @@ import Testing
         "m2 9 9 /state/clusters/default/orders", "m1 9 9 /other/clusters/default/orders",
         " 9 9 /state/clusters/default/orders", "",
     ])
-    func `backups of a cluster of the same name elsewhere need an explicit restore`(place: String)
+    func `another machine's backups with the same cluster name are not restored automatically`(
+        place: String
+    )
         async throws
     {
         let desk = try Desk()

@@ -248,7 +248,7 @@ import Testing
         #expect(desk.catalog.isSettling && !desk.catalog.users(of: name).isLoading)
     }
 
-    @Test func `two files that give one EtcdUser different usernames delete neither user`() {
+    @Test func `conflicting definitions of an EtcdUser cause no etcd user to be deleted`() {
         func user(_ username: String) -> [UInt8] {
             let text = """
                 apiVersion: etcd-operator.dev/v1alpha1

@@ -174,7 +174,7 @@ import Testing
         #expect(pair.lag == 5 && pair.state?.problem == nil)
     }
 
-    @Test func `a standby measures lag from a late heartbeat's timestamp, not from its arrival`()
+    @Test func `a standby cluster's lag counts from when its source last wrote, not from the read`()
         throws
     {
         let pair = Pair()

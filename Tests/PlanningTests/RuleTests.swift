@@ -129,7 +129,7 @@ import Testing
         #expect(reasons.contains(.deletionHeld) == isHeld)
     }
 
-    @Test func `rule 12: a deleted cluster is stopped before it is moved to the trash`() {
+    @Test func `rule 12: a deleted cluster's members are stopped before their data is set aside`() {
         let seen = Orders.healthy().with { $0.want(.deleted) }.undeclared
         #expect(plan(seen).steps == [.stop(members: ["orders-1", "orders-2"])])
         let stopped = Orders.cluster(Orders.record(.serving), running: false)

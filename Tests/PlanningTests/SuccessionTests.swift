@@ -26,7 +26,7 @@ import Testing
         #expect(report.condition(.backupHealthy)?.status == .false)
     }
 
-    @Test func `a clock that was set back causes one check of the backup store`() {
+    @Test func `after the clock is set back, the backup store is checked once and not in a loop`() {
         var seen = checked { _ in }
         seen.backups?.tried = Orders.now.wall.advanced(by: .seconds(7200))
         #expect(plan(seen).jobs == [.checkStore])
