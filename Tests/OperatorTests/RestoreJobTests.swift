@@ -212,9 +212,7 @@ import Testing
         }
     }
 
-    @Test func `a restore can use a data directory as its source, and does not modify it`()
-        async throws
-    {
+    @Test func `a restore from a data directory does not modify it`() async throws {
         let desk = try Desk { $0.activity = .serving }
         let data = "/state/clusters/default/orders/members/trash/1-orders-0/data"
         try desk.disk.createDirectory(data + "/member/wal")
@@ -386,10 +384,7 @@ import Testing
         #expect(common == "backup full-1")
     }
 
-    @Test
-    func `a failed backup download is recorded with the generation of the spec that asked for it`()
-        async throws
-    {
+    @Test func `a failed backup download is recorded with the spec's generation`() async throws {
         let desk = try Desk { $0.accepted.metadata.generation = 4 }
         _ = try await desk.fetch { $0.id = "back" }
         let prepared = try desk.prepared()
