@@ -68,6 +68,18 @@ import Testing
         #expect(plan(seen).steps == [.rebuild(.chooseSurvivor(member: chosen))])
     }
 
+    @Test(arguments: [MemberRemoval.Cause.dataDiffers, .removed])
+    func `a recovery uses a diverged or hand-removed member's data if no other member has any`(
+        cause: MemberRemoval.Cause
+    ) {
+        let seen = recovering().lost(0).withWALs().with { record in
+            record.update("orders-1") {
+                $0.departure = MemberRemoval(cause, "", at: Orders.now.wall)
+            }
+        }
+        #expect(plan(seen).steps == [.rebuild(.chooseSurvivor(member: "orders-1"))])
+    }
+
     @Test func `a recovery abandons its source member when that member's data is found damaged`() {
         let seen = salvaging(failures: 0).with(0) { $0.directory = .damaged("crc") }
         #expect(plan(seen).steps == [.rebuild(.abandonSurvivor(damage: nil))])
