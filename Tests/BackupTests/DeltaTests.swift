@@ -231,7 +231,7 @@ import Testing
     }
 
     @Test
-    func `a delta log gap is reported as followed by a full backup until that backup is deleted`()
+    func `a gap in the delta log names the next full backup, unless that backup was deleted`()
         throws
     {
         var contents = try Self.contents(fulls: [10, 35], [11...20, 31...40])
@@ -449,7 +449,8 @@ import Testing
         #expect(try series.contents().damagedDeltas.isEmpty)
     }
 
-    @Test func `a time in an idle period maps to the recorded revisions before and after it`()
+    @Test
+    func `looking up a time without writes finds the revisions before and after the next write`()
         throws
     {
         let folder = try TemporaryDirectory("deltas")

@@ -258,7 +258,7 @@ extension EndToEndTests {
         }
 
         @Test(arguments: releases)
-        func `an upgrade keeps an EtcdUser's password and does not rerun its finished key restore`(
+        func `an upgrade keeps a user's password, and does not restore that user's data twice`(
             release: String
         ) async throws {
             let fixture = try await ReleaseFixture(release, case: "users")

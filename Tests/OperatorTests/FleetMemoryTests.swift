@@ -74,8 +74,7 @@ import Testing
     }
 
     @Test
-    func `rule 16: members that fail 20 seconds apart do not make the operator suspect its probes`()
-    {
+    func `rule 16: failures 20 seconds apart are blamed on the members, not on health probes`() {
         let fleet = Controller.Fleet()
         _ = observe(fleet, "a", failing: [10, 30, 50])
         #expect(observe(fleet, "b", failing: [70, 90, nil]).suspicion == nil)

@@ -28,7 +28,7 @@ extension LocalRuntimeTests {
     }
 
     /// The directory of a cluster's members may be a separate mount.
-    @Test func `a hung members directory does not hide a member from the process scan`()
+    @Test func `a restarted operator finds a running member even if its data disk hangs`()
         async throws
     {
         let stage = try Stage()

@@ -162,7 +162,8 @@ import Testing
         #expect(latest(store) == "b-1 or c-1")
     }
 
-    @Test func `successive standby promotions are ordered by ancestry, not by timestamp`() {
+    @Test
+    func `after several failovers, the latest history is found even if the sites' clocks differ`() {
         var store = Histories.failover
         store.begin("c-1", .promotion, at: 1010, from: ("b-1", 1020))
         store.begin("d-1", .promotion, at: 500, from: ("c-1", 2020))
