@@ -29,6 +29,7 @@ package final class PodRuntime: Runtime {
     let identity = Mutex(OperatorIdentity())
     /// This operator's attempts to make safety backups, by restore.
     let saves = Mutex<[String: UnsavedData]>([:])
+    let copyTurns = Mutex<[SnapshotHolder: RequestLimit]>([:])
     /// Why objects that the spec asks for are not in place, and since when on the monotonic clock.
     private let unapplied = Mutex<(errors: [OperatorError], since: Duration)?>(nil)
     let successors = Mutex(SuccessorCheck())

@@ -47,6 +47,7 @@ extension ScenarioTests {
                         try await site.awaitReady()
                     }
                     try await Task.sleep(for: .seconds(25))
+                    try #require(try await !source.hasRelayedSnapshot())
                     try await promote(site, afterLosing: source)
                 } catch {
                     await site.printDiagnostics(ofPods: ScenarioCluster.selector)

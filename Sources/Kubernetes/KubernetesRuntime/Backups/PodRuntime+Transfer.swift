@@ -1,10 +1,12 @@
 import AgentProtocol
 import ClusterAPI
 import ClusterModel
-import Controller
+package import Controller
+import KubernetesAPI
 import PKI
+import Synchronization
 
-enum SnapshotHolder {
+package enum SnapshotHolder: Hashable, Sendable {
     case member(String)
     case work
 }
@@ -12,11 +14,23 @@ enum SnapshotHolder {
 /// Copies a snapshot from one Pod's volume to others'.
 extension PodRuntime {
     /// Returns the snapshot's SHA-256, which the command that uses a copy checks.
-    func copySnapshot(
+    ///
+    /// Copies from one source take turns. Its agent serves one offer at a time, and refuses a
+    /// command that another has overtaken.
+    package func copySnapshot(
         _ path: String,
         from source: SnapshotHolder,
         to targets: [SnapshotHolder]
     ) async throws(OperatorError) -> String {
+        let turn = copyTurns.withLock { turns in
+            let turn = turns[source] ?? RequestLimit(1)
+            turns[source] = turn
+            return turn
+        }
+        guard await turn.acquire() else {
+            throw OperatorError(.control, "the copy of the snapshot \(path) was canceled")
+        }
+        defer { turn.release() }
         do throws(OperatorError) {
             return try await transfer(path, from: source, to: targets)
         } catch {
