@@ -29,6 +29,16 @@ enum ScenarioOperator {
         try await ScenarioNamespace.run("helm", arguments + options)
     }
 
+    static func rollBack() async throws {
+        try await ScenarioNamespace.run(
+            "helm",
+            [
+                "rollback", "etcd-operator", "--namespace=\(namespace.name)", "--wait",
+                "--timeout=2m",
+            ]
+        )
+    }
+
     /// Upgrades the release with one value, until the next scenario, and waits for a new leader.
     static func set(_ value: String) async throws {
         guard let image = environment("E2E_IMAGE") else { throw ScenarioFailure("no E2E_IMAGE") }

@@ -52,8 +52,11 @@ extension ScenarioTests {
                 try await cluster.waitUntilReady(without: pods)
             }
             try await cluster.requireMembers(toRun: new)
-            try await cluster.step("go back to the previous operator") {
-                try await upgradeOperator(cluster, to: old, checkout: checkout)
+            try await cluster.step("helm rollback") {
+                try await replaceOperator(of: cluster) { try await ScenarioOperator.rollBack() }
+                try await pollKubernetes("the work Pod has the old image") {
+                    try await cluster.images(of: "!etcd-operator.dev/member") == [old]
+                }
             }
             try await cluster.requireMembers(toRun: new)
         }

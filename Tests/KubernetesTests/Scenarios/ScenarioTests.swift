@@ -198,23 +198,27 @@ extension ScenarioTests {
         try #require(after == before)
     }
 
-    /// Upgrades the chart, which must restart no member.
-    func upgradeOperator(
-        _ cluster: ScenarioCluster,
-        to image: String,
-        checkout: String = repositoryRoot()
-    ) async throws {
+    func upgradeOperator(_ cluster: ScenarioCluster, to image: String) async throws {
+        try await replaceOperator(of: cluster) {
+            try await ScenarioOperator.install(image: image, marker: "upgraded")
+        }
+    }
+
+    /// Changes the operator's Helm release, which must restart no member.
+    func replaceOperator(of cluster: ScenarioCluster, by change: () async throws -> Void)
+        async throws
+    {
         let pods = try await cluster.pods()
         let restarts = try await cluster.get("{.status.members[*].restarts}")
         let oldOperators = try await ScenarioOperator.pods().map { $0.uid }
 
-        try await ScenarioOperator.install(image: image, checkout: checkout, marker: "upgraded")
-        try await pollKubernetes("an upgraded operator holds the Lease") {
+        try await change()
+        try await pollKubernetes("a new operator holds the Lease") {
             guard let leader = try await ScenarioOperator.leader() else { return false }
             return !oldOperators.contains(leader.uid)
         }
         let revision = try await cluster.get("{.status.revision}")
-        try await pollKubernetes("the upgraded operator updates the status") {
+        try await pollKubernetes("the new operator updates the status") {
             try await cluster.get("{.status.revision}") != revision
         }
         // Leave time for a rollout that must not start.
