@@ -87,6 +87,15 @@ STORE_MOCKS = f"""
 .build/store-mocks-venv/bin/python -B {MOCKS}/check_mocks.py
 """
 
+# The packages have their own build of libcurl. Tests run the programs that are beside their binary.
+STATIC_STORES = """
+.ci/packaging/link-static .build/release .build/static etcd-member etcd-operator
+cp .build/release/etcd-operatorPackageTests.xctest .build/static
+REQUIRE_ETCD=1 .build/static/etcd-operatorPackageTests.xctest --testing-library swift-testing \\
+    --filter 'EndToEndTests/BackupStoreTests' 2>&1 | tee .build/static/tests.log
+grep -q 'Test .*each cloud store.* passed' .build/static/tests.log
+"""
+
 # Some fuzz tests are in suites with other names. Each round runs all of them with one new seed.
 FUZZ = f"""
 suites=$(grep -rlF --include='*.swift' Fuzz.run Tests | xargs basename -s .swift | paste -sd '|')
@@ -219,6 +228,7 @@ PARTS = (
         lab=True,
     ),
     system("package", 180, f"{HOSTS} Tests/System/previous-release {MANUAL}/Install.md", lab=True),
+    Part("static-stores", STATIC_STORES, 30, f"{PACKAGE} {END_TO_END}"),
     platforms("distributions", 60, "debian-11 debian-13 glibc-2.34 image"),
     platforms("old-headers", 60, "old-headers"),
     platforms("cgroup-v2", 60, "cgroup-v2"),
