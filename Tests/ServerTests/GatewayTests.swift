@@ -19,6 +19,10 @@ extension RunningMembers {
                 _ = try await cluster.leader()
                 let port = await cluster.clientPort(0)
                 let client = await cluster.client(0)
+                // A member knows its leader before it is ready. Until then, HTTP routes return 503.
+                try await eventually("the member serves") {
+                    (try? await client.range(RangeRequest("a"))) != nil
+                }
                 try await body(port, client)
             }
         }
