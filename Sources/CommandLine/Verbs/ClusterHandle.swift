@@ -34,6 +34,9 @@ package protocol ClusterHandle {
     /// Runs a program with etcdctl's variables for these client URLs. Exits if the program fails.
     func execute(_ call: ExecInvocation, at urls: [String], of cluster: EtcdCluster) async throws
 
+    /// Accesses the user's own files, for a backend that reads the cluster as another user.
+    func asCaller(_ body: () throws -> Void) throws
+
     /// Asks the operator to replace a member, and returns once it has been removed.
     func replace(_ member: String, id: EtcdMemberID) async throws
 
@@ -53,6 +56,8 @@ package protocol ClusterHandle {
 }
 
 extension ClusterHandle {
+    package func asCaller(_ body: () throws -> Void) throws { try body() }
+
     package var noCertificates: CommandFailure {
         CommandFailure(
             .failed,

@@ -25,6 +25,9 @@ package func wholeEnvironment() -> [String] {
     return found
 }
 
+/// A work Pod's files may belong to an earlier Pod's user. The kubelet then shares them.
+var isInWorkPod: Bool { environment("WRITER_PLACE") != nil }
+
 /// The path with all symlinks resolved; nil if it does not exist.
 package func realPath(_ path: String) -> String? {
     guard let resolved = unsafe realpath(path, nil) else { return nil }

@@ -44,6 +44,7 @@ struct SpecFileEdit: ParsableArguments {
             case .restore: "restore all of"
             }
         try directory.resource(name).checkManaged(to: action)
+        if let filename { Sudo.noteNamed(filename) }
         let file = try filename ?? source(of: name, in: directory)
         let replacement = try SpecReplacement(of: file)
         let edit = try SpecEdit(

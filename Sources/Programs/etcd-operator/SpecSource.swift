@@ -1,6 +1,7 @@
 import DiskIO
 import Libc
 import MachineOperator
+import ProcessesAndFiles
 import Verbs
 
 /// A file or standard input from which a spec is read.
@@ -10,6 +11,15 @@ struct SpecSource {
 
     let path: String
 
+    /// A file that the operator has named.
+    init(path: String) { self.path = path }
+
+    /// A file that the user has named.
+    init(named path: String) {
+        Sudo.noteNamed(path)
+        self.path = path
+    }
+
     /// The file itself, or the specs of a directory in order of name. A directory without specs is
     /// an error unless `orNone`. Skipped entries are reported on standard error unless `quietly`.
     static func files(at path: String, orNone: Bool = false, quietly: Bool = false) throws
@@ -17,15 +27,16 @@ struct SpecSource {
     {
         if path == "-" { return [SpecSource(path: path)] }
         do {
-            guard let status = try FileDisk().status(path) else {
+            let status = try Sudo.asRoot { () throws(DiskError) in try FileDisk().status(path) }
+            guard let status else {
                 throw CommandFailure(.notFound, "\(path): no such file or directory")
             }
-            guard status.isDirectory else { return [SpecSource(path: path)] }
-            let names = try FileDisk().list(path)
+            guard status.isDirectory else { return [SpecSource(named: path)] }
+            let names = try Sudo.asRoot { () throws(DiskError) in try FileDisk().list(path) }
             var notes = SpecFile.skipNotes(for: names, in: path)
             var sources: [SpecSource] = []
             for name in names where SpecFile.isSpec(name) {
-                let source = SpecSource(path: path + (path.hasSuffix("/") ? "" : "/") + name)
+                let source = SpecSource(named: path + (path.hasSuffix("/") ? "" : "/") + name)
                 if let reason = source.skipReason {
                     notes.append(SpecFile.skipNote(source.path, because: reason))
                 } else {
@@ -60,7 +71,8 @@ struct SpecSource {
     /// Reads until EOF, because the size of a pipe such as `<(helm template .)` is not known in
     /// advance.
     func read() throws -> [UInt8] {
-        let descriptor = path == "-" ? 0 : unsafe open(path, O_RDONLY | O_CLOEXEC)
+        let descriptor =
+            path == "-" ? 0 : Sudo.accessing(path) { unsafe open(path, O_RDONLY | O_CLOEXEC) }
         defer { if descriptor > 0 { close(descriptor) } }
         guard descriptor >= 0,
             let bytes = Terminal.contents(of: descriptor, atMost: SpecSource.maxBytes + 1)

@@ -25,8 +25,10 @@ struct StateOptions: ParsableArguments {
         return environment("ETCD_OPERATOR_STATE_DIR") ?? OperatorConfiguration.defaultStateDirectory
     }
 
+    /// From here on, root acts as the directory's owner.
     func open() throws(OperatorError) -> StateDirectory {
-        try StateDirectory(existing: path)
+        try Sudo.actAsOwner(of: path + "/clusters")
+        return try StateDirectory(existing: path)
     }
 }
 

@@ -52,7 +52,6 @@ package struct DrillJob: Sendable {
         at moment: PointInTime?,
         announce: (PastSnapshot) -> Void
     ) async throws(OperatorError) -> RestoreDrill.Outcome {
-        try checkOwner(of: cluster.path, on: cluster.disk)
         let lock = try place.hold("a restore drill of \(cluster.name) is already in progress")
         defer { lock.release() }
         // Run at the lowest priority, even for a manual drill, so that members come first.

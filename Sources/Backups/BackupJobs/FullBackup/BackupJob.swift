@@ -60,6 +60,9 @@ package struct BackupJob: Sendable {
         defer { sampling?.cancel() }
         do throws(OperatorError) {
             let backup = try await take(order, of: record, &memory)
+            try onDisk { () throws(DiskError) in
+                try KeptSnapshot.removeUsed(by: record, in: cluster)
+            }
             memory.failures = 0
             memory.failure = nil
             memory.lacksSpace = nil

@@ -112,8 +112,7 @@ package struct BackupDirectory: Sendable {
 
     /// Takes the lock that keeps two jobs from writing to the store at once.
     func lock() throws(OperatorError) -> any DiskLock {
-        try checkOwner(of: path.parent, on: disk)
-        return try place.hold(
+        try place.hold(
             "another backup is in progress\(underWay().map { " (\($0))" } ?? "")"
         )
     }

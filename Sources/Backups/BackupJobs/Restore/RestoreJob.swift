@@ -513,12 +513,14 @@ extension ClusterDirectory {
     /// Removes the files fetched for a restore, unless a restore job is running.
     package func dropPreparedRestore() throws(OperatorError) {
         // Do not wait for a running job.
-        guard let prepared = preparedRestore(), restorePlace.underWay() == nil else { return }
-        let hasRun = try record()?.hasRestored(prepared.id) == true
+        guard preparedRestore() != nil, restorePlace.underWay() == nil else { return }
+        let record = try record()
         try onDisk { () throws(DiskError) in
             guard let lock = try restorePlace.enter() else { return }
             defer { lock.release() }
-            if hasRun { try PipedSnapshot.remove(source: prepared.source, in: self) }
+            if let record, !record.accepted.spec.backup.store.isThere {
+                try KeptSnapshot.removeUsed(by: record, in: self)
+            }
             // Remove the state file next: without it, nothing refers to the other files.
             try disk.remove(restorePlace.path + "/state.json")
             for name in try disk.list(restorePlace.path) where name.hasPrefix("snapshot") {

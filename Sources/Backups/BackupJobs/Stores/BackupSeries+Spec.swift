@@ -13,9 +13,11 @@ extension ClusterSpec.Backup {
 
     package func keyRing() throws(OperatorError) -> KeyRing {
         guard let keyFile else { return .none }
-        try checkSecret(keyFile)
-        return try storing { () throws(StoreError) in
-            try KeyRing(readingFrom: keyFile, on: host.disk)
+        return try Sudo.accessing(keyFile) { () throws(OperatorError) in
+            try checkSecret(keyFile)
+            return try storing { () throws(StoreError) in
+                try KeyRing(readingFrom: keyFile, on: host.disk)
+            }
         }
     }
 }

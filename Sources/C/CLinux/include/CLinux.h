@@ -29,6 +29,18 @@ int clinux_pidfd_reap(int pidfd, struct clinux_exit *result);
 /// no other descriptor. Returns the process id.
 int clinux_spawn(const char *path, char *const arguments[], char *const environment[], int output);
 
+/// Gives every thread of a process that root started this real and effective user, and these groups.
+/// The saved IDs stay root's, but a program that the process executes does not inherit them.
+int clinux_act_as(uint32_t user, uint32_t group, const uint32_t *groups, size_t count);
+
+struct clinux_file_user {
+    uint32_t user;
+    uint32_t group;
+};
+
+/// Sets the user and group with which this thread accesses files, and returns the previous ones.
+struct clinux_file_user clinux_access_files_as(struct clinux_file_user next);
+
 /// An epoll instance, close-on-exec.
 int clinux_epoll_create(void);
 /// Reports descriptor `fd` once when it becomes readable; `key` comes back from the wait.

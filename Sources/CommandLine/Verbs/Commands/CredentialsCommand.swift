@@ -77,7 +77,7 @@ package struct CredentialsCommand<Source: ClusterSource>: AsyncParsableCommand {
                 Terminal.standardError.write("warning: root has no saved password; \(advice)\n")
             }
         }
-        try write(files)
+        try cluster.asCaller { try write(files) }
     }
 
     private func writeCredentials(of user: String, in cluster: Source.Cluster) throws {
@@ -90,7 +90,7 @@ package struct CredentialsCommand<Source: ClusterSource>: AsyncParsableCommand {
             let what = "\(declared.metadata.name) has no credentials yet"
             throw CommandFailure(.failed, what, remedy: why)
         }
-        try write(files)
+        try cluster.asCaller { try write(files) }
     }
 
     /// - Parameter files: Their contents, by name.

@@ -107,7 +107,7 @@ package struct StateDirectory: Sendable {
                 remedy: "run `mount \(missing)`"
             )
         }
-        if !isNew { try checkOwner(of: absolute + "/clusters", on: disk) }
+        try Self.checkOwner(of: absolute, on: disk)
         do throws(DiskError) {
             for directory in ["", "/clusters", "/bin", "/trash"] {
                 try disk.createDirectory(absolute + directory)
@@ -164,7 +164,7 @@ package struct StateDirectory: Sendable {
     ///
     /// - Parameter process: The PID to record as the holder. Defaults to this process.
     package func lock(as process: Int32? = nil) throws(OperatorError) -> StateLock {
-        try checkOwner(of: root + "/clusters", on: disk)
+        try Self.checkOwner(of: root, on: disk)
         return try StateLock(path: root + "/lock", process: process ?? getpid(), on: disk)
     }
 
@@ -264,17 +264,20 @@ extension Disk {
     }
 }
 
-/// Rejects a directory that another user owns. That user could not use files that root wrote there.
-package func checkOwner(of directory: String, on disk: any Disk) throws(OperatorError) {
-    // Only a work Pod has this variable. If its user changes, the kubelet shares the files.
-    if environment("WRITER_PLACE") != nil { return }
-    guard disk is FileDisk, let owner = owner(of: directory), owner != effectiveUser() else {
-        return
+extension StateDirectory {
+    /// Rejects a state directory that another user owns. That user could not use the files that
+    /// this one would write there.
+    package static func checkOwner(of path: String, on disk: any Disk = FileDisk())
+        throws(OperatorError)
+    {
+        guard disk is FileDisk, !isInWorkPod, let owner = owner(of: path + "/clusters"),
+            owner != effectiveUser()
+        else { return }
+        throw OperatorError(
+            .refused,
+            "owned by user \(owner), but this process runs as user \(effectiveUser())",
+            at: absolutePath(path),
+            remedy: "\(Phrase.runAsOwner) (`sudo -u '#\(owner)' ...`), or use another --state-dir"
+        )
     }
-    throw OperatorError(
-        .refused,
-        "owned by user \(owner), but this process runs as user \(effectiveUser())",
-        at: directory,
-        remedy: "\(Phrase.runAsOwner) (`sudo -u '#\(owner)' ...`)"
-    )
 }

@@ -221,20 +221,33 @@ package struct SpecChanges {
         try check()
         for path in edited.sorted() {
             let bytes = texts[path]?.bytes ?? []
+            guard let old = original[path] else {
+                try create(path, with: bytes)
+                continue
+            }
             do throws(DiskError) {
-                guard let old = original[path] else {
-                    guard try directory.disk.status(path) == nil else {
-                        throw DiskError(errno: EEXIST, "create", path)
-                    }
-                    // The operator may run as another user.
-                    try directory.disk.replace(path, with: bytes, permissions: 0o644)
-                    continue
-                }
                 saved(path, try saveCopy(of: path, old))
             } catch {
                 throw OperatorError(.state, "cannot update \(path): \(error)")
             }
             try overwrite(path, with: bytes)
+        }
+    }
+
+    private func create(_ path: String, with bytes: [UInt8]) throws(OperatorError) {
+        try Sudo.editing(path) { path throws(OperatorError) in
+            do throws(DiskError) {
+                guard try directory.disk.status(path) == nil else {
+                    throw DiskError(errno: EEXIST, "create", path)
+                }
+                try directory.disk.replace(path, with: bytes, permissions: 0o644)
+                // Whatever root's umask is, the operator's user must be able to read the file.
+                if Sudo.isActive, unsafe chmod(path, 0o644) != 0 {
+                    throw DiskError(errno: errno, "set the mode of", path)
+                }
+            } catch {
+                throw OperatorError(.state, "cannot update \(path): \(error)")
+            }
         }
     }
 
@@ -246,11 +259,13 @@ package struct SpecChanges {
             return try replacement.write(bytes)
         }
         guard (try? directory.disk.read(path)) == original[path] else { throw modified }
-        do throws(DiskError) {
-            try directory.disk.remove(path)
-            try directory.disk.syncDirectory(path.parent)
-        } catch {
-            throw OperatorError(.state, "cannot remove the file: \(error.reason)", at: path)
+        try Sudo.editing(path) { path throws(OperatorError) in
+            do throws(DiskError) {
+                try directory.disk.remove(path)
+                try directory.disk.syncDirectory(path.parent)
+            } catch {
+                throw OperatorError(.state, "cannot remove the file: \(error.reason)", at: path)
+            }
         }
     }
 
@@ -260,13 +275,6 @@ package struct SpecChanges {
         let copy = "\(folder)/\(wallNow().fileName)-\(unique)-\(path.lastComponent)"
         try directory.disk.createDirectory(folder)
         try directory.disk.replace(copy, with: bytes)
-        // Under sudo, the state directory's owner must not be locked out.
-        if let user = owner(of: directory.root + "/clusters"), user != effectiveUser() {
-            for made in [folder, copy] {
-                let result = unsafe lchown(made, user, gid_t.max)
-                if result != 0 { throw DiskError(errno: errno, "change the owner of", made) }
-            }
-        }
         return copy
     }
 }
@@ -282,8 +290,7 @@ extension SpecFile {
 package struct SpecLock: Sendable {
     private let descriptor: Int32
 
-    /// Blocks until the lock is free. Locks the state directory itself, so that a command run by
-    /// root leaves no file that the operator's user cannot open.
+    /// Blocks until the lock is free. Locks the state directory itself.
     package init(_ directory: StateDirectory) throws(OperatorError) {
         let opened = unsafe open(directory.root, O_RDONLY | O_CLOEXEC)
         guard opened >= 0, flock(opened, LOCK_EX) == 0 else {

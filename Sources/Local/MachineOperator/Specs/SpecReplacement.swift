@@ -14,6 +14,10 @@ package struct SpecReplacement {
     package let text: [UInt8]
 
     package init(of path: String) throws(OperatorError) {
+        self = try Sudo.accessing(path) { () throws(OperatorError) in try Self(reading: path) }
+    }
+
+    private init(reading path: String) throws(OperatorError) {
         guard let target = realPath(path) else {
             throw OperatorError(
                 .notFound,
@@ -43,6 +47,10 @@ package struct SpecReplacement {
 
     /// Durably writes the new content. Throws if the file has changed since it was read.
     package func write(_ bytes: [UInt8]) throws(OperatorError) {
+        try Sudo.editing(target) { target throws(OperatorError) in try write(bytes, to: target) }
+    }
+
+    private func write(_ bytes: [UInt8], to target: String) throws(OperatorError) {
         // The leading dot keeps the operator from reading the temporary file as a spec.
         let name = "\(target.parent)/.\(target.lastComponent).XXXXXX"
         var template = Array(name.utf8CString)

@@ -1,3 +1,4 @@
+import Adapters
 import ArgumentParser
 import Backup
 import BackupJobs
@@ -106,9 +107,36 @@ extension BackupScope {
         let bump = try bump(for: snapshot)
         let line = StatusLine()
         defer { line.end() }
-        removeWhenInterrupted([path, workPath(of: path)])
-        try await snapshot.export(to: path, quota: try quota) { line.show($0) }
+        if Sudo.isActive {
+            try await exportForRoot(snapshot, to: path, line)
+        } else {
+            removeWhenInterrupted([path, workPath(of: path)])
+            try await snapshot.export(to: path, quota: try quota) { line.show($0) }
+        }
         return (snapshot.name, bump)
+    }
+
+    /// The tools that build the file run as the store's owner, who may have no access to `path`.
+    private func exportForRoot(_ snapshot: ClusterSnapshot, to path: String, _ line: StatusLine)
+        async throws
+    {
+        let partial = workPath(of: path)
+        try await withTemporaryDirectory { folder in
+            let built = folder + "/export.db"
+            try await snapshot.export(to: built, quota: try quota) { line.show($0) }
+            let disk = FileDisk()
+            try onDisk { () throws(DiskError) in
+                let source = try disk.open(built, .read)
+                defer { source.close() }
+                try Sudo.asRoot { () throws(DiskError) in
+                    try disk.copy(source, to: partial)
+                    try disk.rename(partial, to: path)
+                    try disk.syncDirectory(path.parent)
+                }
+            }
+        } whenInterrupted: {
+            _ = Sudo.asRoot { unsafe unlink(partial) }
+        }
     }
 
     private func bump(for snapshot: ClusterSnapshot) throws -> RevisionBump {

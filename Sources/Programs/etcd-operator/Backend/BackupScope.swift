@@ -43,14 +43,24 @@ struct BackupScope: LocalBackend {
         get throws {
             let name = try name
             guard let filename else { return try state.open().resource(name) }
-            let file = try SpecSource(path: filename).parse()
+            let file = try SpecSource(named: filename).parse()
             guard file.errors.isEmpty else {
                 throw CommandFailure(.failed, lines: file.errors.joined(separator: "\n"))
             }
             guard let found = file.clusters.first(where: { $0.name == name }) else {
                 throw CommandFailure(.notFound, "\(filename) does not declare cluster \(name)")
             }
+            try actAsOwnerOfStore(of: found)
             return found
+        }
+    }
+
+    /// Without a state directory, root acts as the user who writes to the cluster's directory store.
+    private func actAsOwnerOfStore(of cluster: EtcdCluster) throws {
+        let backup = cluster.spec.backup
+        if let key = backup.keyFile { Sudo.noteNamed(key) }
+        for case let folder? in [backup.store.folder, backup.secondary.store.folder] {
+            try Sudo.actAsOwner(of: "\(folder)/\(cluster.name.namespace)/\(cluster.name.name)")
         }
     }
 

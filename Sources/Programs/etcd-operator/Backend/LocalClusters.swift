@@ -100,6 +100,7 @@ struct LocalCluster: ClusterHandle {
         call.setDefaults([
             "user": needsUser ? try await files.etcdctlUser(at: endpoints) : nil
         ])
+        try Sudo.end()
         // A thread pool's thread may block signals, and the executed program would inherit that
         // mask.
         var none = sigset_t()
@@ -109,6 +110,8 @@ struct LocalCluster: ClusterHandle {
         unsafe execvp(call.rawProgram[0], arguments)
         throw CommandFailure(cannotExecute: call.program[0], errno)
     }
+
+    func asCaller(_ body: () throws -> Void) throws { try Sudo.asRoot(body) }
 
     func replace(_ member: String, id: EtcdMemberID) async throws {
         try await ControlClient(directory, waiting: Terminal.reportWaiting).replace(id, in: name)

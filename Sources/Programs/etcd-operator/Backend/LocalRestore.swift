@@ -52,10 +52,15 @@ private struct RestoreRun {
                 remedy: "use a different --id"
             )
         }
-        if let fromFile = options.fromFile, let descriptor = Self.descriptor(named: fromFile) {
+        if let fromFile = options.fromFile, let descriptor = RestoreInput.descriptor(named: fromFile) {
             return try await restore(goal.wanted, from: descriptor, directory)
         } else if let fromFile = options.fromFile {
-            (goal.wanted.backup, goal.wanted.file) = (nil, absolutePath(fromFile))
+            let path = absolutePath(fromFile)
+            if let snapshot = try RestoreInput.openSnapshot(path) {
+                defer { snapshot.close() }
+                return try await restore(goal.wanted, from: snapshot, at: path, directory)
+            }
+            (goal.wanted.backup, goal.wanted.file) = (nil, path)
         } else if let fromUrl = options.fromUrl {
             (goal.wanted.backup, goal.wanted.url) = (nil, fromUrl)
         } else if options.undo {
@@ -91,13 +96,7 @@ private struct RestoreRun {
         try schedule(wanted, from: source(of: wanted), found, snapshot, directory) {}
     }
 
-    /// The descriptor behind `-`, `/dev/stdin` or a shell's `<(...)`, which only this process has.
-    private static func descriptor(named path: String) -> Int32? {
-        if path == "-" || path == "/dev/stdin" { return 0 }
-        guard let prefix = ["/dev/fd/", "/proc/self/fd/"].first(where: { path.hasPrefix($0) })
-        else { return nil }
-        return Int32(String(path.dropFirst(prefix.count)))
-    }
+    private var isPreview: Bool { options.plan || file.dryRun }
 
     private func restore(
         _ request: ClusterSpec.Restore,
@@ -108,21 +107,66 @@ private struct RestoreRun {
         guard isatty(descriptor) == 0 else {
             throw CommandFailure(.usage, "\(name) is a terminal", remedy: "pipe a snapshot into it")
         }
-        let copy = PipedSnapshot(for: directory)
-        var wanted = request
-        (wanted.backup, wanted.file) = (nil, copy.path)
-        let isPreview = options.plan || file.dryRun
-        try await withTemporaryDirectory { (scratch: String) async throws -> Void in
+        let copy = KeptSnapshot(for: directory)
+        try await withTemporaryDirectory { scratch in
             let received = scratch + "/received"
-            try PipedSnapshot.receive(from: descriptor, to: received)
+            try KeptSnapshot.receive(from: descriptor, to: received)
             let snapshot = try await RestorePreflight.LocalSnapshot.read(
                 received,
                 named: name,
                 scratch: scratch
             )
-            try schedule(wanted, from: name, nil, snapshot, directory) {
-                if !isPreview { try copy.keep(received) }
+            try schedule(request, from: copy, named: name, snapshot, directory) {
+                let source = try FileDisk().open(received, .read)
+                defer { source.close() }
+                try copy.keep(source)
             }
+        }
+    }
+
+    private func restore(
+        _ request: ClusterSpec.Restore,
+        from source: any DiskFile,
+        at path: String,
+        _ directory: ClusterDirectory
+    ) async throws {
+        let copy = KeptSnapshot(for: directory)
+        try await withTemporaryDirectory { scratch in
+            var readable = path
+            // The tools that check the snapshot run as the state directory's owner.
+            if unsafe access(path, R_OK) != 0 {
+                readable = scratch + "/received"
+                try onDisk { () throws(DiskError) in try FileDisk().copy(source, to: readable) }
+            }
+            let snapshot = try await RestorePreflight.LocalSnapshot.read(
+                readable,
+                named: path,
+                scratch: scratch
+            )
+            try schedule(request, from: copy, named: path, snapshot, directory) {
+                try copy.keep(source)
+            }
+        }
+    }
+
+    /// - Parameter keep: Makes the copy.
+    private func schedule(
+        _ request: ClusterSpec.Restore,
+        from copy: KeptSnapshot,
+        named name: String,
+        _ snapshot: RestorePreflight.LocalSnapshot,
+        _ directory: ClusterDirectory,
+        keep: () throws -> Void
+    ) throws {
+        var wanted = request
+        (wanted.backup, wanted.file) = (nil, copy.path)
+        do {
+            try schedule(wanted, from: name, nil, snapshot, directory) {
+                if !isPreview { try keep() }
+            }
+        } catch let error as OperatorError where error.code == .refused {
+            try copy.discard()
+            throw error
         }
         if !isPreview { try copy.removeOthers() }
     }

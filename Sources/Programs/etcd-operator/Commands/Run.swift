@@ -77,6 +77,7 @@ struct Run: AsyncParsableCommand, ServiceCommand {
     }
 
     func run() async throws {
+        try StateDirectory.checkOwner(of: state.path)
         try checkSpecs()
         try checkMemberBinary()
         raiseFileLimit()
