@@ -28,32 +28,43 @@ extension EtcdCluster {
     }
 
     private var machineRefusals: [FieldRefusal] {
-        var paths: [String] = []
-        if case .etcd(_, _, _?) = spec.engine { paths.append("spec.engine.etcd.image") }
-        if spec.adoption.statefulSet != nil { paths.append("spec.adopt.statefulSet") }
-        if spec.adoption.action != .proceed { paths.append("spec.adopt.action") }
-        if spec.storage.size != nil { paths.append("spec.storage.size") }
-        if spec.storage.storageClassName != nil { paths.append("spec.storage.storageClassName") }
-        if spec.storage.maxSize != nil { paths.append("spec.storage.maxSize") }
-        if spec.storage.isEphemeral { paths.append("spec.storage.ephemeral") }
-        if spec.image != nil { paths.append("spec.image") }
-        if spec.clusterDomain != nil { paths.append("spec.clusterDomain") }
-        if !spec.commonLabels.isEmpty { paths.append("spec.commonLabels") }
-        if !spec.commonAnnotations.isEmpty { paths.append("spec.commonAnnotations") }
-        if !spec.pod.isDefault { paths.append("spec.pod") }
-        if spec.workPod != ClusterSpec.WorkPod() { paths.append("spec.workPod") }
-        if spec.service != ClusterSpec.Service() { paths.append("spec.service") }
-        if spec.networkPolicy != ClusterSpec.NetworkPolicy() { paths.append("spec.networkPolicy") }
-        if !spec.hasDisruptionBudget { paths.append("spec.disruptionBudget") }
-        if spec.zoneSpread != .preferred { paths.append("spec.zoneSpread") }
-        if spec.healing.nodeTimeout != ClusterSpec.Healing().nodeTimeout {
-            paths.append("spec.healing.nodeTimeout")
+        var found: [(path: String, advice: String)] = []
+        func remove(_ path: String) {
+            found.append((path: path, advice: "remove it to run the cluster on this machine"))
         }
-        if spec.tls.secretKeyAliases != nil { paths.append("spec.tls.secretKeyAliases") }
-        if spec.tls.adminSecret == true { paths.append("spec.tls.adminSecret") }
-        paths += storeObjectPaths + securitySecretPaths
-        let message = "applies only on Kubernetes; remove it to run the cluster on this machine"
-        return paths.map { FieldRefusal($0, message) }
+        func replace(_ path: String, with other: String) {
+            found.append((path: path, advice: "use \(other)"))
+        }
+        if case .etcd(_, _, _?) = spec.engine {
+            replace("spec.engine.etcd.image", with: "spec.engine.etcd.binary")
+        }
+        if spec.adoption.statefulSet != nil {
+            replace("spec.adopt.statefulSet", with: "spec.adopt.endpoint alone")
+        }
+        if spec.adoption.action != .proceed { remove("spec.adopt.action") }
+        if spec.storage.size != nil { remove("spec.storage.size") }
+        if spec.storage.storageClassName != nil {
+            replace("spec.storage.storageClassName", with: "spec.storage.paths")
+        }
+        if spec.storage.maxSize != nil { remove("spec.storage.maxSize") }
+        if spec.storage.isEphemeral { remove("spec.storage.ephemeral") }
+        if spec.image != nil { remove("spec.image") }
+        if spec.clusterDomain != nil { remove("spec.clusterDomain") }
+        if !spec.commonLabels.isEmpty { remove("spec.commonLabels") }
+        if !spec.commonAnnotations.isEmpty { remove("spec.commonAnnotations") }
+        if !spec.pod.isDefault { remove("spec.pod") }
+        if spec.workPod != ClusterSpec.WorkPod() { remove("spec.workPod") }
+        if spec.service != ClusterSpec.Service() { replace("spec.service", with: "spec.network") }
+        if spec.networkPolicy != ClusterSpec.NetworkPolicy() { remove("spec.networkPolicy") }
+        if !spec.hasDisruptionBudget { remove("spec.disruptionBudget") }
+        if spec.zoneSpread != .preferred { remove("spec.zoneSpread") }
+        if spec.healing.nodeTimeout != ClusterSpec.Healing().nodeTimeout {
+            remove("spec.healing.nodeTimeout")
+        }
+        if spec.tls.secretKeyAliases != nil { remove("spec.tls.secretKeyAliases") }
+        if spec.tls.adminSecret == true { remove("spec.tls.adminSecret") }
+        found += storeObjectPaths + securitySecretPaths
+        return found.map { FieldRefusal($0.path, "applies only on Kubernetes; \($0.advice)") }
     }
 
     private var kubernetesRefusals: [FieldRefusal] {
@@ -76,7 +87,7 @@ extension EtcdCluster {
             machineOnly("spec.network.address", "remove it, and connect to the cluster's Service")
         }
         if spec.network.basePort != network.basePort {
-            machineOnly("spec.network.basePort", "remove it, and connect to port 2379")
+            machineOnly("spec.network.basePort", "use spec.service.port, which is 2379 by default")
         }
         for (path, advice) in securityFilePaths { machineOnly(path, advice) }
         refusals += reservedMetadata + reservedVariables + reservedSecrets

@@ -201,13 +201,19 @@ extension EtcdCluster {
         ),
     ]
 
-    /// The fields that are set and name Secrets.
-    var securitySecretPaths: [String] {
-        var paths = spec.tls.provided.sources.filter { $0.source.secretName != nil }
-            .map { "\($0.path).secretName" }
-        if spec.auth.rootPassword.secretKeyRef != nil { paths.append(Self.passwordSecretPath) }
-        if spec.auth.credentialsSecretRef != nil { paths.append(Self.userSecretPath) }
-        return paths
+    /// The fields that are set and name Secrets, each with advice for one machine.
+    var securitySecretPaths: [(path: String, advice: String)] {
+        var found: [(path: String, advice: String)] = []
+        for (path, source) in spec.tls.provided.sources where source.secretName != nil {
+            found.append((path: "\(path).secretName", advice: "use \(path).directory"))
+        }
+        if spec.auth.rootPassword.secretKeyRef != nil {
+            found.append((path: Self.passwordSecretPath, advice: "use \(Self.passwordPath).file"))
+        }
+        if spec.auth.credentialsSecretRef != nil {
+            found.append((path: Self.userSecretPath, advice: "use spec.auth.credentialsFile"))
+        }
+        return found
     }
 
     /// The fields that are set and name local files, each with advice for Kubernetes.

@@ -47,26 +47,41 @@ extension EtcdCluster {
         }
     }
 
-    /// The backup fields that are set and apply only on Kubernetes.
-    var storeObjectPaths: [String] {
+    /// The backup fields that are set and apply only on Kubernetes, each with advice for one
+    /// machine.
+    var storeObjectPaths: [(path: String, advice: String)] {
         let backup = spec.backup
-        var paths: [String] = []
+        var found: [(path: String, advice: String)] = []
+        func add(_ path: String, if isSet: Bool, _ advice: String) {
+            if isSet { found.append((path: path, advice: advice)) }
+        }
         for schema in StoreSchema.all {
             let store = spec[store: schema.slot]
-            if store.pvc != nil { paths.append("\(schema.path).pvc") }
+            add("\(schema.path).pvc", if: store.pvc != nil, "use \(schema.path).file")
             for service in ClusterSpec.Backup.Service.allCases {
                 guard let access = store[service: service] else { continue }
                 let group = schema.path(of: service)
-                if access.caSecretRef != nil { paths.append("\(group).caSecretRef") }
-                if access.credentialsSecretRef != nil {
-                    paths.append("\(group).credentialsSecretRef")
-                }
+                add("\(group).caSecretRef", if: access.caSecretRef != nil, "use \(group).caFile")
+                let hasSecret = access.credentialsSecretRef != nil
+                add("\(group).credentialsSecretRef", if: hasSecret, "use \(group).credentialsFile")
             }
         }
-        if spec.standby?.keySecretRef != nil { paths.append(Self.standbyKeysPath) }
-        if backup.keySecretRef != nil { paths.append(Self.keysPath) }
-        if backup.serviceAccountName != nil { paths.append(Self.accountPath) }
-        return paths
+        add(
+            Self.standbyKeysPath,
+            if: spec.standby?.keySecretRef != nil,
+            "put the same keys in a file, and use spec.standby.encryption.keyFile"
+        )
+        add(
+            Self.keysPath,
+            if: backup.keySecretRef != nil,
+            "put the same keys in a file, and use spec.backup.encryption.keyFile"
+        )
+        add(
+            Self.accountPath,
+            if: backup.serviceAccountName != nil,
+            "use the store's credentialsFile, or the operator's environment"
+        )
+        return found
     }
 
     /// The backup and restore fields that are set and name local files, each with advice for

@@ -1,0 +1,57 @@
+import ClusterAPI
+import Testing
+import YAML
+
+/// What the errors and warnings of a spec tell the user to do.
+@Suite struct AdviceTests {
+    private func decode(_ spec: String) throws -> Decoded<EtcdCluster> {
+        let text = """
+            apiVersion: etcd-operator.dev/v1alpha1
+            kind: EtcdCluster
+            metadata: {name: orders}
+            spec: {\(spec)}
+            """
+        let nodes = try Node.parse(text)
+        let node = try #require(nodes.first)
+        return EtcdCluster.decode(node.tree)
+    }
+
+    private static let secret = "{name: a, key: b}"
+    private static let bucket = "bucket: backups, region: us-east-1"
+
+    /// Each row has a spec, and the field to use instead.
+    static let counterparts: [[String]] = [
+        ["backup: {encryption: {keySecretRef: \(secret)}}", "spec.backup.encryption.keyFile"],
+        [
+            "standby: {cluster: a, store: {file: {path: /b}}, "
+                + "encryption: {keySecretRef: \(secret)}}",
+            "spec.standby.encryption.keyFile",
+        ],
+        [
+            "backup: {store: {s3: {\(bucket), credentialsSecretRef: {name: a}}}}",
+            "spec.backup.store.s3.credentialsFile",
+        ],
+        [
+            "backup: {store: {s3: {\(bucket), caSecretRef: \(secret)}}}",
+            "spec.backup.store.s3.caFile",
+        ],
+        ["backup: {store: {pvc: {claimName: a}}}", "spec.backup.store.file"],
+        ["auth: {rootPassword: {secretKeyRef: \(secret)}}", "spec.auth.rootPassword.file"],
+        ["auth: {credentialsSecretRef: \(secret)}", "spec.auth.credentialsFile"],
+        ["tls: {provided: {peer: {secretName: a}}}", "spec.tls.provided.peer.directory"],
+        ["engine: {type: etcd, etcd: {image: a}}", "spec.engine.etcd.binary"],
+        ["storage: {storageClassName: fast}", "spec.storage.paths"],
+    ]
+
+    @Test(arguments: counterparts)
+    func `on one machine, the error for a Kubernetes field names its counterpart`(
+        row: [String]
+    ) throws {
+        let decoded = try decode(row[0])
+        let cluster = try #require(decoded.resource, "\(decoded.problems)")
+        let problems = cluster.problems(on: .machine)
+        try #require(problems.count == 1, "\(problems)")
+        #expect(problems[0].message.hasSuffix("use \(row[1])"))
+        #expect(!problems[0].message.contains("remove"))
+    }
+}
