@@ -54,4 +54,16 @@ import YAML
         #expect(problems[0].message.hasSuffix("use \(row[1])"))
         #expect(!problems[0].message.contains("remove"))
     }
+
+    @Test(arguments: [
+        "backup: {encryption: {keyFile: /keys}}",
+        "backup: {encryption: {keySecretRef: {name: a, key: b}}}",
+        "adopt: {endpoint: 'http://a:2379'}, "
+            + "standby: {cluster: a, store: {file: {path: /b}}, encryption: {keyFile: /keys}}",
+    ])
+    func `no message advises removing a field that holds encryption keys`(spec: String) throws {
+        let messages: [String] = try decode(spec).problems.map(\.message)
+        #expect(!messages.isEmpty)
+        #expect(!messages.joined().contains("remove"), "\(messages)")
+    }
 }

@@ -290,8 +290,9 @@ extension BackupSeries.Contents {
             return (id.incarnation, segment.last) > (timeline.id.incarnation, revision)
         }
         if hasPlainSegment || kept.contains(where: { unsealed.contains($0.name) && isLater($0) }) {
-            return "the source's newer backups are not encrypted, and so are not trusted; if that "
-                + "is intended, \(Phrase.removeStandbyKeys) too"
+            return "the source's newer backups are not encrypted, and "
+                + "\(Phrase.trustsOnlyEncrypted); encrypt them again, or create another standby "
+                + "without keys"
         }
         let harmless = Set(damaged.filter { !isLater($0) }.map(\.name))
         let later = problems.filter { name, _ in

@@ -84,8 +84,8 @@ extension EtcdCluster {
         needsStore(retentionPolicy),
         needsStore("spec.backup.retention.keepLast"),
         needsStore("spec.backup.retention.window"),
-        needsStore("spec.backup.encryption.keyFile") { !$0.standbyUsesBackupKeys },
-        needsStore("spec.backup.encryption.keySecretRef") { !$0.standbyUsesBackupKeys },
+        keysNeedStore("spec.backup.encryption.keyFile"),
+        keysNeedStore("spec.backup.encryption.keySecretRef"),
         needsStore("spec.backup.serviceAccountName") { $0.standby == nil },
         needsStore("spec.backup.objectives.rpo") { $0.backup.objectives.rpo > .zero },
         needsStore("spec.backup.objectives.rto") { $0.backup.objectives.rto > .zero },
@@ -145,6 +145,17 @@ extension EtcdCluster {
             guard isOn(spec), !spec.backup.store.isThere else { return nil }
             return "has no effect without a backup store; set spec.backup.store, or remove this "
                 + "field"
+        }
+    }
+
+    /// Does not advise removing the field, because a store that is set later would get unencrypted
+    /// backups.
+    private static func keysNeedStore(_ path: String) -> SpecRule<EtcdCluster> {
+        ignored(path, dependingOn: storePaths) { subject in
+            let spec = subject.cluster.spec
+            guard !spec.standbyUsesBackupKeys, !spec.backup.store.isThere else { return nil }
+            return "has no effect without a backup store; set spec.backup.store, and keep the "
+                + "keys, which earlier backups may need"
         }
     }
 

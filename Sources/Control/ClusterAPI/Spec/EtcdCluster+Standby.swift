@@ -116,7 +116,8 @@ extension EtcdCluster {
             )
         ) { subject in
             guard subject.has("spec.standby"), subject.has("spec.adopt") else { return nil }
-            return "must not be set together with spec.adopt; remove one of them"
+            return "must not be set together with spec.adopt; declare the standby and the "
+                + "adoption as two clusters"
         },
     ]
 }

@@ -14,7 +14,7 @@ package enum Phrase: String, CaseIterable, Sendable, CustomStringConvertible {
     case runAsOwner = "run the command as the owner"
 
     // What the simulators' users act on, and their checkers look for.
-    case removeStandbyKeys = "remove the encryption keys from the standby's spec"
+    case trustsOnlyEncrypted = "a standby with keys trusts only encrypted ones"
     case clocksDiffer = "the clocks differ"
     case backupsMoved = "the source has moved its backups"
     case noHeartbeat = "the source has written no heartbeat"

@@ -38,7 +38,7 @@ extension Site {
     private func editStandby() {
         followSuccessor()
         guard let source, let message = machine.status?.standby?.message else { return }
-        if message.says(.removeStandbyKeys) { spec.isEncrypted = false }
+        if message.says(.trustsOnlyEncrypted) { spec.isEncrypted = false }
         if source.isDestroyed { return }
         if message.says(.clocksDiffer) {
             let skew = source.machine.wallOffset - machine.wallOffset

@@ -7,8 +7,11 @@ extension ClusterView {
     func standBy(_ findings: inout Findings) -> [Proposal] {
         guard isStandby else {
             if spec.standby?.promote == false {
+                // The field may hold encryption keys, which are never to be removed.
+                let advice =
+                    spec.standbyUsesBackupKeys ? "remove it" : "set spec.standby.promote to true"
                 let message =
-                    "spec.standby has no effect on a cluster that has been started; remove it, or "
+                    "spec.standby has no effect on a cluster that has been started; \(advice), or "
                     + "delete the cluster and create it again as a standby"
                 findings.note(.unmet, .standbyRefused, message)
             }
