@@ -66,4 +66,39 @@ import YAML
         #expect(!messages.isEmpty)
         #expect(!messages.joined().contains("remove"), "\(messages)")
     }
+
+    @Test(arguments: [
+        ("size: 3", "spec.replicas"), ("instances: 3", "spec.replicas"),
+        ("replicaCount: 3", "spec.replicas"), ("resources: {}", "spec.pod.resources"),
+        ("version: v3.5.21", "spec.engine.etcd.version or spec.engine.embedded.compatibility"),
+        ("network: {port: 2379}", "spec.network.basePort"),
+    ])
+    func `a field of another operator or chart gets a pointer to ours`(
+        spec: String,
+        meant: String
+    ) throws {
+        let messages: [String] = try decode(spec).errors.map(\.message)
+        #expect(messages == ["unknown field; did you mean \(meant)?"])
+    }
+
+    @Test func `every synonym is an unknown field, and points to known ones`() {
+        let known = Set(EtcdCluster.schema.paths.map(\.description))
+        for (synonym, meant) in EtcdCluster.schema.synonyms {
+            #expect(!known.contains(synonym) && known.isSuperset(of: meant), "\(synonym)")
+        }
+    }
+
+    @Test(arguments: [
+        ("quay.io/coreos/etcd:v3.5.21", true), ("etcd", true), ("a:5000/etcd@sha256:0f", true),
+        ("ghcr.io/a/etcd-operator:1.0.0", false), ("etcd:5000/etcd/operator", false),
+    ])
+    func `an image of etcd in spec.image is accepted with a warning`(
+        image: String,
+        warns: Bool
+    ) throws {
+        let decoded = try decode("image: '\(image)'")
+        let paths: [String] = decoded.warnings.map(\.path)
+        let expected: [String] = warns ? ["spec.image"] : []
+        #expect(decoded.resource != nil && paths == expected)
+    }
 }

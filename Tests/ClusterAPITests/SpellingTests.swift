@@ -73,7 +73,7 @@ import YAML
         #expect(messages.contains(row[2]))
     }
 
-    @Test(arguments: ["tls: {enabled: true}", "size: 3", "restore: {id: a, backup: latest}"])
+    @Test(arguments: ["tls: {foo: true}", "maxSize: 3", "restore: {id: a, backup: latest}"])
     func `the error for an unknown field with no close match lists the valid fields`(
         field: String
     ) throws {

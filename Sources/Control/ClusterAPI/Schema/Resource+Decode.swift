@@ -136,6 +136,9 @@ private struct ResourceReader<Kind: Resource> {
     }
 
     private func unknown(_ name: String, below path: FieldPath) -> String {
+        if let meant = schema.synonyms[path.appending(name).description] {
+            return "unknown field; did you mean \(meant.joined(separator: " or "))?"
+        }
         var siblings = schema.names(below: path)
         if path.names.isEmpty { siblings = ["apiVersion", "kind"] + siblings }
         if let near = Suggestion.nearest(to: name, among: siblings) {
@@ -143,7 +146,7 @@ private struct ResourceReader<Kind: Resource> {
         }
         let message = "unknown field; expected one of \(siblings.joined(separator: ", "))"
         // A name that several fields have, or one deep inside another section, is no clue. Nor is
-        // one directly below spec, where `size` means something else than in `storage`.
+        // one directly below spec, where `type` means something else than in a section.
         let namesakes = Set(schema.paths.filter { $0.names.last == name })
         guard namesakes.count == 1, let other = namesakes.first, path.names != ["spec"],
             other.names.count <= 3 || other.names.starts(with: path.names.prefix(2))

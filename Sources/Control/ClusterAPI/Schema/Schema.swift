@@ -10,6 +10,8 @@ package struct Schema<Kind: Resource>: Sendable {
     package let fields: [SchemaField<Kind>]
     package let refusals: [FieldRefusal]
     var rules: [SpecRule<Kind>] = []
+    /// Paths that other operators and charts use, with the fields that they probably mean.
+    package var synonyms: [String: [String]] = [:]
     package let status: [StatusField]
     /// How an edit of each field is applied to a running cluster, keyed by field path.
     package var convergences: [String: EditEffect] = [:]

@@ -122,6 +122,13 @@ extension EtcdCluster {
             return "etcd's official image runs as root, which the Pods refuse; add runAsUser, "
                 + "unless the platform assigns user IDs"
         },
+        .warning("spec.image") { subject in
+            // REGISTRY:PORT/PATH/NAME:TAG@DIGEST
+            let last = subject.cluster.spec.image?.split(separator: "/").last ?? ""
+            guard last.prefix(while: { $0 != ":" && $0 != "@" }) == "etcd" else { return nil }
+            return "looks like an image of etcd, but must be one of etcd-operator; to run etcd's, "
+                + "set spec.engine.type to etcd and use spec.engine.etcd.image"
+        },
         .warning("spec.commonLabels") { subject in
             let key = "app.kubernetes.io/instance"
             guard subject.cluster.spec.commonLabels[key] != nil else { return nil }

@@ -5,6 +5,7 @@ extension EtcdCluster {
         fields: allFields,
         refusals: refusals,
         rules: rules,
+        synonyms: synonyms,
         status: statusFields,
         convergences: convergences,
         transitions: transitions,
