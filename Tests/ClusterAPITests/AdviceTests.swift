@@ -101,4 +101,28 @@ import YAML
         let expected: [String] = warns ? ["spec.image"] : []
         #expect(decoded.resource != nil && paths == expected)
     }
+
+    private func warnings(forSchedule schedule: String) throws -> [String] {
+        let decoded = try decode("backup: {schedule: '\(schedule)', store: {file: {path: /b}}}")
+        #expect(decoded.resource != nil)
+        return decoded.warnings.map(\.message)
+    }
+
+    @Test(arguments: [
+        ("* */6 * * *", #"240 backups a day; for 4 a day, use "0 */6 * * *""#),
+        ("TZ=UTC * 3 * * SUN", #"60 backups a day; for 1 a day, use "TZ=UTC 0 3 * * SUN""#),
+    ])
+    func `a schedule for every minute of some hours is accepted with a warning`(
+        schedule: String,
+        advice: String
+    ) throws {
+        let found = try warnings(forSchedule: schedule)
+        #expect(found == ["matches every minute of its hours, which means \(advice)"])
+    }
+
+    @Test(arguments: ["* * * * *", "0 */6 * * *", "*/15 8-17 * * *", "@daily", "@every 1m"])
+    func `an ordinary schedule gets no warning`(schedule: String) throws {
+        let found = try warnings(forSchedule: schedule)
+        #expect(found.isEmpty)
+    }
 }

@@ -153,5 +153,23 @@ extension EtcdCluster {
             return "\(port) is in the default ephemeral port range of Linux, so a member may find "
                 + "its port in use after a restart; use a port below 32768"
         },
+        everyMinute("spec.backup.schedule", "backups") { $0.backup.schedule },
+        everyMinute("spec.backup.verify.schedule", "drills") { $0.backup.drillSchedule },
+        everyMinute("spec.maintenance.defragment.schedule", "runs") {
+            $0.maintenance.defragment.schedule
+        },
     ]
+
+    /// Warns of a `*` in the minute field that was probably meant to be 0.
+    private static func everyMinute(
+        _ path: String,
+        _ runs: String,
+        schedule: @escaping @Sendable (ClusterSpec) -> Schedule?
+    ) -> SpecRule<EtcdCluster> {
+        .warning(path) { subject in
+            guard let meant = schedule(subject.cluster.spec)?.oncePerHour else { return nil }
+            return "matches every minute of its hours, which means \(meant.hours * 60) \(runs) a "
+                + "day; for \(meant.hours) a day, use \"\(meant.text)\""
+        }
+    }
 }

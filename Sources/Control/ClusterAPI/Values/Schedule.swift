@@ -69,6 +69,17 @@ package struct Schedule: Hashable, Sendable {
         ValueError(expected: expectation, hint: "; \(reason)")
     }
 
+    /// For a schedule that runs in every minute of only some hours, such as `* */6 * * *`: the
+    /// number of those hours in a day, and the schedule that runs once in each.
+    var oncePerHour: (hours: Int, text: String)? {
+        guard case .calendar(let fields) = timing, let hours = fields.hoursWithEveryMinute else {
+            return nil
+        }
+        var words = text.split(whereSeparator: \.isWhitespace)
+        words[timeZone == nil ? 0 : 1] = "0"
+        return (hours: hours, text: words.joined(separator: " "))
+    }
+
     /// The first run after `moment`, in UTC; nil if there is none, as for February 30.
     package func next(after moment: Timestamp) -> Timestamp? {
         switch timing {
@@ -114,6 +125,11 @@ struct CronFields: Hashable, Sendable {
         weekdays = fields[4].mask | fields[4].mask >> 7
         isEitherDay = fields[2].isRestricted && fields[4].isRestricted
         isHourly = !fields[1].isRestricted
+    }
+
+    /// The number of scheduled hours; nil unless all minutes are scheduled, but not all hours.
+    var hoursWithEveryMinute: Int? {
+        minutes.nonzeroBitCount == 60 && hours.nonzeroBitCount < 24 ? hours.nonzeroBitCount : nil
     }
 
     /// The number of days to search. Leap days can be eight years apart, so nine years cover every
