@@ -22,6 +22,13 @@ struct Invocation {
     }
     /// ArgumentParser handles these itself.
     private let builtIn = ["help", "-h", "--help", "--version", "--", "---completion"]
+    /// Other tools' verbs, with the commands that they may mean.
+    private static let synonyms: [String: [String]] = [
+        "status": ["describe"], "health": ["describe"], "info": ["describe"], "show": ["describe"],
+        "stop": ["down"], "start": ["up", "run"], "restart": ["rollout restart"],
+        "list": ["get"], "ls": ["get", "list"], "ps": ["get"],
+        "rm": ["delete"], "remove": ["delete"], "destroy": ["delete"],
+    ]
 
     func parse(_ words: [String]) throws -> any ParsableCommand {
         let (verbs, arguments) = try separateVerbs(words)
@@ -102,9 +109,14 @@ struct Invocation {
         let completed = names.first { word.count > 1 && $0.hasPrefix(word) }
         let parent = ([root._commandName] + verbs).joined(separator: " ")
         var remedy = "run `\(parent) --help` to list commands"
-        let asksForStatus = ["status", "health", "info", "show"].contains(word)
-        let synonym: String? = asksForStatus && names.contains("describe") ? "describe" : nil
-        if let near = synonym ?? Suggestion.nearest(to: word, among: names) ?? completed {
+        if let meant = Self.synonyms[word] {
+            // A similar spelling would mislead: `stop` is no typo of `top`.
+            let known = meant.filter { command in
+                names.contains(String(command.prefix { $0 != " " }))
+            }
+            let quoted: [String] = known.map { "\"\($0)\"" }
+            if !quoted.isEmpty { remedy = "did you mean \(quoted.joined(separator: " or "))?" }
+        } else if let near = Suggestion.nearest(to: word, among: names) ?? completed {
             remedy = "did you mean \"\(near)\"?"
         }
         return CommandFailure(.usage, "unknown command \"\(word)\" for \(parent)", remedy: remedy)
