@@ -72,4 +72,10 @@ import Testing
         #expect(!Timestamp(seconds: .max).description.isEmpty)
         #expect(!Timestamp(seconds: .min).description.isEmpty)
     }
+
+    @Test func `an age is one short word, rounded down`() {
+        let seconds: [Int] = [-5, 45, 779, 11_159, 190_799]
+        let texts: [String] = seconds.map { Duration.seconds($0).ageText }
+        #expect(texts == ["0s", "45s", "12m", "3h5m", "2d4h"])
+    }
 }

@@ -93,6 +93,15 @@ import Testing
         }
     }
 
+    @Test func `a command says once which date it takes a time of day to mean`() async throws {
+        let directory = try await unpackFixture()
+        defer { directory.remove() }
+        let outcome = try await run("restore absent --to 17:56:43Z -ndefault --plan", in: directory)
+        let notes = outcome.errors.split(separator: "\n").filter { $0.hasPrefix("note: 17:56:43Z") }
+        try #require(notes.count == 1, "\(outcome)")
+        #expect(notes[0].contains("T17:56:43Z, "))
+    }
+
     @Test
     func `validate and diff take files with -f, and diff shows changes from the applied spec`()
         async throws

@@ -42,7 +42,7 @@ import Testing
 
     @Test(arguments: [
         ("2026-11-22T10:15", "with a zone"), ("1f2e3d4c-2@2026-11-22 10:15:00", "with a zone"),
-        ("10:15", "such as"), ("2026-11-22 10:15 CET", "such as"),
+        ("10:15", "with a zone"), ("24:00Z", "such as"), ("2026-11-22 10:15 CET", "such as"),
         ("2026-11-22 10:15 UTC+1", "such as"), ("2026-11-22T10:15.5Z", "such as"),
         ("2026-11-22T10:15+01:", "such as"),
     ])
@@ -51,6 +51,17 @@ import Testing
             try Moment.canonical(text, now: Timestamp(seconds: 0))
         }
         #expect(error?.description.contains(advice) == true)
+    }
+
+    @Test(arguments: [
+        ("10:15:43Z", "2026-11-22T10:15:43Z"), ("10:20Z", "2026-11-22T10:20:00Z"),
+        ("10:20:00.5Z", "2026-11-21T10:20:00.5Z"), ("17:56:43Z", "2026-11-21T17:56:43Z"),
+        ("00:30+14", "2026-11-21T10:30:00Z"), ("23:00-11:00", "2026-11-22T10:00:00Z"),
+        ("1f2e3d4c-2@10:15 UTC", "1f2e3d4c-2@2026-11-22T10:15:00Z"),
+    ])
+    func `a time of day means its most recent occurrence`(text: String, expected: String) throws {
+        let now = try #require(Timestamp("2026-11-22T10:20:00Z"))
+        #expect(try Moment.canonical(text, now: now) == expected)
     }
 
     @Test func `BACKUP+N means N revisions after that backup`() throws {

@@ -21,8 +21,8 @@ package let logSourceHelp = ArgumentHelp(
 let momentHelp = ArgumentHelp(
     """
     A backup, a timeline, or latest. With spec.backup.continuous, also a revision, a time with \
-    a zone (2026-11-22T10:15Z), a duration before now (5m), any of them after TIMELINE@, or \
-    NAME+N (N revisions after backup NAME).
+    a zone (2026-11-22T10:15Z, or 10:15Z for the most recent), a duration before now (5m), any \
+    of them after TIMELINE@, or NAME+N (N revisions after backup NAME).
     """,
     valueName: "point-in-time"
 )

@@ -19,8 +19,12 @@ package struct SinceOption: ParsableArguments {
         let time: Timestamp
     }
 
-    /// As typed, so that another machine applies a duration to its own clock.
-    package var text: String? { since?.text }
+    /// A duration as typed, so that another machine applies it to its own clock. A time in RFC
+    /// 3339, which a work Pod of any release reads.
+    package var text: String? {
+        guard let since else { return nil }
+        return since.text.contains(":") ? since.time.description : since.text
+    }
 
     /// The earliest time to show; nil without `--since`.
     package var start: Timestamp? { since?.time }

@@ -74,6 +74,13 @@ extension Duration {
         return Duration.seconds((tenths + 9) / 10).text
     }
 
+    /// An age as one short word, rounded down: `45s`, `12m`, `3h5m`, `2d4h`. Never negative.
+    package var ageText: String {
+        let seconds = Swift.max(components.seconds, 0)
+        let unit: Int64 = seconds < 60 ? 1 : seconds < 86_400 ? 60 : 3600
+        return Duration.seconds(seconds - seconds % unit).text
+    }
+
     /// Whole milliseconds, rounded towards zero.
     package var milliseconds: Int64 {
         let (seconds, attoseconds) = components

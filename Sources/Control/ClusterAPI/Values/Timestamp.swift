@@ -69,18 +69,33 @@ extension Timestamp: CustomStringConvertible {
         self.init(text, isStrict: true)
     }
 
-    /// Reads a time from the command line: a duration before `now`, or RFC 3339 in which the
-    /// seconds are optional and the zone may also be `UTC`, `+01` or `+0100`, after a space or not.
+    /// Reads a time from the command line: a duration before `now`, a time of day, or RFC 3339 in
+    /// which the seconds are optional and the zone may also be `UTC`, `+01` or `+0100`, after a
+    /// space or not.
     package init(parsing text: String, now: Timestamp) throws(ValueError) {
-        if let time = Timestamp(text, isStrict: false) {
+        if let time = Timestamp.time(text, now: now) {
             self = time
         } else if let age = try? Duration(parsing: text) {
             self = now.advanced(by: .zero - age)
-        } else if Timestamp(text + "Z", isStrict: false) != nil {
+        } else if Timestamp.time(text + "Z", now: now) != nil {
             throw ValueError(expected: "a time with a zone; add Z for UTC, or an offset like +01")
         } else {
-            throw ValueError(expected: "a time such as 2026-11-22T10:15Z or a duration such as 5m")
+            throw ValueError(
+                expected: "a time such as 2026-11-22T10:15Z or 10:15Z, or a duration such as 5m"
+            )
         }
+    }
+
+    private static func time(_ text: String, now: Timestamp) -> Timestamp? {
+        Timestamp(text, isStrict: false) ?? Timestamp(timeOfDay: text, notAfter: now)
+    }
+
+    /// The most recent occurrence of a time of day with a zone, such as `17:56:43Z`.
+    package init?(timeOfDay text: String, notAfter now: Timestamp) {
+        guard let first = Timestamp("1970-01-01T" + text, isStrict: false) else { return nil }
+        let elapsed = now.seconds - first.seconds - (now.nanoseconds < first.nanoseconds ? 1 : 0)
+        let days = Int64(floorDividing: elapsed, by: 86_400)
+        self.init(seconds: first.seconds + days * 86_400, nanoseconds: first.nanoseconds)
     }
 
     private init?(_ text: String, isStrict: Bool) {
