@@ -68,6 +68,15 @@ import Testing
         #expect(!page.contains("Clients cannot write") && !page.contains(" quota<"))
     }
 
+    @Test func `the status page quotes a rejected file for the shell`() {
+        var overview = Overview(of: [cluster()], at: now)
+        overview.rejectedFiles = ["/specs/a b;c.yaml"]
+        var recorded = StatusHistory()
+        recorded.record(overview)
+        let page = html(recorded)
+        #expect(page.contains("<code>etcd-operator validate &#39;/specs/a b;c.yaml&#39;</code>"))
+    }
+
     @Test func `the status page shows the most urgent cluster unless the URL names another`() {
         let broken = cluster("zebra") { status in
             status.set(.available, .false, reason: "NoQuorum", message: "1 of 3", at: now)

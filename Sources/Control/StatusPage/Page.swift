@@ -101,7 +101,8 @@ package struct Page {
             add(.critical, "This page is out of date.", "Last read \(age); check for a hung disk.")
         }
         for file in Set(history.overview?.rejectedFiles ?? []).sorted() {
-            let advice: HTML = "Run <code>etcd-operator validate \(file)</code> for the error."
+            let command: String = "etcd-operator validate \(file.shellQuoted)"
+            let advice: HTML = "Run <code>\(command)</code> for the error."
             add(.warning, "A spec file is rejected.", advice)
         }
         return notices
