@@ -282,6 +282,25 @@ extension RunningMembers {
             #expect(store.status == ExitCode.corruption.rawValue)
         }
 
+        @Test func `snapshot usage ignores the empty row with which a restore raised the revision`()
+            async throws
+        {
+            let backend = MemoryBackend()
+            let keyspace = try Keyspace(backend: backend)
+            var request = InternalRaftRequest()
+            request.put = PutRequest("/a/b", "v")
+            _ = keyspace.apply(request, index: 1, term: 1)
+            var batch = try #require(keyspace.sealBatch())
+            batch.records.append(WriteBatch.Record(key: RecordKey(Revision(main: 1000)), value: []))
+            try backend.commit(batch)
+            let file = try FileDisk().open(path("raised.db"), .create)
+            _ = try SnapshotFile.write(try backend.openView(), to: file)
+            file.close()
+            let usage = try await run("snapshot", "usage", "raised.db", "--write-out=json")
+            let totals = #""keys":1,"liveBytes":5,"historyBytes":0,"recentWrites":1"#
+            #expect(usage.output == #"{"prefix":"L2Ev",\#(totals)}\#n"#)
+        }
+
         @Test func `snapshot get prints a key's value, and snapshot diff lists the changed keys`()
             async throws
         {

@@ -97,7 +97,8 @@ private struct UsageCounter {
     mutating func add(_ record: Record, at row: RecordKey) {
         revision = row.revision.main
         let key = Array(record.key)
-        guard key.starts(with: prefix) else { return }
+        // A restore raises the revision with an empty row, which is no key.
+        guard !key.isEmpty, key.starts(with: prefix) else { return }
         let group = group(of: key)
         let position = positions[group] ?? totals.count
         if position == totals.count {
