@@ -3237,3 +3237,7 @@ spec:
     - name: Backup
       type: string
       jsonPath: .status.conditions[?(@.type=="BackupHealthy")].reason
+    - name: Backup Age
+      type: date
+      jsonPath: .status.backup.time
+      priority: 1

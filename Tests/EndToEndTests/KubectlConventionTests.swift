@@ -93,6 +93,17 @@ import Testing
         }
     }
 
+    @Test func `the wide table adds the age of the last backup after its reason`() async throws {
+        let directory = try await unpackFixture()
+        defer { directory.remove() }
+        let outcome = try await run("get ec plain -o wide", in: directory)
+        let rows = outcome.output.split(separator: "\n").map { $0.split(separator: " ") }
+        try #require(rows.count == 2, "\(outcome)")
+        #expect(rows[0].suffix(3).joined(separator: " ") == "BACKUP BACKUP AGE")
+        #expect(rows[1].dropLast().last?.first?.isLetter == true, "\(outcome)")
+        #expect(rows[1].last?.first?.isNumber == true, "\(outcome)")
+    }
+
     @Test func `a command says once which date it takes a time of day to mean`() async throws {
         let directory = try await unpackFixture()
         defer { directory.remove() }

@@ -3388,6 +3388,10 @@ spec:
     - name: Backup
       type: string
       jsonPath: .status.conditions[?(@.type=="BackupHealthy")].reason
+    - name: Backup Age
+      type: date
+      jsonPath: .status.backup.time
+      priority: 1
 ---
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition

@@ -1,3 +1,4 @@
+import Adapters
 import ClusterAPI
 import ClusterModel
 
@@ -6,7 +7,7 @@ extension EtcdCluster: Printable {
         let basic = [
             "NAME", "READY", "STATUS", "LEADER", "REVISION", "DB SIZE", "VERSION", "ENGINE",
         ]
-        return basic + (wide ? ["CLUSTER ID", "ENDPOINTS", "BACKUP"] : ["BACKUP"])
+        return basic + (wide ? ["CLUSTER ID", "ENDPOINTS", "BACKUP", "BACKUP AGE"] : ["BACKUP"])
     }
 
     package func cells(wide: Bool) -> [String] {
@@ -26,7 +27,8 @@ extension EtcdCluster: Printable {
         let backup = status?.condition(.backupHealthy)?.reason ?? ""
         guard wide else { return basic + [backup] }
         let endpoints = status?.endpoints.joined(separator: ",") ?? ""
-        return basic + [status?.clusterID ?? "", endpoints, backup]
+        let age: String? = status?.backup?.time.map { wallNow().since($0).ageText }
+        return basic + [status?.clusterID ?? "", endpoints, backup, age ?? ""]
     }
 
     package var namespace: String { metadata.namespace }

@@ -241,6 +241,7 @@ extension EtcdCluster {
         PrinterColumn("Age", "date", "metadata.creationTimestamp"),
         // After the age, so that scripts find the other columns in their places.
         PrinterColumn("Backup", "string", #"status.conditions[?(@.type=="BackupHealthy")].reason"#),
+        PrinterColumn("Backup Age", "date", "status.backup.time", isWide: true),
     ]
 
     /// Lists the possible values in a description. A CRD `enum` would keep a newer operator from
