@@ -36,16 +36,22 @@ package struct FolderStore: ObjectStore {
             }
             try disk.createDirectory(place)
         } catch {
-            // By now, the spec's directory precedes a path such as ~/backups.
-            let needsShell = path.contains("/~") || path.contains("/$") || path.contains("${")
-            throw StoreError(
-                .misconfigured,
-                "\(error)",
-                remedy: needsShell
-                    ? "~ and variables are not expanded; use an absolute path"
-                    : "create the directory or mount its volume"
-            )
+            let remedy = FolderStore.remedy(forCreating: path, after: error)
+            throw StoreError(.misconfigured, "\(error)", remedy: remedy)
         }
+    }
+
+    /// What to do if the store's directory cannot be created.
+    package static func remedy(forCreating path: String, after error: DiskError) -> String {
+        // By now, the spec's directory precedes a path such as ~/backups.
+        if path.contains("/~") || path.contains("/$") || path.contains("${") {
+            return "~ and variables are not expanded; use an absolute path"
+        }
+        guard error.kind == .permissionDenied else {
+            return "create the directory or mount its volume"
+        }
+        return "create the directory for the operator's user; with the systemd service, also add "
+            + "it to ReadWritePaths=, or use /var/lib/etcd-operator/backups instead"
     }
 
     package func list(_ folder: String) throws(StoreError) -> [StoredObject] {
