@@ -259,6 +259,15 @@ import Testing
         #expect(plan(seen).steps == [.rebuild(.promoteStandby)])
     }
 
+    @Test func `a started cluster is not told to remove a spec.standby that holds keys`() {
+        var seen = Orders.healthy()
+        seen.spec.standby = ClusterSpec.Standby()
+        seen.spec.standby?.keyFile = "/keys"
+        let messages: String = report(seen).conditions.map(\.message).joined()
+        #expect(messages.contains("set spec.standby.promote to true"))
+        #expect(!messages.contains("remove it"))
+    }
+
     @Test func `removing spec.standby does not start an empty cluster`() {
         var seen = following()
         seen.spec.standby = nil
