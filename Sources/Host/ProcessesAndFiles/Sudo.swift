@@ -28,7 +28,7 @@ package enum Sudo {
         guard geteuid() == 0, !isInWorkPod, let file = ownership(of: directory), file.st_uid != 0
         else { return }
         let owner = FileOwner(file)
-        var groups = [gid_t](repeating: 0, count: Int(max(unsafe getgroups(0, nil), 0)))
+        var groups = [gid_t](repeating: 0, count: Int(max(getgroups(0, nil), 0)))
         if !groups.isEmpty { _ = unsafe getgroups(Int32(groups.count), &groups) }
         let variables = ["HOME": environment("HOME"), "TMPDIR": environment("TMPDIR")]
         let root = Caller(group: getgid(), groups: groups, variables: variables)

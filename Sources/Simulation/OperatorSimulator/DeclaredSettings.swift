@@ -19,6 +19,7 @@ struct DeclaredSettings: Hashable {
     var disks: [String] = []
     /// The base port of the members; 0 lets the operator choose.
     var port = 0
+    var address = MachineAddresses.first
     var tls = TLS.off
 
     enum TLS: String, CaseIterable {
@@ -61,7 +62,7 @@ struct DeclaredSettings: Hashable {
           restartedAt: "\(restarts)"
           engine: \(engine)
           tls: \(tls.rawValue)
-          network: { basePort: \(port) }
+          network: { address: \(address), basePort: \(port) }
           storage: { paths: [\(disks.joined(separator: ", "))] }
           settings:
             snapshotCount: \(snapshotCount)
@@ -93,10 +94,10 @@ struct DeclaredSettings: Hashable {
             && (flags["compatibility"] == nil) == isEtcd
     }
 
-    /// Whether a member's disk, port block and `restartedAt` match these settings.
+    /// Whether a member's disk, address, port block and `restartedAt` match these settings.
     func isHome(of member: ClusterRecord.Member) -> Bool {
         (member.disk.map(disks.contains) ?? disks.isEmpty)
-            && (port == 0 || member.slot.block == port)
+            && (port == 0 || member.slot.block == port) && member.slot.address == address
             && member.launch?.restartedAt == "\(restarts)"
     }
 }

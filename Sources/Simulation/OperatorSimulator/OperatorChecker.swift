@@ -156,6 +156,7 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         }
         if plan.steps.contains(.rebuild(.beginRecovery)) { checkConsent() }
         if plan.steps.contains(.rebuild(.keepOneSeed)) { world.stage.count(.oneSeedKept) }
+        if case .rebuild(.placeSeeds(_?)) = plan.steps.first { world.stage.count(.seedsMoved) }
         if plan.steps.contains(.rebuild(.usePreparedSeed)) { switchesToPreparedSeed() }
         let defragments = plan.steps.contains { if case .defragment = $0 { true } else { false } }
         if defragments { saidBefore = world.run?.said ?? [] }
@@ -494,14 +495,6 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
             !agreedRecoveries.contains(id)
         else { return }
         report(Self.consent, "recovery of cluster \(id) was planned without approval")
-    }
-
-    private func checkRecoveryIsNeeded(_ record: ClusterRecord) {
-        let kept = record.voters.compactMap(world.log).count + world.startedVisitors
-        let count = record.voters.count + world.visitors.count
-        if kept > count / 2 {
-            report(Self.haste, "recovery ran while \(kept) of \(count) voters had their data")
-        }
     }
 
     /// Records the data that a requested restore must produce.

@@ -177,6 +177,11 @@ final class OperatorFaultInjector {
             world.end(victim, .signal(9))
             world.strangePorts.insert(port)
             return forWhile(1...120, &generator) { world.strangePorts = [] }
+        case .newAddress:
+            return world.changeAddress(&generator) { [unowned self] address in
+                settings.address = address
+                declare()
+            }
         case .outsideRemoval: return removeByHand(&generator)
         case .outsideAddition: return addByHand(&generator)
         case .edit: return edit(&generator)

@@ -34,6 +34,9 @@ extension OperatorWorld: MemberWorld {
         if isHidden(data) { return end(process, .code(73), "no such file or directory") }
         if isUnreadable(data) { return end(process, .code(74), "input/output error") }
         if isFull { return end(process, .code(76), "no space left on device") }
+        if addresses.lacksAddress(of: process.peerURL) {
+            return end(process, .code(69), "bind: cannot assign requested address")
+        }
         if strangePorts.contains(where: process.listens) {
             return end(process, .code(69), "bind: address already in use")
         }

@@ -15,7 +15,13 @@ extension OperatorWorld {
         processes.first { $0.clientURLs.contains(clientURL) }
     }
 
-    func portCheck(_ port: Int) -> PortCheck {
+    func portCheck(_ address: String, _ port: Int) -> PortCheck {
+        let result = addresses.has(address) ? portCheck(port) : .impossible("no such address")
+        if result != .free { addresses.noteRefusal(address, port: port, at: stage.now) }
+        return result
+    }
+
+    private func portCheck(_ port: Int) -> PortCheck {
         let isTaken = strangePorts.contains(port) || processes.contains { $0.listens(on: port) }
         if isTaken, record?.slots.contains(where: { $0.clientPort == port }) != true {
             clientPorts.excuse(port)

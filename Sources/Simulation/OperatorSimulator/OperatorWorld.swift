@@ -47,6 +47,7 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
     var lies: Set<String> = []
     /// Ports in use by unrelated processes.
     var strangePorts: Set<Int> = []
+    var addresses = MachineAddresses()
     var clientPorts = ClientPortChecker()
     /// The number of upcoming seeds that `Fault.lostSeed` affects.
     var doomedSeeds = 0
@@ -157,7 +158,7 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
         next.catalog = catalog
         let ports = Ports(
             records: records,
-            check: { [unowned self] _, port in portCheck(port) },
+            check: { [unowned self] address, port in portCheck(address, port) },
             holder: { _ in "somebody" },
             ephemeral: 32_768...60_999
         )

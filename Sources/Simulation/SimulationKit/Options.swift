@@ -132,7 +132,8 @@ extension Options {
         faults = FaultRates()
         for fault in Fault.ofOperators {
             // The aftermath of these faults blocks other faults.
-            let isRare = [.outsideAddition, .corruptAlarm, .lostStamp, .tls].contains(fault)
+            let rare: [Fault] = [.outsideAddition, .corruptAlarm, .lostStamp, .tls, .newAddress]
+            let isRare = rare.contains(fault)
             let isOn = generator.chance(isRare ? 0.15 : 0.35)
             let interval = generator.pick([20_000, 90_000, 400_000])
             if isOn { faults[fault] = interval }

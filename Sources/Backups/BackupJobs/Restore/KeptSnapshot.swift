@@ -62,7 +62,8 @@ package struct KeptSnapshot: Sendable {
     }
 
     /// Removes the copies whose restores have finished.
-    static func removeUsed(by record: ClusterRecord, in cluster: ClusterDirectory) throws(DiskError) {
+    static func removeUsed(by record: ClusterRecord, in cluster: ClusterDirectory) throws(DiskError)
+    {
         let sources = (record.restores ?? []).filter { $0.isDone && $0.source.contains(prefix) }
         if sources.isEmpty { return }
         for name in try cluster.disk.list(cluster.path)

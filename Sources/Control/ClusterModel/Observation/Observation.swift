@@ -46,8 +46,10 @@ package struct Observation: Hashable, Sendable {
     /// When each listed member that is not in the record was first observed, on the monotonic
     /// clock.
     package var unmanagedSince: [EtcdMemberID: Duration] = [:]
-    /// When a majority's data was first known to be lost, on the monotonic clock.
+    /// Since when only a recovery can restore the quorum, on the monotonic clock.
     package var quorumLostSince: Duration?
+    /// Why no member could listen where `spec.network` says. Known only beside an `addressFault`.
+    package var destinationFault: String?
     /// Leadership losses in the last five minutes, oldest first.
     package var leaderLosses: [LeaderLoss] = []
     /// When the operator last transferred leadership, on the monotonic clock.

@@ -30,6 +30,8 @@ package enum RebuildStep: Hashable, Sendable {
     case makeRoom(members: [String])
     /// Give the seeds the spec's image and Pod settings.
     case correctSeeds
+    /// Record where the seeds listen; nil for the old members' slots.
+    case placeSeeds(PortBlock?)
     /// Create the first members of the new cluster, and record that cluster.
     case buildSeed
     /// Record the new cluster with the seeds that were built beforehand.
@@ -96,6 +98,10 @@ package enum RebuildStep: Hashable, Sendable {
             ("MakeRoom", nil, "give up the Pods of \(members.joined(separator: ", "))")
         case .correctSeeds:
             ("CorrectSeedMembers", nil, "give the new members the spec's image and Pod settings")
+        case .placeSeeds(let block?):
+            ("PlaceSeedMembers", nil, "give the new members the ports from \(block)")
+        case .placeSeeds(nil):
+            ("PlaceSeedMembers", nil, "give the new members the old members' addresses")
         case .buildSeed:
             ("CreateSeedMember", .seedBuilt, "create the first members of the new cluster")
         case .usePreparedSeed:

@@ -154,11 +154,7 @@ extension ClusterRecord {
         let disks = (rollout?.target ?? applied).spec.storage.paths
         let isOnItsDisk = member.disk.map(disks.contains) ?? disks.isEmpty
         if !isOnItsDisk || hasOldPeerScheme(member) || isLeftFromSurge(member) { return true }
-        guard member.slot.domain == nil, let network = rollout?.target.spec.network else {
-            return false
-        }
-        return member.slot.address != network.address
-            || network.basePort != 0 && member.slot.block != network.basePort
+        return rollout.map { !member.slot.matches($0.target.spec.network) } ?? false
     }
 
     /// Returns the member to its last working configuration at its next start, and halts the

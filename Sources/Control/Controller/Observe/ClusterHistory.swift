@@ -120,8 +120,9 @@ package struct ClusterHistory {
         quorumSince = view.voters.hasQuorum ? quorumSince ?? now : nil
         let lost = Set(view.presumedVoters.filter(\.hasLostData).map(\.name))
         // If one voter's data has come back, others may follow, so the wait starts again.
-        if !view.hasLostQuorum || !lostVoters.isSubset(of: lost) { quorumLostSince = nil }
-        if view.hasLostQuorum { quorumLostSince = quorumLostSince ?? began ?? now }
+        let needsRecovery = view.hasLostQuorum || view.seedDestination != nil
+        if !needsRecovery || !lostVoters.isSubset(of: lost) { quorumLostSince = nil }
+        if needsRecovery { quorumLostSince = quorumLostSince ?? began ?? now }
         lostVoters = lost
     }
 

@@ -20,6 +20,7 @@ final class ClusterObserver {
     }
 
     private let runtime: any Runtime
+    private let placement: any Placement
     private let adoptionSource: (any AdoptionSource)?
     private let volumes: any VolumeReader
     private let replacedData: any ReplacedData
@@ -33,6 +34,7 @@ final class ClusterObserver {
 
     init(_ executor: Executor, backups: (any BackupReader)?, fleet: Fleet, watchdog: Watchdog) {
         runtime = executor.runtime
+        placement = executor.placement
         adoptionSource = executor.placement.adoptionSource
         volumes = executor.volumes
         replacedData = executor.replacedData
@@ -94,6 +96,7 @@ final class ClusterObserver {
             let observed = await observeMember(member, in: record)
             seen.members.append(observed)
         }
+        await placement.observeAddresses(&seen, record)
         if !record.isRebuilding {
             seen.strays = await runtime.strays(besides: record.members.map(\.name))
         }

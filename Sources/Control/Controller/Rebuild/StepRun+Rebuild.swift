@@ -22,6 +22,8 @@ extension StepRun {
         case .skipSalvage: return try await skipSalvage()
         case .makeRoom(let names): try await makeRoom(of: names)
         case .correctSeeds: try await correctSeeds()
+        case .placeSeeds(let block):
+            try await changeMembers { $0.updateRecovery { $0.destination = block } }
         case .buildSeed: return try await buildSeed()
         case .usePreparedSeed: return try await usePreparedSeed()
         case .dropRestore: return try await dropRestore()

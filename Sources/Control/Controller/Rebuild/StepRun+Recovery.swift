@@ -6,9 +6,12 @@ extension StepRun {
     func beginRecovery() async throws(OperatorError) {
         let names = seen.members.filter(\.hasLostData).map(\.name).joined(separator: ", ")
         let what = names.isEmpty ? "a voter is missing" : "the data of \(names) is lost"
-        let why = "\(what), and the remaining members cannot form a quorum"
+        let cluster = ClusterView(record, seen)
+        let why =
+            cluster.hasLostQuorum || cluster.votersWithoutAddress.isEmpty
+            ? "\(what), and the remaining members cannot form a quorum" : cluster.reasonToMove
         let recovery = Recovery(why: why, at: clocks.wallNow())
-        let voters = ClusterView(record, seen).presumedVoters.map(\.name)
+        let voters = cluster.presumedVoters.map(\.name)
         try await changeMembers { $0.beginRecovery(recovery, voters: voters) }
     }
 

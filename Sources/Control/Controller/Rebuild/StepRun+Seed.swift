@@ -156,7 +156,10 @@ extension StepRun {
         // An unreadable status only lowers what is known to be lost.
         let status = try? await records.status()
         let now = clocks.wallNow()
-        if let loss = record.lossOfRecovery(status: status, backups: seen.backups, at: now) {
+        let isLossless = ClusterView(record, seen).isLosslessMove
+        if let loss = record.lossOfRecovery(status: status, backups: seen.backups, at: now),
+            !isLossless || loss.lostRevisions > 0
+        {
             next.lastDataLoss = loss
         }
         next.beginTimeline(startingAt: revision, at: now)
@@ -179,7 +182,7 @@ extension StepRun {
             + (removals.map { "; \($0)" } ?? "")
         return .changed(
             from: "cluster \(before)",
-            to: recovery.restore == nil ? after + caveats : after
+            to: recovery.restore == nil && !isLossless ? after + caveats : after
         )
     }
 

@@ -1,11 +1,12 @@
 import ClusterAPI
 import ClusterModel
 
+private let returnOfData = "the lost data to reappear"
 private let saveSnapshot = "(`etcdctl snapshot save`)"
 
 extension ClusterView {
-    /// A majority's data is lost for good, so no start or membership change can help. Begins a
-    /// recovery where the policy allows one, and otherwise says what the user can do.
+    /// A majority has lost its data or its address, so no start or membership change can help.
+    /// Begins a recovery where the policy allows one, and otherwise says what the user can do.
     func handleQuorumLoss(_ findings: inout Findings) -> [Proposal] {
         guard record.activity.hasBootstrapped else { return [] }
         let presumed = presumedVoters
@@ -22,6 +23,7 @@ extension ClusterView {
         }
         let isLeaderless = !survivors.isEmpty && survivors.allSatisfy(\.isLeaderless)
         guard hasLostQuorum else {
+            if let move = followNetwork(&findings) { return [move] }
             let why = missingUnmanagedVoter(presumed, isLeaderless) ?? missingAdoptedVoters(lost)
             return why.map { [findings.refuse(.quorumLost, $0)] } ?? []
         }
@@ -48,20 +50,10 @@ extension ClusterView {
             // An edit may be what lets its Pod run again.
             return repairConfiguration(findings) + [refuse(forUnknown: unknown, why, &findings)]
         }
-        // A recovery would begin by stopping the only process that holds the data.
-        if let last = members.first(where: \.runsOnDeletedFiles)
-            ?? members.first(where: \.observed.lacksDatabase)
-        {
-            let why =
-                "\(what), and \(last.name) holds the remaining data in files that were deleted "
-                + "while it was running: save it before the process exits (`etcdctl snapshot "
-                + "save`; for real etcd, copy the deleted `db` that the process holds open) and "
-                + "restore from the copy"
-            return [.refuse(.dataVanished, because: why)]
-        }
-        return [
-            survivors.isEmpty ? handleTotalLoss(what, &findings) : beginRecovery(what, &findings)
-        ]
+        if let refusal = refuseToStopLastCopy(what) { return [refusal] }
+        if survivors.isEmpty { return [handleTotalLoss(what, &findings)] }
+        let why = "\(what), and the remaining voters cannot form a quorum"
+        return [beginRecovery(because: why, awaiting: returnOfData, &findings)]
     }
 
     /// Stops until the member's data can be seen, and says what keeps its Pod from running.
@@ -81,7 +73,8 @@ extension ClusterView {
         }
         if let delay = automaticRestoreDelay {
             findings.note(.degraded, .everythingLost, what)
-            return awaitLostData(for: delay, until: "the latest backup is restored", because: what)
+            let action = "the latest backup is restored"
+            return wait(delay, for: returnOfData, until: action, because: what)
         }
         let learner = members.first { $0.isJoining && $0.record.hasLog && $0.directory == .intact }
         if let learner {
@@ -106,14 +99,48 @@ extension ClusterView {
         return findings.refuse(.everythingLost, why)
     }
 
-    private func beginRecovery(_ what: String, _ findings: inout Findings) -> Proposal {
-        let why = "\(what), and the remaining voters cannot form a quorum"
+    /// Nil unless the voters have their data, but too few can listen at their old addresses.
+    private func followNetwork(_ findings: inout Findings) -> Proposal? {
+        guard let fault = votersWithoutAddress.first?.observed.addressFault else { return nil }
+        let what = "\(reasonToMove) (\(fault))"
+        if let fault = seen.destinationFault {
+            let why = "\(what), or at the new one (\(fault))"
+            return findings.refuse(.portInUse, why, remedy: .correctSpec("spec.network"))
+        }
+        if let unknown = memberWithUnknownData {
+            let why = "\(what), and the state of \(unknown.name)'s data is unknown"
+            return refuse(forUnknown: unknown, why, &findings)
+        }
+        if let why = dataInUse { return findings.refuse(.foreignProcess, why) }
+        if let refusal = refuseToStopLastCopy(what) { return refusal }
+        let effect = record.revokesLeases ? ", and revokes all leases" : ""
+        let why = "\(what); a recovery moves the cluster to the new one\(effect)"
+        return beginRecovery(because: why, awaiting: "the old address to return", &findings)
+    }
+
+    /// A recovery would begin by stopping the only process that holds the data.
+    private func refuseToStopLastCopy(_ what: String) -> Proposal? {
+        guard
+            let last = members.first(where: \.runsOnDeletedFiles)
+                ?? members.first(where: \.observed.lacksDatabase)
+        else { return nil }
+        let why =
+            "\(what), and \(last.name) holds the remaining data in files that were deleted "
+            + "while it was running: save it before the process exits (`etcdctl snapshot "
+            + "save`; for real etcd, copy the deleted `db` that the process holds open) and "
+            + "restore from the copy"
+        return .refuse(.dataVanished, because: why)
+    }
+
+    private func beginRecovery(because why: String, awaiting: String, _ findings: inout Findings)
+        -> Proposal
+    {
         findings.note(.degraded, .quorumLost, why)
         if let blocker = recoveryBlocker { return .refuse(.quorumLost, because: why + blocker) }
         let policy = spec.healing.quorumLoss
         let delay = policy.after - elapsed(since: seen.quorumLostSince ?? seen.now.monotonic)
         if policy.policy == .automatic, delay > .zero {
-            return awaitLostData(for: delay, until: "recovery begins", because: why)
+            return wait(delay, for: awaiting, until: "recovery begins", because: why)
         }
         return .act(.beginRecovery, because: why)
     }
@@ -142,12 +169,13 @@ extension ClusterView {
         }
     }
 
-    private func awaitLostData(
-        for delay: Duration,
+    private func wait(
+        _ delay: Duration,
+        for event: String,
         until action: String,
         because reason: String
     ) -> Proposal {
-        let what = "the lost data to reappear (\(delay.components.seconds)s until \(action))"
+        let what = "\(event) (\(delay.components.seconds)s until \(action))"
         return .wait(for: what, because: reason, recheckAfter: min(delay, .seconds(2)))
     }
 

@@ -6,6 +6,7 @@ extension ClusterView {
     func startStoppedMembers(_ findings: inout Findings) -> [Proposal] {
         var steps: [(step: Step, reason: String)] = []
         var backoffs: [(member: String, until: Duration)] = []
+        let withoutAddress = votersWithoutAddress.map(\.name)
         for member in members where findings.blocked[member.name] == nil && shouldRun(member) {
             let name = member.name
             switch StartDecision(member, in: record) {
@@ -17,6 +18,8 @@ extension ClusterView {
                 steps.append((.resetFailedStart(member: name), why))
             case .start(let state):
                 guard member.record.isVoter || canJoin(member) else { continue }
+                // While it ran, its address could not be tried, and the wait for a move would restart.
+                if withoutAddress.contains(name) { continue }
                 if let why = fullDisk(of: member) {
                     findings.block(name, .noSpace, why)
                     continue

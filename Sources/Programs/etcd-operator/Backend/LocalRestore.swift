@@ -52,7 +52,9 @@ private struct RestoreRun {
                 remedy: "use a different --id"
             )
         }
-        if let fromFile = options.fromFile, let descriptor = RestoreInput.descriptor(named: fromFile) {
+        if let fromFile = options.fromFile,
+            let descriptor = RestoreInput.descriptor(named: fromFile)
+        {
             return try await restore(goal.wanted, from: descriptor, directory)
         } else if let fromFile = options.fromFile {
             let path = absolutePath(fromFile)

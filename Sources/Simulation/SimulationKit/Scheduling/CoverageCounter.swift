@@ -130,6 +130,8 @@ package enum CoverageCounter: String, CaseIterable, Sendable {
     /// The operator accepted a user's request to replace a member.
     case replacementGranted
     case replacementRefused
+    /// A recovery or restore put its seeds at another address or port.
+    case seedsMoved
 
     // Counters of the Kubernetes world only.
 

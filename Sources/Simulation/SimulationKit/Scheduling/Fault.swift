@@ -251,12 +251,14 @@ package enum Fault: String, CaseIterable, Sendable {
     case volumeTypo
     /// The user selects a storage class whose driver is not installed.
     case missingDriver
+    /// The machine reboots with another address, and the user corrects the spec.
+    case newAddress
 
     /// The faults of the members and core worlds.
     package static let ofMembers = Array(allCases.prefix { $0 != .operatorKill })
     package static let ofOperators: [Fault] = {
         let own = Fault.allCases.dropFirst(Fault.ofMembers.count).prefix { $0 != .staleCache }
-        return Array(own) + [.replacement, .lostSeed, .longHistory]
+        return Array(own) + [.replacement, .lostSeed, .longHistory, .newAddress]
     }()
     package static let ofKubernetes: [Fault] = {
         let shared: [Fault] = [

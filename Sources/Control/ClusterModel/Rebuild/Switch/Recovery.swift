@@ -38,6 +38,8 @@ package struct Recovery: Hashable, Sendable, Codable {
     package var room: FreedCapacity?
     /// Set once the seeds could not run with the old members' image or Pod settings.
     @Shared package var correction: SeedCorrection?
+    /// Where the seeds listen; nil for the old members' slots.
+    package var destination: PortBlock?
     /// The old members whose directories are yet to be moved to the trash.
     package var retiring: [String]
     /// The old cluster's ID, once the new cluster has replaced it.
@@ -168,12 +170,14 @@ extension ClusterRecord {
     }
 
     /// Unless members have host names of their own, the seeds take the slots of the old members,
-    /// which never run again. Clients then keep their endpoints.
+    /// which never run again. Clients then keep their endpoints, if those are still usable.
     func slots(forSeeds names: [String], like model: Member) -> [Slot] {
         if let domain = model.slot.domain { return names.map { Slot(member: $0, domain: domain) } }
-        let block = (0..<Slot.count).map { number in
-            Slot(address: model.slot.address, block: model.slot.block, number: number)
+        if let destination = activity.recovery?.destination {
+            return destination.slots(names.count)
         }
+        let block = PortBlock(address: model.slot.address, firstPort: model.slot.block)
+            .slots(Slot.count)
         var slots = [model.slot]
         for slot in (staying + members).map(\.slot) + free(block) where !slots.contains(slot) {
             slots.append(slot)
@@ -189,6 +193,12 @@ extension ClusterRecord {
         updateRecovery { $0.clusterID = oldID }
         for member in old.reversed() { vacatePort(of: member) }
         members = seeds
+        // Members that join later must not get the old address.
+        if activity.recovery?.destination != nil {
+            let network = accepted.spec.network
+            applied.spec.network = network
+            rollout?.target.spec.network = network
+        }
         passOver(seeds.map(\.name))
         self.clusterID = clusterID
         self.token = token

@@ -26,8 +26,18 @@ extension ClusterView {
                 let reason: Reason = loss.lostRevisions > 0 ? .writesLost : .writesPossiblyLost
                 findings.note(.degraded, reason, loss.summary)
             }
-            return [.act(.retireOld, because: recovery.why)]
+            return [.act(.retireOld, because: recovery.why + outcomeOfMove(recovery))]
         }
+    }
+
+    /// Empty unless a recovery has moved the cluster with all of its data.
+    private func outcomeOfMove(_ recovery: Recovery) -> String {
+        guard let destination = recovery.destination, recovery.restore == nil,
+            record.lastDataLoss?.incarnation != record.incarnation
+        else { return "" }
+        let leases = record.origin?.revokesLeases == true ? "revoked" : "kept"
+        return "; the cluster has moved to \(destination) with all writes, and its leases were "
+            + leases
     }
 
     /// A member whose data loss the recovery depends on, and which cannot be confirmed at the
@@ -62,12 +72,13 @@ extension ClusterView {
             return "the cluster was stopped with `etcd-operator down`"
         } else if spec.replicas == 0 {
             return "spec.replicas is 0"
-        } else if !hasLostQuorum, recovery.room == nil {
+        } else if !hasLostQuorum, seedDestination == nil, recovery.room == nil {
+            if let fault = seen.destinationFault { return "spec.network is unusable: \(fault)" }
             // Members whose Pods were deleted to make room for the seed can no longer show their
             // data loss.
             let unknown = members.filter { $0.health == .unreachable }
             return unknown.isEmpty
-                ? "a majority of the voters have their data again"
+                ? "a majority of the voters have their data and their addresses again"
                 : "the data of \(unknown.names) is not known to be lost"
         }
         // A user has started an old member since the stop: its writes would be in no copy.
@@ -173,6 +184,9 @@ extension ClusterView {
             return .wait(for: "the state of the delta log", because: absence.message)
         }
         guard let wanted = restoreBeyondSurvivor else {
+            if recovery.destination != seedDestination {
+                return .act(.placeSeeds(seedDestination), because: recovery.why)
+            }
             if let absence = seen.seedAbsence { return placeSeed(absence, in: recovery) }
             if let absence = seen.otherSeedsAbsence { return placeOtherSeeds(absence) }
             let step: RebuildStep = isSeedPrepared(for: recovery) ? .usePreparedSeed : .buildSeed
