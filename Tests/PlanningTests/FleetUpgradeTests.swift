@@ -92,6 +92,8 @@ import Testing
     @Test func `a fleet upgrade counts a cluster as failed only if its own restart failed`() {
         #expect(state(.failed("halted")) == .notReady("halted"))
         #expect(state(.failed("halted"), restartedAt: "now") == .failed("halted"))
+        #expect(state(.stalled("no node")) == .notReady("no node"))
+        #expect(state(.stalled("no node"), restartedAt: "now") == .failed("no node"))
         #expect(state(.waiting("held"), restartedAt: "now") == .restarting("held"))
         #expect(state(restartedAt: "now") == .restarting("waiting for the rollout to begin"))
         #expect(state(restartedAt: "now") { $0.applied.spec.restartedAt = "now" } == .current)

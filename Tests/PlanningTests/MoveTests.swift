@@ -135,7 +135,7 @@ import Testing
     }
 
     @Test
-    func `a replacement that stays unschedulable sets Stalled with advice, and fails the rollout`()
+    func `a replacement that stays unschedulable sets Stalled with advice, and stalls the rollout`()
     {
         let seen = unplaced
         let message =
@@ -149,7 +149,7 @@ import Testing
         #expect(late.condition(.stalled)?.message == message)
         #expect(late.plan?.blockedBy == "MemberUnreachable")
         #expect(late.plan?.waitingFor == nil)
-        #expect(RolloutProgress(seen.known, late, isCurrent: true) == .failed(message))
+        #expect(RolloutProgress(seen.known, late, isCurrent: true) == .stalled(message))
     }
 
     @Test

@@ -71,6 +71,11 @@ import Testing
         #expect(progress(seen) == .waiting(message))
     }
 
+    @Test func `rollout status with a timeout waits out a stall, but not a halted rollout`() {
+        #expect(RolloutProgress.stalled("no node").waitingOutStall == .waiting("stalled: no node"))
+        #expect(RolloutProgress.failed("halted").waitingOutStall == .failed("halted"))
+    }
+
     @Test func `rollout status keeps waiting while the cluster's status is stale`() {
         let seen = Orders.healthy()
         let waiting = RolloutProgress.waiting("waiting for the operator to reconcile the cluster")

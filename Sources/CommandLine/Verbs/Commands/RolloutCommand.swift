@@ -80,9 +80,11 @@ struct RolloutStatus<Source: RolloutSource>: AsyncParsableCommand {
             """
             Prints progress while waiting. Exits with 0 when the latest edit of the spec, \
             including a restore, is complete and all members are healthy voters. Exits with 1 if \
-            the edit is rejected, the rollout has halted or stalled, the restore has failed, the \
-            cluster is down, or the wait times out or is interrupted. A timeout does not stop the \
-            rollout.
+            the edit is rejected, the rollout has halted, the restore has failed, the cluster is \
+            down, or the wait times out or is interrupted. A timeout does not stop the rollout.
+
+            The operator keeps trying when a rollout stalls. With --timeout, this command prints \
+            the cause and keeps waiting. Without it, the command exits with 1.
 
             EXAMPLES
               # Wait for the rollout to complete
@@ -116,7 +118,7 @@ struct RolloutStatus<Source: RolloutSource>: AsyncParsableCommand {
         var printed: Set<String> = []
         var isDone = false
         try await source.followRollout(of: words, deadline: deadline) { name, progress in
-            switch progress {
+            switch deadline == nil ? progress : progress.waitingOutStall {
             case .complete(let generation, let problems):
                 for problem in problems {
                     Terminal.standardError.write("warning: \(problem.escapingControls())\n")
@@ -124,7 +126,8 @@ struct RolloutStatus<Source: RolloutSource>: AsyncParsableCommand {
                 print("\(name) is rolled out: generation \(generation)")
                 isDone = true
                 return false
-            case .failed(let why): throw CommandFailure(.failed, "\(name): \(why)")
+            case .failed(let why), .stalled(let why):
+                throw CommandFailure(.failed, "\(name): \(why)")
             case .waiting(let what):
                 if printed.insert(what).inserted { print(what.escapingControls()) }
                 guard let deadline, ContinuousClock.now >= deadline else { return true }

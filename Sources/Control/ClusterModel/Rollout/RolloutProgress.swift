@@ -6,6 +6,8 @@ package enum RolloutProgress: Hashable, Sendable {
     case complete(generation: Int64, problems: [String] = [])
     /// The spec will not be met until a user acts.
     case failed(String)
+    /// A step is overdue, but the operator keeps trying.
+    case stalled(String)
     case waiting(String)
 
     /// - Parameter isCurrent: The operator is at work, and the processes in the status still run.
@@ -52,10 +54,16 @@ package enum RolloutProgress: Hashable, Sendable {
             let stall = status.condition(.stalled),
             stall.status == .true, status.plan?.blockedBy == stall.reason
         {
-            self = .failed(stall.message)
+            self = .stalled(stall.message)
         } else {
             self = .waiting(message)
         }
+    }
+
+    /// For a caller with a timeout, which ends the wait if the stall does not pass.
+    package var waitingOutStall: RolloutProgress {
+        guard case .stalled(let why) = self else { return self }
+        return .waiting("stalled: \(why)")
     }
 }
 

@@ -28,7 +28,8 @@ package enum UpgradeState: Hashable, Sendable {
         }
         let isRestarting = restartedAt != record.applied.spec.restartedAt
         switch progress {
-        case .failed(let why): self = isRestarting ? .failed(why) : .notReady(why)
+        case .failed(let why), .stalled(let why):
+            self = isRestarting ? .failed(why) : .notReady(why)
         case .waiting(let what): self = isRestarting ? .restarting(what) : .notReady(what)
         case .complete where isRestarting: self = .restarting("waiting for the rollout to begin")
         case .complete:
