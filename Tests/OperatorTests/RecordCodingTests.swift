@@ -43,6 +43,7 @@ import Testing
             "ownUsers": #"["a"]"#, "ledgerVersion": "1", "movesVolumes": "true",
             "objectDefaults": "2", "formerRestarts": #"["a"]"#, "scheduleOffset": "3",
             "defaultLeases": #""Keep""#, "sourceFolder": #"{"device":1,"inode":2}"#,
+            "spentRestore": #""a""#,
             "origins": json([TimelineOrigin(timeline, .empty, began: time)]),
             "adoption": json(adoption), "lastDataLoss": json(loss), "rollout": json(rollout),
             "inheritance": json(InheritedMetadata()), "ledger": json(UserLedger(names: ["a"])),

@@ -56,6 +56,61 @@ import Testing
         #expect(progress(seen) == .complete(generation: seen.known.accepted.metadata.generation))
     }
 
+    private static let spentWarning =
+        "spec.restore is ignored, because restore back has already run: set a new "
+        + "spec.restore.id to restore again, or remove spec.restore"
+
+    /// The cluster after it has accepted each value of `spec.restore` in turn.
+    private func edited(_ seen: Observation, _ edits: [ClusterSpec.Restore?]) -> Observation {
+        var seen = seen
+        for restore in edits {
+            var cluster = seen.known.accepted
+            cluster.spec.restore = restore
+            seen = seen.with(record: { $0.accept(cluster) })
+            seen.spec.restore = restore
+        }
+        return seen
+    }
+
+    private func warnsOfSpentID(_ seen: Observation) -> Bool {
+        observed(seen).warnings?.contains(Self.spentWarning) == true
+    }
+
+    @Test func `an edit that adds a used restore ID gets a warning, and the cluster stays Ready`() {
+        let seen = edited(restored(isDone: true), [nil, wanted])
+        let generation = seen.known.accepted.metadata.generation
+        #expect(warnsOfSpentID(seen))
+        #expect(observed(seen).condition(.ready)?.status == .true)
+        #expect(progress(seen) == .complete(generation: generation, problems: [Self.spentWarning]))
+        #expect(plan(seen).steps.isEmpty)
+    }
+
+    @Test func `a restore that stays in the spec after it ran gets no warning`() {
+        #expect(!warnsOfSpentID(edited(restored(isDone: true), [wanted])))
+        let unused = edited(Orders.healthy(), [wanted])
+        let done = restored(isDone: true).known.restores
+        #expect(!warnsOfSpentID(unused.with(record: { $0.restores = done })))
+    }
+
+    @Test func `the warning about a used restore ID lasts until the ID is changed or removed`() {
+        let seen = edited(restored(isDone: true), [nil, wanted])
+        var renamed = wanted
+        renamed.id = "again"
+        #expect(warnsOfSpentID(edited(seen, [wanted])))
+        #expect(!warnsOfSpentID(edited(seen, [renamed])))
+        #expect(!warnsOfSpentID(edited(seen, [nil])))
+    }
+
+    @Test func `another point under a restore ID that an earlier cluster used gets a warning`() {
+        let past = InheritedMetadata(restores: ["back"])
+        let seen = requested().with(record: { $0.inherit(past, at: Orders.now.wall) })
+        var moved = wanted
+        moved.revision = 7
+        #expect(!warnsOfSpentID(seen))
+        #expect(warnsOfSpentID(edited(seen, [moved])))
+        #expect(warnsOfSpentID(edited(seen, [nil, moved])))
+    }
+
     @Test func `rollout status fails if a restore's backup cannot be fetched`() {
         var seen = requested()
         var prepared = PreparedRestore(wanted, tried: Orders.now.wall)

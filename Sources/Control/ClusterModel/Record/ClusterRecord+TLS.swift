@@ -59,6 +59,7 @@ extension ClusterRecord {
     package mutating func accept(_ cluster: EtcdCluster) {
         let before = tlsSpec
         noteRestart(at: cluster.spec.restartedAt)
+        noteRequest(for: cluster.spec.restore)
         if cluster.spec.storage.storageClassName != accepted.spec.storage.storageClassName {
             movesVolumes = true
         }

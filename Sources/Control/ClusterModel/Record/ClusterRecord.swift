@@ -56,6 +56,8 @@ package struct ClusterRecord: Hashable, Sendable {
     package var restores: [RestoreRecord]?
     /// The last restores to a future point, oldest first; nil if there are none.
     package var refusedRestores: [RefusedRestore]?
+    /// The ID in `spec.restore`, if an edit requested it after it had been used.
+    var spentRestore: String?
     /// The data lost by the last recovery, or restore after a total loss; nil if there was none.
     @Shared package var lastDataLoss: DataLossStatus?
     /// The UIDs of earlier clusters with this name that were deleted here, or that this one was
@@ -346,7 +348,7 @@ extension ClusterRecord: Codable {
         case phase, isStandby, recovery, reservedSeed
         case namespace, name, uid, incarnation, desired, desiredBefore, token, clusterID, members
         case nextOrdinal, departed, users, adoption, replaced, restores, lastDataLoss, predecessors
-        case skippedIncarnations
+        case skippedIncarnations, spentRestore
         case formerRestarts, unusedSeeds, vacatedPorts, defaultLeases, refusedRestores
         case rollout, defaults, objectDefaults, scheduleOffset, accepted, applied, retiringTLS
         case source, sourceFolder, origins, inheritance, ownUsers, ledger, ledgerVersion
@@ -376,6 +378,7 @@ extension ClusterRecord: Codable {
         restores = try fields.optional(.restores)
         skippedIncarnations = try fields.optional(.skippedIncarnations)
         refusedRestores = try fields.optional(.refusedRestores)
+        spentRestore = try fields.optional(.spentRestore)
         predecessors = try fields.optional(.predecessors)
         expiresTimelines = try fields.optional(.expiresTimelines)
         origins = try fields.optional(.origins)
@@ -456,6 +459,7 @@ extension ClusterRecord: Codable {
         try fields.encodeIfPresent(unusedSeeds, forKey: .unusedSeeds)
         try fields.encodeIfPresent(restores, forKey: .restores)
         try fields.encodeIfPresent(refusedRestores, forKey: .refusedRestores)
+        try fields.encodeIfPresent(spentRestore, forKey: .spentRestore)
         try fields.encodeIfPresent(lastDataLoss, forKey: .lastDataLoss)
         try fields.encodeIfPresent(skippedIncarnations, forKey: .skippedIncarnations)
         try fields.encodeIfPresent(predecessors, forKey: .predecessors)

@@ -21,6 +21,7 @@ package enum RolloutProgress: Hashable, Sendable {
         )
         let restore = record.unfinishedRestore
         let failure = status.restore.flatMap { $0.phase == .failed ? $0 : nil }
+        let ignored: [String] = record.spentRestoreWarning.map { [$0] } ?? []
         if status.observedGeneration < generation {
             self = unobserved
         } else if let failure, failure.id == restore {
@@ -42,14 +43,14 @@ package enum RolloutProgress: Hashable, Sendable {
         } else if status.phase == Plan.Phase.stopped.rawValue, !isCurrent {
             self = .failed("the cluster is down; start it with `etcd-operator run`")
         } else if status.phase == Plan.Phase.hibernated.rawValue {
-            self = .complete(generation: status.observedGeneration)
+            self = .complete(generation: status.observedGeneration, problems: ignored)
         } else if !isCurrent || status.incarnation != record.incarnation {
             self = unobserved
         } else if ready?.status == .true {
             let problems = status.conditions.filter(\.needsAttention).map {
                 "\($0.reason): \($0.message)"
             }
-            self = .complete(generation: status.observedGeneration, problems: problems)
+            self = .complete(generation: status.observedGeneration, problems: problems + ignored)
         } else if record.rollout != nil || !record.members.allSatisfy(\.isVoter),
             let stall = status.condition(.stalled),
             stall.status == .true, status.plan?.blockedBy == stall.reason

@@ -14,6 +14,9 @@ extension Observation {
             }
         }
         if let refusal = StandbyView(self)?.refusedRestore { warnings.append(refusal) }
+        if case .read(let record) = record, let spent = record.spentRestoreWarning {
+            warnings.append(spent)
+        }
         if let successionWarning { warnings.append(successionWarning) }
         if case .read(let record) = record, let removals = record.repeatedRemovals(at: now.wall) {
             warnings.append(removals)

@@ -161,6 +161,25 @@ extension ClusterRecord {
             return same.request != done
         }
     }
+
+    /// Remembers an edit that requests a restore under a used ID. Only the edit distinguishes that
+    /// from a restore that has stayed in the spec since it ran.
+    mutating func noteRequest(for wanted: ClusterSpec.Restore?) {
+        guard let wanted, let known = restores?.last(where: { $0.id == wanted.id }) else {
+            spentRestore = nil
+            return
+        }
+        let before = accepted.spec.restore
+        // `ignores` reports a changed request, unless the original one is unknown.
+        let isChanged = known.request == nil && before?.request != wanted.request
+        if before?.id != wanted.id || isChanged { spentRestore = wanted.id }
+    }
+
+    var spentRestoreWarning: String? {
+        guard let id = spentRestore, hasRestored(id) else { return nil }
+        return "spec.restore is ignored, because restore \(id) has already run: set a new "
+            + "spec.restore.id to restore again, or remove spec.restore"
+    }
 }
 
 extension Observation {
