@@ -32,7 +32,7 @@ final class Workshop: Sendable {
         local = LocalWorker(
             directory,
             trash: "/state/trash",
-            catalog: { shared.catalog.withLock { $0 } },
+            catalog: { await shared.read() },
             processes: members,
             members: SilentMembers(),
             programs: FakePrograms(),
@@ -48,9 +48,30 @@ final class Workshop: Sendable {
 
     final class Shared: Sendable {
         let catalog = Mutex(SpecCatalog())
+        let pause = Mutex<Pause?>(nil)
+
+        func read() async -> SpecCatalog {
+            let current = catalog.withLock { $0 }
+            guard let due = pause.withLock({ $0 }) else { return current }
+            due.reached.open()
+            await due.ended.wait()
+            return current
+        }
+    }
+
+    struct Pause: Sendable {
+        let reached = Latch()
+        let ended = Latch()
     }
 
     private let shared: Shared
+
+    /// Holds the next reconcile once it has read the specs, until `ended` is opened.
+    func pauseAfterReadingSpecs() -> Pause {
+        let pause = Pause()
+        shared.pause.withLock { $0 = pause }
+        return pause
+    }
 
     /// Sets the contents of the only spec file; nil removes the file.
     func declare(_ spec: String?) {
@@ -193,6 +214,29 @@ final class Workshop: Sendable {
         #expect(paused[0]?.code == .refused && paused[0]?.what.contains("is paused") == true)
         #expect(shop.members.running.count == 3)
         #expect(try shop.cluster.record()?.desired == .up)
+    }
+
+    @Test(.timeLimit(.minutes(1)))
+    func `the delete command is not judged by a spec that was read before it arrived`()
+        async throws
+    {
+        let shop = try Workshop()
+        try await shop.bringUp()
+        let worker = shop.worker
+        let pause = shop.pauseAfterReadingSpecs()
+        let reconcile = Task { await worker.reconcile() }
+        await pause.reached.wait()
+        shop.declare(nil)
+        let deletion = Task { try await worker.perform(.delete) }
+        while await worker.pendingCommands == 0 { await Task.yield() }
+        pause.ended.open()
+        _ = await reconcile.value
+        while await worker.pendingCommands > 0 {
+            try Task.checkCancellation()
+            _ = await worker.reconcile()
+        }
+        try await deletion.value
+        #expect(try shop.cluster.record() == nil)
     }
 
     @Test(.timeLimit(.minutes(1)), arguments: [ClusterCommand.down, .delete])

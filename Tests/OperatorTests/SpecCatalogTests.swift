@@ -224,6 +224,18 @@ import Testing
         #expect(desk.names == ["a"] && desk.missing.isEmpty)
     }
 
+    @Test func `forgetting a deleted cluster keeps the users that its file still declares`() {
+        let rest = Self.text(["a"]) + Array("\n---\n".utf8) + Self.shop
+        var desk = Desk()
+        desk.show(["/s/all.yaml": Self.text(["b"]) + Array("\n---\n".utf8) + rest])
+        desk.show(["/s/all.yaml": rest])
+        desk.catalog.forget(ClusterName(name: "b"))
+        let users = desk.catalog.users(of: ClusterName(name: "a"))
+        #expect(users.all.count == 1 && users.withdrawn.isEmpty)
+        desk.show(["/s/all.yaml": rest])
+        #expect(desk.names == ["a"] && desk.missing.isEmpty)
+    }
+
     @Test func `relative paths start at the spec file's directory, even for a bare file name`() {
         let text = """
             apiVersion: etcd-operator.dev/v1alpha1

@@ -89,6 +89,34 @@ import Testing
         desk.folder.remove()
     }
 
+    @Test(arguments: ["removed", "moved away", "renamed", "replaced"])
+    func `after catching up, the catalog knows whether an edited file still declares a cluster`(
+        edit: String
+    ) async throws {
+        let desk = try Desk()
+        defer { desk.folder.remove() }
+        let file = desk.folder.path + "/specs/a.yaml"
+        try desk.write("specs/a.yaml", replicas: 3)
+        await desk.watcher.catchUp()
+        #expect(desk.replicas == [3])
+        switch edit {
+        case "removed": try desk.disk.remove(file)
+        case "moved away": try desk.disk.rename(file, to: desk.folder.path + "/a.yaml")
+        case "renamed": try desk.disk.rename(file, to: desk.folder.path + "/specs/b.yaml")
+        default:
+            let other = """
+                apiVersion: etcd-operator.dev/v1alpha1
+                kind: EtcdCluster
+                metadata: { name: beta }
+                spec: { replicas: 1 }
+                """
+            try desk.disk.replace(file, with: Array(other.utf8))
+        }
+        await desk.watcher.catchUp()
+        let missing: [ClusterName] = edit == "renamed" ? [] : [ClusterName(name: "alpha")]
+        #expect(desk.watcher.current.missingNames == missing)
+    }
+
     @Test func `the spec watcher notices an edit, a rename and a removal`() async throws {
         let desk = try Desk()
         try await desk.watching {

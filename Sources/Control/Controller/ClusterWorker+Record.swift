@@ -8,8 +8,9 @@ extension ClusterWorker {
 
     /// Loads the record, and saves a changed spec and new commands in it.
     ///
+    /// - Parameter commandCount: How many unsaved commands had arrived before `spec` was read.
     /// - Returns: The cluster to reconcile, as it is stored, and why an edit could not be saved.
-    func accept(_ spec: DeclaredSpec) async -> (EtcdCluster, OperatorError?) {
+    func accept(_ spec: DeclaredSpec, commandCount: Int) async -> (EtcdCluster, OperatorError?) {
         var declared = spec.cluster
         declared.metadata.generation = 1
         do throws(OperatorError) {
@@ -35,7 +36,8 @@ extension ClusterWorker {
             failure = error
             await reporter.reportFailure(error)
         }
-        while let command = commands.firstUnsaved {
+        for _ in 0..<commandCount {
+            guard let command = commands.firstUnsaved else { break }
             do throws(OperatorError) {
                 try await acceptCommand(command, spec)
                 commands.markFirstSaved()

@@ -129,13 +129,15 @@ package actor ClusterWorker {
 
     private func runStages() async -> Duration {
         await statusWriter.loadOnce()
+        // A command that arrives later may follow an edit that this spec lacks.
+        let commandCount = commands.unsavedCount
         guard let spec = await specs.current(at: clocks.monotonicNow()) else { return .seconds(10) }
         (reporter.firstError, reporter.isQueued) = (nil, false)
         await collectBackgroundStep()
         await journalUserChanges()
 
         // Accept the spec and users' commands into the record.
-        let (cluster, acceptError) = await accept(spec)
+        let (cluster, acceptError) = await accept(spec, commandCount: commandCount)
         await specs.report(refusal: refusal)
         if isFinished { return .zero }
         await maintainVolumes()

@@ -16,6 +16,8 @@ struct CommandQueue {
 
     var count: Int { unsaved.count + saved.count }
 
+    var unsavedCount: Int { unsaved.count }
+
     var firstUnsaved: ClusterCommand? { unsaved.first?.command }
 
     /// The oldest request to replace a member. Later ones wait for its response.

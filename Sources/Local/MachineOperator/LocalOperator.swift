@@ -294,9 +294,11 @@ package final class LocalOperator: Sendable {
         _ group: MultiThreadedEventLoopGroup,
         _ tasks: inout DiscardingTaskGroup
     ) {
-        for declared in specs.current.clusters {
+        // A deleted cluster leaves both under this lock, so it never gets a new worker.
+        let (clusters, running) = workers.withLock { (specs.current.clusters, $0) }
+        for declared in clusters {
             let name = declared.cluster.name
-            if let worker = workers.withLock({ $0[name]?.worker }) {
+            if let worker = running[name]?.worker {
                 worker.trigger()
                 continue
             }
@@ -304,10 +306,12 @@ package final class LocalOperator: Sendable {
             workers.withLock { $0[name] = local }
             tasks.addTask { [self] in
                 await LocalOperator.runOnOwnThread { await local.worker.run() }
-                workers.withLock { _ = $0.removeValue(forKey: name) }
-                // A canceled task means that the operator is exiting. Otherwise the cluster was
-                // deleted.
-                if !Task.isCancelled { specs.forget(name) }
+                workers.withLock { all in
+                    all[name] = nil
+                    // A canceled task means that the operator is exiting. Otherwise the cluster
+                    // was deleted.
+                    if !Task.isCancelled { specs.forget(name) }
+                }
             }
         }
     }
@@ -368,6 +372,8 @@ package final class LocalOperator: Sendable {
         let answered = Latch()
         let answer = Task { () -> Result<Void, OperatorError> in
             defer { answered.open() }
+            // Whether a cluster may be deleted depends on files that may have just been edited.
+            if command == .delete { await self.specs.catchUp() }
             do throws(OperatorError) {
                 return .success(try await worker.perform(command))
             } catch {

@@ -406,10 +406,7 @@ package struct SpecCatalog: Sendable {
     /// Forgets a cluster that was deleted; a file that still declares it counts again.
     package mutating func forget(_ name: ClusterName) {
         vanishedAt[name] = nil
-        guard let file = declared.removeValue(forKey: name)?.file else { return }
-        texts[file] = nil
-        files[file] = nil
-        accept(nil, in: file)
+        declared[name] = nil
     }
 
     /// The error in the file that declares a cluster; nil if there is none.

@@ -14,6 +14,8 @@ package final class SpecWatcher: Sendable {
     private let disk: any Disk
     private let watch: DirectoryWatch
     private let catalog: Mutex<SpecCatalog>
+    /// Held during a scan, so that an older reading never replaces a newer one.
+    private let scanning = Mutex(())
     /// Yields after each scan that changed the catalog.
     let changes: AsyncStream<Void>
     private let changed: AsyncStream<Void>.Continuation
@@ -53,9 +55,32 @@ package final class SpecWatcher: Sendable {
         }
     }
 
+    /// Returns once the catalog has every edit that was made before the call. Gives up after a few
+    /// seconds, because a disk may hang or a file may keep changing.
+    package func catchUp() async {
+        let isCurrent = Latch()
+        let scans = Task {
+            await BlockingTaskExecutor.run {
+                while !Task.isCancelled {
+                    self.look()
+                    guard self.current.isSettling else { return }
+                    // Cancellation only ends the pause early.
+                    try? await Task.sleep(for: SpecWatcher.pause)
+                }
+            }
+            isCurrent.open()
+        }
+        _ = await isCurrent.wait(atMost: .seconds(5))
+        scans.cancel()
+    }
+
     /// Scans all files once, and returns the time until the next scan is due.
     @discardableResult
     package func look() -> Duration {
+        scanning.withLock { _ in scan() }
+    }
+
+    private func scan() -> Duration {
         var readings: [String: SpecCatalog.FileReadResult] = [:]
         var folders: [String: FileIdentity] = [:]
         var listed: Set<FileIdentity> = []
