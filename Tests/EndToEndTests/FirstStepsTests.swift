@@ -172,6 +172,20 @@ extension EndToEndTests {
             await cluster.stop()
         }
 
+        @Test func `rollout status prints the error for a duplicate key once`() async throws {
+            let network = "{ basePort: \(RunningCluster.nextPort()) }"
+            let spec = try LoadedCluster.spec(.ours, 1, network, "")
+            let cluster = try await RunningCluster.start(spec: spec)
+            try Data("\(spec)\nkind: EtcdCluster\n".utf8)
+                .write(to: URL(fileURLWithPath: cluster.spec))
+            let rollout = try await cluster.operatorCommand("rollout", "status", "quickstart")
+            let printed = rollout.output + rollout.errors
+            #expect(rollout.status == 1)
+            #expect(printed.components(separatedBy: "cluster.yaml:").count == 2, "\(printed)")
+            #expect(!printed.contains("\\n"), "\(printed)")
+            await cluster.stop()
+        }
+
         @Test func `concurrent backups wait for each other`() async throws {
             let store = try TemporaryDirectory("etcd-operator-store")
             defer { store.remove() }

@@ -26,7 +26,7 @@ struct OperatorPresence {
     /// Nil if the operator was not asked, or did not respond.
     private let report: OperatorReport?
     /// Empty unless `asking` was set.
-    let rejections: [SpecRejection]
+    private(set) var rejections: [SpecRejection]
 
     /// - Parameter asking: Also queries the operator for state that it could not save. Only
     ///   commands that show health set this, because a suspended operator delays them by seconds.
@@ -62,6 +62,14 @@ struct OperatorPresence {
             if !lines.contains(line) { lines.append(line) }
         }
         return lines
+    }
+
+    /// For a command that reports the rejection of this cluster's spec as its own error.
+    func omittingRejection(of name: ClusterName) -> OperatorPresence {
+        let own = rejections.first { $0.cluster == name }
+        var copy = self
+        copy.rejections.removeAll { $0.message == own?.message }
+        return copy
     }
 
     /// Writes the note and the warnings to the standard error.

@@ -29,7 +29,7 @@ extension LocalClusters: RolloutSource {
         try await untilInterrupted(changes, deadline: deadline) {
             changes.add([directory.cluster(name).path])
             let presence = OperatorPresence(directory, asking: true)
-            note.tell(presence, directory)
+            note.tell(presence.omittingRejection(of: name), directory)
             return try look(name.argument, try await progress(of: name, in: directory, presence))
         }
     }
@@ -63,16 +63,17 @@ extension LocalClusters: RolloutSource {
             let status = presence.current(stored).status
         else { return .waiting("waiting for the operator to create the cluster") }
         let file = try directory.specFile(of: record)
+        let isEdited = file?.errors.isEmpty == false || !record.hasAccepted(file, status)
         if let problem = try await refusal(of: file, record, directory) {
             // The file may be half written, so only the operator's verdict is final.
-            guard let ready = status.condition(.ready), ready.reason == "SpecRejected" else {
-                return .waiting(problem)
+            if let ready = status.condition(.ready), ready.reason == "SpecRejected" {
+                return .failed(ready.message)
             }
-            return .failed(ready.message)
+            let isVerdictDue = isEdited && presence.state == .working
+            // Further lines are an excerpt of the file.
+            if !isVerdictDue { return .waiting(String(problem.prefix { $0 != "\n" })) }
         }
-        guard record.hasAccepted(file, status) else {
-            return .waiting("waiting for the operator to read \(record.source)")
-        }
+        if isEdited { return .waiting("waiting for the operator to read \(record.source)") }
         let areRunning = status.members.compactMap(\.processID).allSatisfy(processExists)
         return RolloutProgress(record, status, isCurrent: presence.state == .working && areRunning)
     }
