@@ -186,6 +186,33 @@ extension EndToEndTests {
             await cluster.stop()
         }
 
+        @Test func `scale, apply and rollout status say that a spec file is not watched`()
+            async throws
+        {
+            let network = "{ basePort: \(RunningCluster.nextPort()) }"
+            let cluster = try await RunningCluster.start(
+                spec: try LoadedCluster.spec(.ours, 1, network, "")
+            )
+            cluster.controller.signal(SIGTERM)
+            _ = try await cluster.controller.waitForExit()
+            let other = try Program(program, ["run", "--state-dir", cluster.stateDirectory])
+            defer { other.signal(SIGKILL) }
+            let warning = "the operator does not watch \(cluster.spec)"
+            try await eventually("rollout status succeeds with a warning", within: .seconds(60)) {
+                let rollout = try await cluster.operatorCommand("rollout", "status", "quickstart")
+                return rollout.status == 0 && rollout.errors.contains(warning)
+            }
+            let scale = try await cluster.operatorCommand("scale", "quickstart", "--replicas", "3")
+            #expect(scale.status == 0 && scale.errors.contains(warning), "\(scale.errors)")
+            let rollout = try await cluster.operatorCommand("rollout", "status", "quickstart")
+            #expect(rollout.status == 1 && rollout.errors.contains(warning), "\(rollout.errors)")
+            let apply = try await cluster.operatorCommand("apply", "-f", cluster.spec)
+            #expect(apply.errors.contains(warning), "\(apply.errors)")
+            other.signal(SIGTERM)
+            _ = try await other.waitForExit()
+            await cluster.stop()
+        }
+
         @Test func `concurrent backups wait for each other`() async throws {
             let store = try TemporaryDirectory("etcd-operator-store")
             defer { store.remove() }

@@ -117,6 +117,22 @@ import Testing
         #expect(desk.watcher.current.missingNames == missing)
     }
 
+    @Test func `a file gets a warning only if the operator reads it under none of its names`()
+        throws
+    {
+        let desk = try Desk()
+        defer { desk.folder.remove() }
+        let root = desk.folder.path
+        let files = ["specs/a.yaml", "specs/a.txt", "named.yaml", "linked.yaml", "other.yaml"]
+        for file in files { try desk.write(file, replicas: 1) }
+        try desk.disk.link(root + "/specs/link.yaml", to: root + "/linked.yaml")
+        let paths = [root + "/specs", root + "/specs/../named.yaml"]
+        let specs = WatchedSpecs(paths: paths, catalog: SpecCatalog())
+        let unwatched = files.filter { specs.warning(ifUnwatched: "\(root)/\($0)") != nil }
+        #expect(unwatched == ["specs/a.txt", "other.yaml"])
+        #expect(specs.warning(ifUnwatched: root + "/removed.yaml") == nil)
+    }
+
     @Test func `the spec watcher notices an edit, a rename and a removal`() async throws {
         let desk = try Desk()
         try await desk.watching {

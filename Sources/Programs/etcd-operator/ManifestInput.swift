@@ -1,4 +1,5 @@
 import ClusterAPI
+import ClusterModel
 import Controller
 import Libc
 import MachineOperator
@@ -79,6 +80,18 @@ extension StateDirectory {
             "cannot ask operator process \(process) which spec files it watches",
             remedy: "run this command as the operator's user; after an upgrade, restart it"
         )
+    }
+
+    /// Warns of clusters whose last spec file `apply` leaves alone, because it is not watched.
+    func warnOfUnwatchedFiles(of manifests: [Manifest]) throws {
+        let specs = try requireReport().specs
+        for reference in manifests.map({ $0.reference }) where reference.isCluster {
+            guard !specs.declares(reference.name),
+                let record = try cluster(reference.name).record(),
+                let warning = specs.warning(ifUnwatched: record.source)
+            else { continue }
+            Terminal.standardError.write("warning: \(reference): \(warning.escapingControls())\n")
+        }
     }
 
     /// Polls the operator until it has picked up an edit of its spec files.

@@ -64,6 +64,20 @@ struct OperatorPresence {
         return lines
     }
 
+    /// Nil if the operator reads the file, or has not said which files it reads.
+    func warning(ifUnwatched file: String) -> String? { report?.specs?.warning(ifUnwatched: file) }
+
+    /// Says on the standard error if no operator reads a file that was just edited.
+    func warn(afterEditing file: String) {
+        if processID == nil {
+            Terminal.standardError.write(
+                "No operator is running; the edit applies when one starts.\n"
+            )
+        } else if let unwatched = warning(ifUnwatched: file) {
+            Terminal.standardError.write("warning: \(unwatched.escapingControls())\n")
+        }
+    }
+
     /// For a command that reports the rejection of this cluster's spec as its own error.
     func omittingRejection(of name: ClusterName) -> OperatorPresence {
         let own = rejections.first { $0.cluster == name }

@@ -70,8 +70,7 @@ struct SpecFileEdit: ParsableArguments {
         }
         try replacement.write(edit.bytes)
         print("\(name.argument) \(story(edit))\(location)")
-        guard OperatorPresence(directory).processID == nil else { return }
-        Terminal.standardError.write("No operator is running; the edit applies when one starts.\n")
+        OperatorPresence(directory, asking: true).warn(afterEditing: file)
     }
 
     private func source(of name: ClusterName, in directory: StateDirectory) throws -> String {

@@ -1,5 +1,7 @@
 package import ClusterAPI
 package import Controller
+import DiskIO
+import ProcessesAndFiles
 
 /// The state that a running operator holds in memory, and that its state directory may lack.
 package struct OperatorReport: Hashable, Sendable, Codable {
@@ -32,7 +34,7 @@ package struct WatchedSpecs: Hashable, Sendable, Codable {
     /// `namespace/name`.
     private let declared: [String]
 
-    init(paths: [String], catalog: SpecCatalog) {
+    package init(paths: [String], catalog: SpecCatalog) {
         let missing = Set(catalog.missingNames)
         let names = catalog.clusters.map { $0.cluster.name }
         self.paths = paths
@@ -40,4 +42,21 @@ package struct WatchedSpecs: Hashable, Sendable, Codable {
     }
 
     package func declares(_ name: ClusterName) -> Bool { declared.contains(name.description) }
+
+    /// A warning if the file exists, and the operator reads it under none of its names.
+    package func warning(ifUnwatched file: String) -> String? {
+        guard let real = realPath(file), !paths.contains(where: { Self.reads(real, at: $0) })
+        else { return nil }
+        return "the operator does not watch \(file), so edits of that file have no effect; "
+            + "restart the operator with it as another argument of `etcd-operator run`"
+    }
+
+    private static func reads(_ real: String, at path: String) -> Bool {
+        guard let watched = realPath(path) else { return false }
+        if watched == real { return true }
+        if watched == real.parent, SpecFile.isSpec(real.lastComponent) { return true }
+        // A link in the directory may lead to the file. Listing fails if the path is a file.
+        let names = (try? FileDisk().list(watched)) ?? []
+        return names.contains { SpecFile.isSpec($0) && realPath("\(watched)/\($0)") == real }
+    }
 }

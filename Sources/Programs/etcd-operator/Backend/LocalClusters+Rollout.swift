@@ -64,6 +64,10 @@ extension LocalClusters: RolloutSource {
         else { return .waiting("waiting for the operator to create the cluster") }
         let file = try directory.specFile(of: record)
         let isEdited = file?.errors.isEmpty == false || !record.hasAccepted(file, status)
+        // Otherwise the cluster has moved to a file that is watched.
+        let isMissing = status.condition(.specMissing)?.status == .true
+        let unwatched = isMissing ? presence.warning(ifUnwatched: record.source) : nil
+        if isEdited, let unwatched { return .failed(unwatched) }
         if let problem = try await refusal(of: file, record, directory) {
             // The file may be half written, so only the operator's verdict is final.
             if let ready = status.condition(.ready), ready.reason == "SpecRejected" {
@@ -75,7 +79,12 @@ extension LocalClusters: RolloutSource {
         }
         if isEdited { return .waiting("waiting for the operator to read \(record.source)") }
         let areRunning = status.members.compactMap(\.processID).allSatisfy(processExists)
-        return RolloutProgress(record, status, isCurrent: presence.state == .working && areRunning)
+        let isCurrent = presence.state == .working && areRunning
+        let rollout = RolloutProgress(record, status, isCurrent: isCurrent)
+        guard let unwatched, case .complete(let generation, let problems) = rollout else {
+            return rollout
+        }
+        return .complete(generation: generation, problems: problems + [unwatched])
     }
 
     /// Why the operator would reject the file as it is now; nil if it would accept it.

@@ -53,6 +53,7 @@ struct Apply: AsyncParsableCommand {
         guard !files.paths.isEmpty else { throw ValidationError("specify the manifests with -f") }
         let manifests = try Manifest.read(files.paths, namespace: namespace)
         let directory = try state.open()
+        try directory.warnOfUnwatchedFiles(of: manifests)
         let isDryRun = (dryRun ?? .off) != .off
         var failures = ObjectFailures()
         for (object, result) in try await write(manifests, in: directory, isDryRun: isDryRun) {
