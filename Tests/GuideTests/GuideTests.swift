@@ -21,7 +21,7 @@ struct GuideTests {
     }
 
     @Test
-    func `the README's commands for healing, restoring a key and backing up work as written`()
+    func `the README's commands work as written, and again after its line that starts over`()
         async throws
     {
         try await follow("follow-readme", builtPrograms())
