@@ -193,6 +193,9 @@ import Testing
         "run the command as the owner, user 1001 (`sudo -u '#1001' ...`)",
         "run the command as the owner (`sudo -u '#1001' ...`)",
         "make it readable and writable for this user",
+        "to give the operator access, run `sudo chown -R 65532 /backups`",
+        "run the command with `sudo`",
+        "run the command with `sudo`, or make it readable and writable for this user",
     ])
     func `advice about file permissions points to runAsUser and fsGroup`(advice: String) {
         var evidence = launched(pod: pod(["running": [:]]), claim: claim)

@@ -13,6 +13,13 @@ package func podAdvice(_ message: String) -> String {
     {
         text.replaceSubrange(start.lowerBound..<end.upperBound, with: permissions)
     }
+    while let start = text.firstRange(of: "\(Phrase.mendAccess) `") {
+        // A long message may have been cut off within the command.
+        let end = text[start.upperBound...].firstRange(of: "`")?.upperBound ?? text.endIndex
+        text.replaceSubrange(start.lowerBound..<end, with: permissions)
+    }
+    text.replace("\(Phrase.useSudo), or ", with: "")
+    text.replace(Phrase.useSudo.rawValue, with: permissions)
     for advice in [Phrase.grantAccess.rawValue, "make it readable and writable for this user"] {
         text.replace(advice, with: permissions)
     }

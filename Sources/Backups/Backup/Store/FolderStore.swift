@@ -36,7 +36,7 @@ package struct FolderStore: ObjectStore {
             }
             try disk.createDirectory(place)
         } catch {
-            let remedy = FolderStore.remedy(forCreating: path, after: error)
+            let remedy = FolderStore.remedy(forCreating: place, after: error)
             throw StoreError(.misconfigured, "\(error)", remedy: remedy)
         }
     }
@@ -50,6 +50,7 @@ package struct FolderStore: ObjectStore {
         guard error.kind == .permissionDenied else {
             return "create the directory or mount its volume"
         }
+        if !error.isReadOnly, let advice = accessRemedy(for: error, in: path) { return advice }
         return "create the directory for the operator's user; with the systemd service, also add "
             + "it to ReadWritePaths=, or use /var/lib/etcd-operator/backups instead"
     }
@@ -64,7 +65,7 @@ package struct FolderStore: ObjectStore {
             relative(request.prefix), relative(request.token ?? request.after ?? "")
         )
         var found: [StoredObject] = []
-        try onDisk { () throws(DiskError) in
+        try inStore { () throws(DiskError) in
             try collect(in: request.folder, startingWith: start, after: after, into: &found)
         }
         return ObjectPage(found, next: found.count < pageSize ? nil : found.last?.name)
@@ -131,7 +132,7 @@ package struct FolderStore: ObjectStore {
         as name: String,
         progress: (Int64) -> Void
     ) throws(StoreError) {
-        try onDisk { () throws(DiskError) in
+        try inStore { () throws(DiskError) in
             let partial = path(name) + FolderStore.partial
             let folder = Path.parent(of: partial)
             try createDirectory(folder)
@@ -174,7 +175,7 @@ package struct FolderStore: ObjectStore {
     }
 
     package func abandonUploads(_ folder: String, before limit: Timestamp) throws(StoreError) {
-        try onDisk { () throws(DiskError) in try removePartials(in: folder, before: limit) }
+        try inStore { () throws(DiskError) in try removePartials(in: folder, before: limit) }
     }
 
     private func removePartials(in folder: String, before limit: Timestamp) throws(DiskError) {
@@ -193,7 +194,7 @@ package struct FolderStore: ObjectStore {
     }
 
     package func create(_ name: String, _ bytes: [UInt8]) throws(StoreError) -> CreateResult {
-        try onDisk { () throws(DiskError) in
+        try inStore { () throws(DiskError) in
             try createDirectory(Path.parent(of: path(name)))
             let isSegment = name.split(separator: "/").last?.hasPrefix("delta-0") == true
             if isSegment, !bytes.isEmpty { try checkRoom(Int64(bytes.count)) }
@@ -220,7 +221,7 @@ package struct FolderStore: ObjectStore {
     }
 
     package func read(_ name: String, _ receive: ([UInt8]) -> Bool) throws(StoreError) {
-        let file = try onDisk { () throws(DiskError) in try disk.open(path(name), .read) }
+        let file = try inStore { () throws(DiskError) in try disk.open(path(name), .read) }
         defer { file.close() }
         var offset: Int64 = 0
         do throws(DiskError) {
@@ -237,7 +238,7 @@ package struct FolderStore: ObjectStore {
     }
 
     package func remove(_ name: String) throws(StoreError) {
-        try onDisk { () throws(DiskError) in
+        try inStore { () throws(DiskError) in
             guard try disk.status(path(name)) != nil else { return }
             try disk.remove(path(name))
             try disk.syncDirectory(Path.parent(of: path(name)))
@@ -252,6 +253,33 @@ package struct FolderStore: ObjectStore {
             throw DiskError(.ioFailure, "store backups in", place, reason: "\(parent) is missing")
         }
         try disk.createDirectory(path)
+    }
+
+    /// Runs a file operation in the store, and says how to mend a permission error.
+    private func inStore<Value>(_ body: () throws(DiskError) -> Value) throws(StoreError) -> Value {
+        do throws(DiskError) {
+            return try body()
+        } catch {
+            guard let remedy = FolderStore.accessRemedy(for: error, in: place) else {
+                throw StoreError(error)
+            }
+            throw StoreError(.denied, error.description, remedy: remedy)
+        }
+    }
+
+    /// Nil unless a file's owner or mode has caused the error.
+    private static func accessRemedy(for error: DiskError, in root: String) -> String? {
+        if error.isReadOnly {
+            return "check how it is mounted; a systemd service needs it in ReadWritePaths="
+        }
+        guard error.kind == .permissionDenied, error.errno != 0 else { return nil }
+        let advice = AccessAdvice(
+            user: effectiveUser(),
+            passwd: (try? FileDisk().read("/etc/passwd", maxSize: 1 << 24)) ?? [],
+            owner: { owner(of: $0) },
+            isLink: { (try? FileDisk().target(of: $0)) != nil }
+        )
+        return advice.remedy(for: error.path, inStore: root)
     }
 
     private func path(_ name: String) -> String { "\(place)/\(name)" }

@@ -1,18 +1,20 @@
 import ClusterAPI
 package import Controller
 package import DiskIO
+import Libc
 
 extension OperatorError {
     /// Converts a disk error on a state file or directory, and adds a remedy.
-    package init(state error: DiskError) {
+    ///
+    /// - Parameter root: The state directory, if this user may be unable to look into it.
+    package init(state error: DiskError, root: String? = nil) {
         let remedy =
             switch error.kind {
             case _ where error.isReadOnly: "check the disk (`dmesg`) and how it is mounted"
-            case .permissionDenied:
-                [error.path, error.path.parent, error.path.parent.parent].lazy
-                    .compactMap { owner(of: $0) }.first { $0 != effectiveUser() }
-                    .map { "\(Phrase.runAsOwner), user \($0) (`sudo -u '#\($0)' ...`)" }
-                    ?? Phrase.grantAccess.rawValue
+            // A Pod has no sudo.
+            case .permissionDenied where error.errno == 0 || environment("POD_UID") != nil:
+                Phrase.grantAccess.rawValue
+            case .permissionDenied: accessAdvice().remedy(for: error.path, inState: root)
             case .noSpace: Phrase.freeUpSpace.rawValue
             case .ioFailure: "check the disk"
             default: ""
@@ -25,6 +27,20 @@ extension OperatorError {
         )
         if error.kind == .noSpace { lacksSpace = true }
     }
+}
+
+extension DiskError {
+    /// The file's owner or mode keeps this user out. A read-only file system does not count.
+    package var isAccessDenied: Bool { kind == .permissionDenied && !isReadOnly }
+}
+
+private func accessAdvice() -> AccessAdvice {
+    AccessAdvice(
+        user: effectiveUser(),
+        passwd: (try? FileDisk().read("/etc/passwd", maxSize: 1 << 24)) ?? [],
+        owner: { owner(of: $0) },
+        isLink: { (try? FileDisk().target(of: $0)) != nil }
+    )
 }
 
 /// Runs an operation on the operator's state files, converting `DiskError` to `OperatorError`.

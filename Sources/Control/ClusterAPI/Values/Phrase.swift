@@ -12,6 +12,12 @@ package enum Phrase: String, CaseIterable, Sendable, CustomStringConvertible {
     case freeUpSpace = "free up space on its file system"
     case grantAccess = "make it readable and writable for this user"
     case runAsOwner = "run the command as the owner"
+    case useSudo = "run the command with `sudo`"
+    /// A command in backticks follows.
+    case mendAccess = "to give the operator access, run"
+
+    // What marks an object of a backup store that may be intact.
+    case unreadable = "cannot be read:"
 
     // What the simulators' users act on, and their checkers look for.
     case trustsOnlyEncrypted = "a standby with keys trusts only encrypted ones"

@@ -1,4 +1,6 @@
+import Adapters
 package import ClusterModel
+import Controller
 package import DiskIO
 import Storage
 
@@ -12,6 +14,14 @@ extension ExitCause {
     /// - Parameter data: The value of `--data-dir`.
     package init(_ status: ExitStatus, log: String, data: String, on disk: any Disk) {
         self.init(status, log: log)
+        switch self {
+        case .failed, .diskFailure, .corruption:
+            // etcd reports some files that it may not open as missing.
+            if log.contains("denied"), let denial = Self.denial(in: data, on: disk) {
+                self = .diskFailure(OperatorError(state: denial).description)
+            }
+        default: break
+        }
         guard case .failed = self else { return }
         // etcd 3.7 dereferences nil if the WAL lacks its first records.
         if log.contains("[signal SIGSEGV"), log.contains("/etcdserver.bootstrap("),
@@ -29,6 +39,23 @@ extension ExitCause {
         } catch {
             guard case .damaged(let path, _, .truncated) = error else { return }
             self = .corruption("\(path) is truncated")
+        }
+    }
+
+    /// The error for the first file at or below `path` that this user may not write.
+    private static func denial(in path: String, on disk: any Disk) -> DiskError? {
+        do throws(DiskError) {
+            guard let status = try disk.status(path) else { return nil }
+            guard status.isDirectory else {
+                try disk.open(path, .write).close()
+                return nil
+            }
+            for name in try disk.list(path) {
+                if let found = denial(in: "\(path)/\(name)", on: disk) { return found }
+            }
+            return nil
+        } catch {
+            return error.isAccessDenied ? error : nil
         }
     }
 

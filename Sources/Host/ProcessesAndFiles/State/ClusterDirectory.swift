@@ -352,6 +352,7 @@ package struct ClusterDirectory: Sendable {
             let text = String(decoding: try disk.read(file, maxSize: 256), as: UTF8.self)
             return text == "\(uid)\n" ? nil : "\(file) belongs to another cluster"
         } catch {
+            if error.isAccessDenied { return OperatorError(state: error).description }
             return "cannot read \(file) (\(error.reason)); check that its disk is mounted"
         }
     }

@@ -267,6 +267,7 @@ package struct MemberDirectory: Sendable {
             guard try firstSegment() != nil else { return .empty }
             return try damage().map(DirectoryState.damaged) ?? .intact
         } catch {
+            if error.isAccessDenied { return .unknown(OperatorError(state: error).description) }
             return .unknown(error.description)
         }
     }

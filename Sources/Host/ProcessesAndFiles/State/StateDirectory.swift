@@ -37,7 +37,7 @@ package struct StateDirectory: Sendable {
             let isDirectory = try disk.status(absolute)?.isDirectory == true
             names = isDirectory ? try disk.list(absolute) : nil
         } catch {
-            throw OperatorError(state: error)
+            throw OperatorError(state: error, root: absolute)
         }
         // Reject unrelated directories, where all clusters would appear to be gone. Accept an empty
         // one, because an operator may be about to start in it.
@@ -97,6 +97,7 @@ package struct StateDirectory: Sendable {
                 )
             }
         } catch {
+            if error.isAccessDenied { try checkOwner(of: absolute, on: disk) }
             throw OperatorError(state: error)
         }
         if isNew, disk is FileDisk, let missing = mounts.missing(for: absolute) {
