@@ -195,6 +195,25 @@ import Testing
         #expect(contents.unreadableBackup("latest", of: "u1") == nil)
     }
 
+    @Test func `deleting an unreadable backup can be undone`() throws {
+        try add(1)
+        bucket.unreadable = ["full-1.json"]
+        #expect(try series.setDeleted(true, unreadable: "full-1", of: series.contents()))
+        #expect(try series.contents().deleted["full-1"] != nil)
+        #expect(try series.setDeleted(false, unreadable: "full-1", of: series.contents()))
+        bucket.unreadable = []
+        #expect(try series.contents().kept.map(\.name) == ["full-1"])
+        #expect(try !series.setDeleted(true, unreadable: "full-1", of: series.contents()))
+    }
+
+    @Test func `a promotion marker that the store refuses to return is reported`() throws {
+        let name = "\(series.originsFolder)/u1-1.promoted"
+        _ = try bucket.create(name, [])
+        bucket.unreadable = ["u1-1.promoted"]
+        let expected = [name: "it cannot be read: \(name): AccessDenied"]
+        #expect(try series.contents().notes.unreadable == expected)
+    }
+
     @Test func `looking up the latest backup reports an unreadable newest one until it is deleted`()
         throws
     {

@@ -202,7 +202,40 @@ import Testing
         try stores.addBackup(at: 10, to: [0])
         let segment = try stores.addSegment(from: 11, to: [0])
         #expect(unsafe chmod(stores.path(segment.fileName, in: 0), 0) == 0)
-        #expect(try stores.check().logLoss?.contains("11 to 20 cannot be read") == true)
+        let seen = try stores.check()
+        #expect(seen.logLoss?.contains("11 to 20 cannot be read") == true)
+        #expect(seen.problems.isEmpty && seen.unreadable != nil)
+    }
+
+    @Test(.enabled(if: geteuid() != 0, "root can read any file"))
+    func `a manifest without read permission is not damage, and counts again once mended`() throws {
+        let stores = try TwoStores()
+        stores.record.accepted.spec.backup.secondary = .init()
+        try stores.addBackup(at: 10, to: [0])
+        let manifest = stores.path("full-10.json", in: 0)
+        #expect(unsafe chmod(manifest, 0) == 0)
+        let denied = try stores.check()
+        #expect(denied.problems.isEmpty && denied.unreadable?.contains(manifest) == true)
+        #expect(unsafe chmod(manifest, 0o600) == 0)
+        let mended = try stores.check()
+        #expect(mended.problems.isEmpty && mended.unreadable == nil)
+        #expect(mended.last?.name == "full-10")
+    }
+
+    @Test func `a cached permission error is not reported as damage`() throws {
+        struct Cache: Encodable {
+            var store: String
+            var backups: [String] = []
+            var problems = ["full-10": "it cannot be read: cannot open x: Permission denied"]
+            var failures = 0
+        }
+        let stores = try TwoStores()
+        stores.record.accepted.spec.backup.secondary = .init()
+        let bytes = StateFile.encode(Cache(store: stores.paths[0]))
+        try stores.disk.replace(stores.cluster.backups.path + "/state.json", with: bytes)
+        let seen = try #require(stores.cluster.observedBackups(stores.spec))
+        #expect(seen.problems.isEmpty)
+        #expect(seen.unreadable == "full-10: it cannot be read: cannot open x: Permission denied")
     }
 
     @Test

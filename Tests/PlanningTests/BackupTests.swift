@@ -77,6 +77,24 @@ import Testing
         #expect(seen.view.isStoreCheckDue)
     }
 
+    @Test func `an unreadable backup is not damage, and is checked again after a minute`() {
+        var seen = Self.cluster()
+        seen.backups?.looked = Timestamp(seconds: Orders.now.wall.seconds - 60)
+        #expect(!seen.view.isStoreCheckDue)
+        seen.backups?.unreadable = "full-2: it cannot be read: Permission denied"
+        #expect(seen.view.isStoreCheckDue && Self.health(seen) == "False StoreFailing")
+    }
+
+    @Test func `a backup that keeps failing on another user's file is retried every minute`() {
+        var seen = Self.cluster(dueIn: 0)
+        seen.backups?.failures = 9
+        seen.backups?.tried = Timestamp(seconds: Orders.now.wall.seconds - 60)
+        seen.backups?.failure = "the store is away"
+        #expect(seen.view.dueBackup == nil)
+        seen.backups?.failure = "\(Phrase.mendAccess) `sudo chown -R etcd: /backups`"
+        #expect(seen.view.dueBackup != nil)
+    }
+
     private static func health(_ seen: Observation) -> String {
         let report = status(of: seen, plan: plan(seen), failure: nil, previous: nil)
         return report.condition(.backupHealthy).map { "\($0.status.rawValue) \($0.reason)" } ?? ""

@@ -11,6 +11,20 @@ extension BackupSeries {
         try store.remove(backup.tombstoneName)
     }
 
+    /// Marks or unmarks a backup that the store does not return. It may be intact, so it has the
+    /// grace period too.
+    ///
+    /// - Returns: False if the listing has no such backup.
+    package func setDeleted(_ isDeleted: Bool, unreadable name: String, of contents: Contents)
+        throws(StoreError) -> Bool
+    {
+        guard let backup = contents.unreadable.first(where: { $0.name == name && !$0.isArchived })
+        else { return false }
+        let mark = "\(folder)/\(backup.timelineName)/\(name).deleted"
+        if isDeleted { _ = try store.create(mark, []) } else { try store.remove(mark) }
+        return true
+    }
+
     /// Removes backups whose grace period has expired, and the remains of old interrupted uploads.
     /// The manifest is removed first, because without it the rest does not count as a backup.
     ///

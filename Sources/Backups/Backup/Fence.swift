@@ -193,10 +193,16 @@ extension BackupSeries {
             return place
         }
         let name = epochName(backup.epoch, of: backup.timelineName)
+        var cause = ""
+        do throws(StoreError) {
+            try store.read(name) { _ in false }
+        } catch {
+            if error.kind == .denied { cause = " (\(error))" }
+        }
         throw StoreError(
             .other,
             "cannot tell which operator wrote backup \(backup.name): \(store.place)/\(name) is "
-                + "missing or unreadable",
+                + "missing or unreadable\(cause)",
             remedy: "only if the cluster that took it is gone, use the backup anyway with "
                 + "`etcd-operator restore \(cluster.argument)`"
         )

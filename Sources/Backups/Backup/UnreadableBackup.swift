@@ -10,7 +10,9 @@ package struct UnreadableBackup: Hashable, Sendable {
     package var isArchived: Bool { failure == nil }
 
     package var problem: String {
-        failure.map { "it cannot be read: \($0)" } ?? "it is in an archive storage class"
+        guard let failure else { return "it is in an archive storage class" }
+        let isLost = failure.kind == .damaged || failure.kind == .notFound
+        return isLost ? failure.description : "it \(Phrase.unreadable) \(failure)"
     }
 }
 

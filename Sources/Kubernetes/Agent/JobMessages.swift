@@ -41,6 +41,13 @@ struct JobMessages: Sendable {
         if let failure = report.lastDrill?.failure { report.lastDrill?.failure = text(failure) }
         if var backups = report.backups {
             backups.failure = restated(backups.failure)
+            backups.unusable = restated(backups.unusable)
+            backups.unreadable = restated(backups.unreadable)
+            backups.stores = backups.stores?.map { store in
+                var restatedStore = store
+                restatedStore.failure = restated(store.failure)
+                return restatedStore
+            }
             backups.logLoss = restated(backups.logLoss)
             backups.problems = backups.problems.map { text($0) }
             backups.warnings = backups.warnings.map { text($0) }

@@ -1,3 +1,5 @@
+import ClusterAPI
+
 /// Finds segments that a store lists but does not return, for example because their permissions or
 /// the store's encryption key have changed.
 package struct SegmentCheck: Sendable {
@@ -56,7 +58,8 @@ package struct SegmentCheck: Sendable {
             // It was pruned after the listing.
             if error.kind == .notFound { return nil }
             let revisions = "revisions \(segment.first) to \(segment.last)"
-            return "the segment with \(revisions) cannot be read: \(error)"
+            if error.kind == .damaged { return "the segment with \(revisions) is lost: \(error)" }
+            return "the segment with \(revisions) \(Phrase.unreadable) \(error)"
         }
     }
 }

@@ -24,6 +24,10 @@ extension BackupSeries {
             merged.origins.merge(own.origins) { $0.parent == nil ? $1 : $0 }
             merged.unsealedDeltas += own.unsealedDeltas
         }
+        for (name, problem) in all.first?.notes.unreadable ?? [:]
+        where all.allSatisfy({ $0.notes.unreadable[name] != nil }) {
+            merged.notes.unreadable[name] = problem
+        }
         merged.newest = all.compactMap(\.newest).max()
         merged.found = all.compactMap(\.found).max()
         merged.report(lost: lost)

@@ -51,6 +51,26 @@ extension BackupSeries {
         }
     }
 
+    /// Like `decode(_:at:)`, for a marker that decides which timeline is the latest. Notes it if
+    /// the store refuses to return it.
+    func decode<Value: Decodable>(
+        _ type: Value.Type,
+        of marker: StoredObject,
+        into notes: inout TimelineNotes
+    ) throws(StoreError) -> Value? {
+        let bytes: [UInt8]
+        do throws(StoreError) {
+            bytes = try store.read(marker.name, atMost: BackupSeries.manifestLimit)
+        } catch {
+            if error.kind == .unavailable || error.kind == .misconfigured { throw error }
+            if error.kind == .denied, !marker.isArchived {
+                notes.unreadable[marker.name] = "it \(Phrase.unreadable) \(error)"
+            }
+            return nil
+        }
+        return try? JSONDecoder().decode(type, from: Data(bytes))
+    }
+
     /// Nil if the object is unreadable or damaged.
     func decode<Value: Decodable>(_ type: Value.Type, at name: String) throws(StoreError) -> Value?
     {

@@ -32,6 +32,8 @@ package struct TimelineNotes: Hashable, Sendable {
     package var withdrawn: Set<TimelineID> = []
     /// Each cluster's last ledger of users, by UID.
     package var ledgers: [String: StoredLedger] = [:]
+    /// Why takeovers and promotions cannot be read, by their object names.
+    package var unreadable: [String: String] = [:]
 
     mutating func merge(_ other: TimelineNotes) {
         listed.formUnion(other.listed)
@@ -80,14 +82,15 @@ extension BackupSeries {
             if words.last == "deleted" {
                 notes.withdrawn.insert(id)
             } else if words.last == "promoted" {
-                let found = try decode(Promotion.self, at: object.name)
+                let found = try decode(Promotion.self, of: object, into: &notes)
                 if let found, found.timeline == id { notes.promotions.insert(found) }
             } else {
                 notes.listed.insert(id)
             }
             guard words.count == 3, let number = Int32(words[1]).map(Int.init) else { continue }
             if words[2] == "resumed" { notes.resumed[id] = max(number, notes.resumed[id] ?? 0) }
-            if words[2] == "takeover", let found = try decode(Takeover.self, at: object.name),
+            if words[2] == "takeover",
+                let found = try decode(Takeover.self, of: object, into: &notes),
                 found.timeline == id, found.number == number
             {
                 notes.takeovers.insert(found)

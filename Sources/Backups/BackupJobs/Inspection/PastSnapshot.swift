@@ -315,7 +315,8 @@ package struct PastSnapshot {
             _ = try storing { () throws(StoreError) in try series.fetch(part, ring) }
         }
         try checkForGap()
-        if let problem = users?.problem { throw OperatorError(.damaged, problem, at: series.place) }
+        guard let users, let problem = users.problem else { return }
+        throw OperatorError(users.isDenied ? .store : .damaged, problem, at: series.place)
     }
 
     /// Writes the keyspace as a snapshot file that etcd's tools can read.

@@ -10,6 +10,8 @@ struct PastUsers {
     private(set) var replacement: Delta?
     /// Why the backup's users and roles are used, although the delta log has others.
     private(set) var problem: String?
+    /// The store has refused to return the others, which may be intact.
+    private(set) var isDenied = false
 
     /// A time shortly before the users and roles became those of `replacement`.
     var time: Timestamp? { replacement == nil ? nil : choice.object?.time }
@@ -24,13 +26,12 @@ struct PastUsers {
         choice = UsersChoice(at: point, from: base, in: contents)
         guard let object = choice.object else { return }
         let ring = try spec.keyRing()
-        (replacement, problem) = try storing { () throws(StoreError) -> (Delta?, String?) in
-            do throws(StoreError) {
-                return (try series.read(object, ring), nil)
-            } catch {
-                if error.kind == .unavailable { throw error }
-                return (nil, "the users and roles are those of backup \(base.name): \(error)")
-            }
+        do throws(StoreError) {
+            replacement = try series.read(object, ring)
+        } catch {
+            if error.kind == .unavailable { throw OperatorError(store: error) }
+            problem = "the users and roles are those of backup \(base.name): \(error)"
+            isDenied = error.kind == .denied
         }
     }
 

@@ -47,6 +47,21 @@ package struct BackupDirectory: Sendable {
         }
     }
 
+    /// Names another user's file that keeps the jobs from running, and from recording why.
+    var denial: String? {
+        let names = ["", "/lock", "/state.json", "/log", "/log/lock", "/drill", "/drill/lock"]
+        for name in names {
+            guard let holder = owner(of: path + name), holder != effectiveUser() else { continue }
+            do throws(DiskError) {
+                try disk.open(path + name, .read).close()
+            } catch {
+                // The jobs report other errors.
+                if error.isAccessDenied { return OperatorError(state: error).description }
+            }
+        }
+        return nil
+    }
+
     /// The path of the snapshot of the data that a restore replaced, kept until it is uploaded.
     func safetyPath(of restore: String) -> String { "\(path)/safety/\(restore).db" }
 
@@ -206,10 +221,17 @@ extension ClusterDirectory {
             let stamp = try onDisk { () throws(DiskError) in
                 try RetiredMarker.read(fromDataDirectory: place + "/data", on: disk)
             }
-            guard let cause = stamp?.restore, cause.id == restore.id,
+            guard let cause = stamp?.restore, cause.id == restore.id else { continue }
+            let survivor: Survivor
+            do throws(WALError) {
+                survivor = try Survivor.read(dataDirectory: place + "/data", on: disk)
+            } catch {
+                if case .disk(let failure) = error, failure.isAccessDenied {
+                    throw OperatorError(state: failure)
+                }
                 // A damaged directory cannot be restored from.
-                let survivor = try? Survivor.read(dataDirectory: place + "/data", on: disk)
-            else { continue }
+                continue
+            }
             let mark = try onDisk { () throws(DiskError) in try disk.status(place + "/damaged") }
             let isUnread = cause.snapshotFailed || mark != nil
             let isBetter = newest.map {
@@ -284,7 +306,10 @@ extension ClusterDirectory {
         seen.succession = memory.succession
         seen.ledgerVersion = memory.ledgerVersion ?? 0
         seen.claimed = memory.fence?.timelineName
-        seen.problems = memory.problems.sorted { $0.key < $1.key }.map { name, problem in
+        let problems = memory.problems.sorted { $0.key < $1.key }
+        let unreadable = problems.last { $0.value.says(.unreadable) }
+        seen.unreadable = unreadable.map { "\($0.key): \($0.value)" } ?? backups.denial
+        seen.problems = problems.filter { !$0.value.says(.unreadable) }.map { name, problem in
             let command = "etcd-operator backup delete \(self.name.argument) \(name)"
             let remedy = name.hasPrefix("full-") ? "; to accept the loss, run `\(command)`" : ""
             return "\(name): \(problem)\(remedy)"

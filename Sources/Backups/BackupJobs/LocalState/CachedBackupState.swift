@@ -82,6 +82,12 @@ struct CachedBackupState: Hashable, Codable {
             problems = problems.filter { missing.contains($0.key) }
             problems.merge(contents.problems) { $1 }
         }
+        for backup in contents.unreadable where contents.deleted[backup.name] != nil {
+            problems[backup.name] = nil
+        }
+        problems.merge(contents.notes.unreadable) { $1 }
+        // A segment that can be read again closes its gap.
+        if unreadableSegments != nil, all.omitted.isEmpty { firstLost = nil }
         unreadableSegments = contents.unreadableDeltas.isEmpty ? nil : contents.unreadableDeltas
         let archived = contents.unreadable.filter(\.isArchived).map(\.name)
         for name in archived { problems[name] = nil }

@@ -37,6 +37,7 @@ enum SnapshotTrailer {
             }
             return true
         } catch {
+            if error.isAccessDenied { throw OperatorError(state: error) }
             throw OperatorError(.damaged, error.description)
         }
     }

@@ -23,6 +23,14 @@ extension BackupSeries {
         in contents: Contents,
         of uid: String?
     ) throws(OperatorError) {
+        if name == "latest",
+            let (marker, problem) = contents.notes.unreadable.min(by: { $0.key < $1.key })
+        {
+            throw OperatorError(
+                .store,
+                "cannot tell the latest timeline of \(cluster) without \(marker): \(problem)"
+            )
+        }
         guard let backup = contents.unreadableBackup(name, of: uid) else { return }
         let which = name == "latest" ? "the latest backup" : "backup"
         throw OperatorError(

@@ -86,7 +86,11 @@ extension BackupSeries {
             if let origin = timeline?.origin { throw noBackup(after: origin) }
         }
         if let problem = contents.problems[name] {
-            throw OperatorError(.damaged, "\(name) cannot be used: \(problem)")
+            let isUnreadable = contents.unreadable.contains { $0.name == name }
+            throw OperatorError(
+                isUnreadable ? .store : .damaged,
+                "\(name) cannot be used: \(problem)"
+            )
         }
         throw OperatorError(
             .notFound,

@@ -81,6 +81,8 @@ package struct BackupObservation: Hashable, Sendable, Codable {
     package var ledgerVersion: Int?
     /// Objects in the store that are missing or modified.
     package var problems: [String] = []
+    /// Names a file or an object that may be intact but cannot be read, as for lack of permission.
+    package var unreadable: String?
     /// Conditions of the store that need attention but do not affect new backups.
     package var warnings: [String] = []
     /// Set while backups are close to the reserve of disk space, at which they stop.

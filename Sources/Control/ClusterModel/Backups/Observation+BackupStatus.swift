@@ -51,7 +51,8 @@ extension Observation {
         status.size = backups.last?.size
         status.next = backups.next
         status.underWay = backups.underWay ?? backups.drilling
-        status.message = backups.failure ?? backups.problems.first ?? backups.zoneProblem
+        let problem: String? = backups.problems.first ?? backups.unreadable
+        status.message = backups.failure ?? problem ?? backups.zoneProblem
         let primary = backups.failure(ofStore: 0).map { "the primary store is failing: \($0)" }
         status.message = backupsBlocker ?? status.message ?? primary ?? backups.warnings.first
         status.secondary = backups.secondaryStatus
@@ -84,6 +85,7 @@ extension Observation {
         }
         if let supersession { return (.false, .superseded, supersession) }
         if let problem = backups.problems.first { return (.false, .backupDamaged, problem) }
+        if let problem = backups.unreadable { return (.false, .storeFailing, problem) }
         if let refusal { return (.false, .backupFailing, refusal) }
         guard let last = backups.last else {
             if backups.failure == nil {

@@ -37,9 +37,11 @@ extension ClusterView {
         }
         let now = seen.now.wall
         let sinceAttempt = backups.tried.flatMap { $0 <= now ? now.since($0) : nil }
+        // A user who has run the advised command must not wait for a long backoff.
+        let limit = backups.failure?.says(.mendAccess) == true ? 60 : 1800
         // A rebuild interrupts a backup, which must not delay the first of the new timeline.
         if backups.failures > 0, let sinceAttempt, !predatesTimeline(backups.tried),
-            sinceAttempt < .seconds(min(1800, 60 << min(backups.failures - 1, 5)))
+            sinceAttempt < .seconds(min(limit, 60 << min(backups.failures - 1, 5)))
         {
             return nil
         }
@@ -123,7 +125,7 @@ extension ClusterView {
         {
             return true
         }
-        if backups.unusable != nil { return age >= .seconds(60) }
+        if backups.unusable != nil || backups.unreadable != nil { return age >= .seconds(60) }
         // BackupHealthy depends on this check, and a lost segment makes all later ones useless.
         if record.desired == .up { return age >= .seconds(900) }
         return age >= .seconds(backups.failure == nil ? 86_400 : 3600)
@@ -136,9 +138,10 @@ extension ClusterView {
         let now = seen.now.wall
         // A drill dated in the future means that the clock was set back.
         guard let drill = backups.drill, drill.time <= now else { return true }
-        if drill.failure != nil {
+        if let failure = drill.failure {
+            let limit = failure.says(.mendAccess) ? 600 : 86_400
             // A newer backup may pass, so it resets the backoff.
-            let backoff = min(86_400, 600 << min(drill.failures - 1, 8))
+            let backoff = min(limit, 600 << min(drill.failures - 1, 8))
             if now.since(drill.time) >= .seconds(last.time > drill.time ? 600 : backoff) {
                 return true
             }

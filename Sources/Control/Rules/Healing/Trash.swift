@@ -61,7 +61,7 @@ extension ClusterView {
     /// The newest backup, if the store responded last time, shows no damage, and no restore is
     /// pending. A backup that failed since may have failed for lack of this very space.
     private var soundBackup: BackupObservation.Summary? {
-        guard let backups = seen.backups, backups.problems.isEmpty,
+        guard let backups = seen.backups, backups.problems.isEmpty, backups.unreadable == nil,
             backups.drill?.hasFoundDamage != true,
             let checked = backups.looked, checked >= backups.tried ?? checked,
             let last = backups.last, last.incarnation == record.incarnation,

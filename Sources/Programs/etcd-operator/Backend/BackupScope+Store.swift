@@ -125,6 +125,12 @@ extension BackupScope: BackupSource {
     func delete(_ name: String, undo: Bool) throws {
         let series = try series()
         let contents = try storing { () throws(StoreError) in try series.contents() }
+        let what = undo ? "recovered" : "deleted; use --undo within 24 hours to recover it"
+        if try setDeleted(!undo, unreadable: name, in: series, contents) {
+            refreshStatus()
+            Terminal.standardOutput.write("\(name) \(what)\n")
+            return
+        }
         if !undo, contents.problems[name] != nil {
             try storing { () throws(StoreError) in
                 for store in try series.holders(of: name, in: contents)
@@ -147,8 +153,25 @@ extension BackupScope: BackupSource {
                 if undo { try copy.restoreDeleted(backup) } else { try copy.delete(backup) }
             }
         }
-        let what = undo ? "recovered" : "deleted; use --undo within 24 hours to recover it"
         Terminal.standardOutput.write("\(backup.name) \(what)\n")
+    }
+
+    /// Returns false unless the backup is unusable, and a store has a copy that may be intact.
+    private func setDeleted(
+        _ isDeleted: Bool,
+        unreadable name: String,
+        in series: BackupSeries,
+        _ contents: BackupSeries.Contents
+    ) throws -> Bool {
+        guard contents.problems[name] != nil else { return false }
+        return try storing { () throws(StoreError) -> Bool in
+            var isFound = false
+            for (copy, own) in try series.holders(of: name, in: contents) {
+                let isSet = try copy.setDeleted(isDeleted, unreadable: name, of: own)
+                isFound = isFound || isSet
+            }
+            return isFound
+        }
     }
 
     /// Stops reporting a backup as missing from the store. Returns whether it was being reported.

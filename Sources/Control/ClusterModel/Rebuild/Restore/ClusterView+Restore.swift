@@ -118,11 +118,13 @@ extension ClusterView {
             let isTurn = seen.prepared?.failure != nil && wanted.origin == .dataLoss
             return isTurn && age >= .zero && age < .seconds(10) ? nil : wanted
         }
-        guard prepared.failure != nil else { return nil }
+        guard let failure = prepared.failure else { return nil }
         // The edit may have corrected the cause, such as the store's location.
         let isEdited = prepared.generation.map { $0 != seen.generation } ?? false
         if isEdited, age >= .seconds(1) { return wanted }
-        let backoff = Duration.seconds(min(300, 10 << min(prepared.failures - 1, 5)))
+        // A user who has run the advised command must not wait for a long backoff.
+        let limit = failure.says(.mendAccess) ? 20 : 300
+        let backoff = Duration.seconds(min(limit, 10 << min(prepared.failures - 1, 5)))
         return age < .zero || age >= backoff ? wanted : nil
     }
 
