@@ -267,7 +267,7 @@ package struct FolderStore: ObjectStore {
         }
     }
 
-    /// Nil unless a file's owner or mode has caused the error.
+    /// Nil unless a file's owner or mode, or a read-only mount, has caused the error.
     private static func accessRemedy(for error: DiskError, in root: String) -> String? {
         if error.isReadOnly {
             return "check how it is mounted; a systemd service needs it in ReadWritePaths="
