@@ -228,6 +228,7 @@ PARTS = (
         lab=True,
     ),
     system("package", 180, f"{HOSTS} Tests/System/previous-release {MANUAL}/Install.md", lab=True),
+    system("service", 60, f"{HOSTS} {MANUAL}/Install.md", lab=True),
     Part("static-stores", STATIC_STORES, 30, f"{PACKAGE} {END_TO_END}"),
     platforms("distributions", 60, "debian-11 debian-13 glibc-2.34 image"),
     platforms("old-headers", 60, "old-headers"),
