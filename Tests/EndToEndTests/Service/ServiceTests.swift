@@ -74,12 +74,7 @@ extension EndToEndTests {
             let commands = try #require(block.split(separator: "```").first)
             try await machine.run(
                 """
-                sudo() {
-                    if [ "$1" = -u ]; then
-                        set -- setpriv --reuid "$2" --regid "$2" --init-groups "${@:3}"
-                    fi
-                    "$@"
-                }
+                sudo() { "$@"; }
                 \(commands)
                 """
             )
@@ -128,7 +123,7 @@ extension EndToEndTests {
         }
 
         private func endsAll(on machine: SystemdMachine) async throws {
-            try await machine.run("\(Self.asUser) etcd-operator down --all \(Self.state)")
+            try await machine.run("etcd-operator down --all")
             #expect(try await members(of: machine).isEmpty)
             try await machine.run("systemctl stop etcd-operator")
             let left = try await machine.tell("pgrep -u etcd-operator")
@@ -138,9 +133,6 @@ extension EndToEndTests {
 }
 
 extension EndToEndTests.ServiceTests {
-    private static let state = "--state-dir /var/lib/etcd-operator"
-    private static let asUser = "setpriv --reuid etcd-operator --regid etcd-operator --init-groups"
-
     /// The process ids of the members, in order.
     private func members(of machine: SystemdMachine) async throws -> [String] {
         try await machine.tell("pgrep -x etcd-member").output.split(separator: "\n").map(
@@ -150,9 +142,7 @@ extension EndToEndTests.ServiceTests {
 
     private func served(on machine: SystemdMachine) async throws {
         try await eventually("the cluster is Running", within: .seconds(60)) {
-            let table = try await machine.tell(
-                "\(Self.asUser) etcd-operator get etcdclusters \(Self.state)"
-            )
+            let table = try await machine.tell("etcd-operator get etcdclusters")
             return table.output.contains("3/3     Running")
         }
     }
@@ -161,7 +151,7 @@ extension EndToEndTests.ServiceTests {
     private func etcdctl(_ words: String, on machine: SystemdMachine) async throws -> String {
         try await machine.run(
             """
-            endpoints=$(\(Self.asUser) etcd-operator endpoints quickstart \(Self.state))
+            endpoints=$(etcd-operator endpoints quickstart)
             ETCDCTL_API=3 etcdctl --endpoints "$endpoints" \(words)
             """
         )
