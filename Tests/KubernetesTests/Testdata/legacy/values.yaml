@@ -5,6 +5,8 @@ shape: plain
 replicas: 3
 # Has etcd, etcdctl, sh, grep and rm.
 image: ""
+# The volume's group, unless a strict namespace assigns it.
+fsGroup: null
 # For bitnami: an RSA key.
 jwtKey: ""
 # For bitnami: a hook that removes unknown members before an upgrade, a preStop hook that removes

@@ -20,7 +20,12 @@ spec:
       labels: {{ include "legacy.labels" . }}
     spec:
       enableServiceLinks: false
-      securityContext: {runAsNonRoot: true, seccompProfile: {type: RuntimeDefault}}
+      securityContext:
+        runAsNonRoot: true
+        seccompProfile: {type: RuntimeDefault}
+        {{- with .Values.fsGroup }}
+        fsGroup: {{ . }}
+        {{- end }}
       volumes:
         {{- if eq $shape "bitnami" }}
         - {name: token, secret: {secretName: etcd-jwt-token}}
