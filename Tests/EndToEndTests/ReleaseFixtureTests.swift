@@ -151,7 +151,7 @@ extension EndToEndTests {
         /// They also build all members of a restore or standby at once.
         static let releasesWithOrigins = ["55a1731c"] + releasesWithHeartbeats
         /// They also back up an external etcd, and their clusters revoke leases by default.
-        static let releasesWithHeartbeats = ["65faf0b6"]
+        static let releasesWithHeartbeats = ["65faf0b6", "512585be"]
 
         private static func promotedKeys(of release: String) -> String {
             let leased = releasesWithHeartbeats.contains(release) ? "" : "leased\nyes\n"

@@ -16,7 +16,7 @@ import Testing
 @Suite struct KubernetesFixtureTests {
     static let releases = ["0306a36"] + releasesWithRecords
     /// Their archives also have a declared user, and each state that three records went through.
-    static let releasesWithRecords = ["10a1ba88", "55a1731c", "65faf0b6"]
+    static let releasesWithRecords = ["10a1ba88", "55a1731c", "65faf0b6", "512585be"]
 
     @Test(arguments: releases)
     func `an older release's cluster record, action journal and status load without loss`(
@@ -126,7 +126,7 @@ import Testing
         }
     }
 
-    /// The recorded cluster never needed these.
+    /// A recording may lack these.
     @Test func `rarely used agent commands keep their JSON encoding`() throws {
         let orders: [(any Encodable, String)] = [
             (MemberCommand.markDamaged(reason: "torn"), #"{"markDamaged":{"reason":"torn"}}"#),

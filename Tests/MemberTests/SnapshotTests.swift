@@ -8,6 +8,7 @@ import Member
 import Raft
 import Storage
 import StorageDoubles
+import SwiftProtobuf
 import TestKit
 import Testing
 
@@ -224,7 +225,7 @@ import Testing
     /// `Tests/FixtureTools/record-snapshot-stream` records the request's body. Members of both
     /// releases run side by side during an upgrade, so the same rows must also be sent as the same
     /// bytes.
-    @Test(arguments: ["10a1ba88", "55a1731c", "65faf0b6"])
+    @Test(arguments: ["10a1ba88", "55a1731c", "65faf0b6", "512585be"])
     func `an older release's snapshot stream loads, and re-encodes unchanged`(release: String)
         async throws
     {
@@ -252,6 +253,45 @@ import Testing
         #expect(keyspace.allLeases.map(\.sortedKeys.count) == [1])
         #expect(keyspace.bucketEntries(.members).count == 2)
         #expect(keyspace.bucketEntries(.authUsers).count == 1)
+    }
+
+    /// `record_described_snapshot` in `Tests/FixtureTools/make-fixture` records the response. An
+    /// operator and its members can be of different releases, so both must compute the same digest.
+    @Test(arguments: ["512585be"])
+    func `an older release's described snapshot has the digest that this release computes`(
+        release: String
+    ) async throws {
+        let directory = try await unpackRelease(release, only: ["described-snapshot"])
+        defer { directory.remove() }
+        let path = "\(directory.path)/described-snapshot"
+        var body: [UInt8] = try readFile("\(path)/body")
+        var database: [UInt8] = []
+        var field: [UInt8] = []
+        // A gRPC message follows a byte of flags and four bytes of length.
+        while !body.isEmpty {
+            let length: Int = body[1..<5].reduce(0) { $0 << 8 | Int($1) }
+            let response = try SnapshotResponse(serializedBytes: Array(body[5..<(5 + length)]))
+            database.append(contentsOf: response.blob)
+            field.append(contentsOf: response.unknownFields.data)
+            body.removeFirst(5 + length)
+        }
+
+        let stored = try #require(SnapshotDescription(field: field))
+        let reportedHash = String(decoding: try readFile("\(path)/hash"), as: UTF8.self)
+        #expect(String(stored.hash) == reportedHash)
+        #expect(stored.revision == 5)
+        #expect(stored.compactRevision == 3)
+        #expect(stored.keys == 2)
+        #expect(stored.leases == 1)
+        var check = BoltStreamCheck(named: "stream")
+        try check.add(database)
+        let digest = try check.finish()
+        #expect(digest == stored.rows)
+
+        let file = try MemoryDisk().open("/db", .create)
+        try file.write(database, at: 0)
+        let pages = try SnapshotPages(of: try SnapshotView(of: file), isDescribed: true)
+        #expect(pages.description?.field == field)
     }
 
     @Test func `a snapshot stream that is truncated, too long or has the wrong index is refused`()

@@ -12,7 +12,9 @@ import Testing
 /// `Tests/FixtureTools/make-fixture` declares the users `shop` and `former`, writes revision 2,
 /// deletes `former`, writes revision 3, and stops the cluster.
 @Suite struct StoredBackupTests {
-    static let releases = ["65faf0b6"]
+    static let releases = ["65faf0b6"] + releasesWithPromotions
+    /// They also number the histories of an external etcd, and report checks in heartbeats.
+    static let releasesWithPromotions = ["512585be"]
     static let clusters = ["ledger", "ledger-encrypted"]
 
     @Test(arguments: releases, clusters)
@@ -54,6 +56,11 @@ import Testing
         #expect(last.state == .stopped)
         #expect(last.saved == 3)
         #expect(last.segments == segments)
+        guard Self.releasesWithPromotions.contains(release) else { return }
+        #expect(logging.flushSeconds == 1)
+        #expect(last.checked?.revision == 3)
+        #expect(last.checked?.authRevision == 18)
+        #expect(last.ledgerNumber == 2)
     }
 
     @Test(arguments: releases, clusters)
@@ -96,6 +103,48 @@ import Testing
             #expect(keys(in: "authUsers", of: delta) == Set(users))
             #expect(keys(in: "authRoles", of: delta) == Set(roles))
         }
+    }
+
+    /// See `record_promotions`.
+    @Test(arguments: releasesWithPromotions)
+    func `an earlier release's promotion marker names the successor, unless it was withdrawn`(
+        release: String
+    ) async throws {
+        let stored = try await StoredCase("superseded", of: release)
+        defer { stored.directory.remove() }
+        let contents = try stored.series.contents()
+        let promotions: [Promotion] = contents.notes.promotions.sorted { $0.cluster < $1.cluster }
+        let clusters: [String] = promotions.map(\.cluster)
+        try #require(clusters == ["default/practice", "default/successor"])
+        for promotion in promotions {
+            #expect(promotion.source == stored.record.timeline)
+            #expect(promotion.timeline.incarnation == 1)
+        }
+        #expect(contents.notes.withdrawn == [promotions[0].timeline])
+
+        let source = try #require(contents.timelines.first)
+        #expect(source.successors == [promotions[1]])
+        #expect(contents.choice(.name) == TimelineChoice.promoted(source))
+    }
+
+    /// See `record_replaced`.
+    @Test(arguments: releasesWithPromotions)
+    func `an external etcd's history numbers are read from an earlier release's backups`(
+        release: String
+    ) async throws {
+        let stored = try await StoredCase("replaced", of: release)
+        defer { stored.directory.remove() }
+        let contents = try stored.series.contents()
+        let timelines: [Timeline] = contents.timelines
+        let numbers: [Int] = timelines.map(\.historyNumber)
+        let revisions: [Int64] = timelines.map(\.revision)
+        try #require(numbers == [1, 2])
+        #expect(revisions == [3, 1003])
+        #expect(timelines[0].origin?.isFromSnapshot == nil)
+        #expect(timelines[1].origin?.isFromSnapshot == true)
+        #expect(contents.choice(.name).timeline?.id == stored.record.timeline)
+        #expect(stored.record.incarnation == 2)
+        #expect(stored.record.expiresTimelines == true)
     }
 
     private func keys(in bucket: String, of delta: Delta) -> Set<String> {

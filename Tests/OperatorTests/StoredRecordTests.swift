@@ -35,6 +35,9 @@ import Testing
         if StoredBackupTests.releases.contains(release) {
             newer += StoredBackupTests.clusters + ["external"]
         }
+        if StoredBackupTests.releasesWithPromotions.contains(release) {
+            newer += ["replaced", "superseded"]
+        }
         for name in ["standby", "users", "two-stores", "adoption"] + restores + newer {
             try checkRoundTrip(ClusterRecord.self, at: cluster(name) + "/cluster.json")
         }
