@@ -62,12 +62,16 @@ extension OperatorChecker {
     func checkRecoveryIsNeeded(_ record: ClusterRecord) {
         let network = record.accepted.spec.network
         let able = record.voters.filter { voter in
-            voter.slot.matches(network) || !world.addresses.hasRefused(voter.slot, at: world.stage.now)
+            voter.slot.matches(network)
+                || !world.addresses.hasRefused(voter.slot, at: world.stage.now)
         }
         let kept = able.compactMap(world.log).count + world.startedVisitors
         let count = record.voters.count + world.visitors.count
         if kept > count / 2 {
-            report(Self.haste, "recovery ran while \(kept) of \(count) voters could serve their data")
+            report(
+                Self.haste,
+                "recovery ran while \(kept) of \(count) voters could serve their data"
+            )
         }
     }
 }

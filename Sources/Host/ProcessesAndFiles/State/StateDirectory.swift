@@ -83,6 +83,7 @@ package struct StateDirectory: Sendable {
         on disk: any Disk = FileDisk()
     ) throws(OperatorError) {
         let absolute = absolutePath(path)
+        try Self.checkOwner(of: absolute, on: disk)
         let isNew: Bool
         do throws(DiskError) {
             isNew = try disk.status(absolute + "/clusters") == nil
@@ -97,7 +98,6 @@ package struct StateDirectory: Sendable {
                 )
             }
         } catch {
-            if error.isAccessDenied { try checkOwner(of: absolute, on: disk) }
             throw OperatorError(state: error)
         }
         if isNew, disk is FileDisk, let missing = mounts.missing(for: absolute) {
@@ -108,7 +108,6 @@ package struct StateDirectory: Sendable {
                 remedy: "run `mount \(missing)`"
             )
         }
-        try Self.checkOwner(of: absolute, on: disk)
         do throws(DiskError) {
             for directory in ["", "/clusters", "/bin", "/trash"] {
                 try disk.createDirectory(absolute + directory)
@@ -271,7 +270,10 @@ extension StateDirectory {
     package static func checkOwner(of path: String, on disk: any Disk = FileDisk())
         throws(OperatorError)
     {
-        guard disk is FileDisk, !isInWorkPod, let owner = owner(of: path + "/clusters"),
+        guard disk is FileDisk, !isInWorkPod else { return }
+        // An operator may work in a directory that another user has made for it.
+        let isClosed = unsafe access(path, X_OK) != 0
+        guard let owner = owner(of: isClosed ? path : path + "/clusters"),
             owner != effectiveUser()
         else { return }
         throw OperatorError(
