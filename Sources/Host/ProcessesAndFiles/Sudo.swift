@@ -124,7 +124,7 @@ package enum Sudo {
         var folder = "/"
         var info = stat()
         var canWrite = false
-        for name in [""] + directory.split(separator: "/") {
+        for name in directory.split(separator: "/", omittingEmptySubsequences: false) {
             folder = absolutePath("\(folder)/\(name)")
             let isSticky = info.st_mode & S_ISVTX != 0
             guard !canWrite || isSticky, unsafe lstat(folder, &info) == 0,
