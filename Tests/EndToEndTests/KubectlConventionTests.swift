@@ -79,7 +79,7 @@ import Testing
             ("stop plain", "did you mean \"down\"?"), ("rm plain", "did you mean \"delete\"?"),
             ("start plain", "did you mean \"up\" or \"run\"?"),
             ("restart plain", "did you mean \"rollout restart\"?"),
-            ("ls", "did you mean \"get\"?"), ("backup ls", "did you mean \"list\"?"),
+            ("ls", "did you mean \"get\"?"),
             ("backup stop", "run `etcd-operator backup --help`"),
             ("frobnicate -f x", "unknown command \"frobnicate\""),
             ("--context prod get ec", "--context"), ("down -nshop", "expected either NAME"),

@@ -98,6 +98,8 @@ extension EndToEndTests {
                 op exec box -- etcdctl snapshot save saved.db
                 cp ../key key
                 sed s,../key,key, ../etc/box.yaml >box.yaml
+                mkdir copy; cp -a ../store copy; mkdir copy/specs; cp ../key ../etc/box.yaml copy
+                mv copy/box.yaml copy/specs; op backup verify box latest -f copy/specs/box.yaml
                 op backup delete box latest -f box.yaml
                 } >&2
                 stat -c '%u:%g %a' exported.db tls/tls.key saved.db | uniq
@@ -119,6 +121,8 @@ extension EndToEndTests {
                 try await service.run("ls ../state/clusters/default/box").contains("piped") == false
             }
             #expect(try await service.attempt("op run ../etc").status == 4)
+            let rootsKey = try await service.attempt("chown 0 ../key; op backup create box")
+            #expect(rootsKey.errors.contains("`sudo chown 65534 "), "\(rootsKey)")
             try await service.stop()
         }
 
@@ -135,6 +139,9 @@ extension EndToEndTests {
                 """
             )
             #expect(edited == "1\n0 644\n")
+
+            let unwatched = try await service.attempt("op scale box --replicas 3 -f box.yaml")
+            #expect(unwatched.errors.contains("does not watch"), "\(unwatched)")
 
             // The operator's user can point the record at any file, as with this link.
             try await service.run(

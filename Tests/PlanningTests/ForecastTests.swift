@@ -5,6 +5,14 @@ import Testing
 
 /// The dry run that predicts the effect of an edit.
 @Suite struct ForecastTests {
+    @Test func `the forecast says that a used restore ID is ignored`() {
+        var record = DryRun().record
+        record.restores = [.init(id: "undo", begun: Orders.now.wall, source: "a", revision: 2)]
+        var restore = ClusterSpec.Restore()
+        (restore.id, restore.backup) = ("undo", "latest")
+        #expect(forecast(record) { $0.restore = restore }.reservation?.contains("ignored") == true)
+    }
+
     private func forecast(
         _ record: ClusterRecord = DryRun().record,
         _ status: ClusterStatus? = nil,

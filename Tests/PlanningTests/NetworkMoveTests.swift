@@ -54,6 +54,7 @@ import Testing
         #expect(plan(seen).steps.isEmpty && plan(seen).blockedBy == .quorumLost)
         seen.spec.healing.quorumLoss.policy = .manual
         #expect(plan(seen).steps.isEmpty && plan(seen).reason.contains("recover-cluster"))
+        #expect(plan(seen).notes.contains { $0.message.contains("recover-cluster") })
         let approved = seen.with {
             $0.accepted.metadata.annotations["etcd-operator.dev/recover-cluster"] = $0.clusterID
         }
@@ -61,9 +62,37 @@ import Testing
     }
 
     @Test func `a cluster is moved only if the members that can listen are no quorum`() {
-        #expect(plan(stranded([2])).steps == [.start(member: "orders-2", as: .existing)])
+        #expect(plan(stranded([2])).steps.isEmpty)
         let two = stranded([1, 2]).with(0) { $0.probe = Probe(.noLeader) }
         #expect(plan(two).steps == [.rebuild(.beginRecovery)])
+    }
+
+    @Test func `a learner that cannot listen does not hold up a move with its starts`() {
+        let seen = stranded().with { $0.update("orders-2") { $0.isVoter = false } }
+            .with { $0.update("orders-2") { $0.hasLog = true } }
+        #expect(plan(seen).steps == [.rebuild(.beginRecovery)])
+    }
+
+    @Test func `with a quorum, a member that cannot listen at its old port is replaced`() {
+        var seen = stranded([2]).with(2) { $0.unservedSince = .zero }.verified
+        seen.memberList = Orders.healthy().memberList
+        let marks = { (seen: Observation) in
+            plan(seen).steps.contains { if case .markForRemoval = $0 { true } else { false } }
+        }
+        #expect(marks(seen))
+        #expect(!marks(seen.with(2) { $0.addressFault = nil }))
+        seen.destinationFault = "cannot listen"
+        #expect(!marks(seen))
+    }
+
+    @Test func `members that run on a lost address are reported, and moved after the edit`() {
+        var seen = Orders.healthy()
+        for index in 0..<3 { seen = seen.hanging(index, for: .seconds(30)) }
+        (seen.memberList, seen.destinationFault) = (nil, "cannot listen")
+        #expect(plan(seen).notes.contains { $0.reason == .portInUse })
+        for index in 0..<3 { seen = seen.with(index) { $0.addressFault = "cannot listen" } }
+        (seen.spec.network, seen.destinationFault, seen.quorumLostSince) = (network, nil, .zero)
+        #expect(plan(seen).steps == [.rebuild(.beginRecovery)])
     }
 
     @Test func `no move begins while a member's data is unreadable or in use`() {

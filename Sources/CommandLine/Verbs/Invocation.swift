@@ -26,7 +26,7 @@ struct Invocation {
     private static let synonyms: [String: [String]] = [
         "status": ["describe"], "health": ["describe"], "info": ["describe"], "show": ["describe"],
         "stop": ["down"], "start": ["up", "run"], "restart": ["rollout restart"],
-        "list": ["get"], "ls": ["get", "list"], "ps": ["get"],
+        "list": ["get"], "ls": ["get"], "ps": ["get"],
         "rm": ["delete"], "remove": ["delete"], "destroy": ["delete"],
     ]
 

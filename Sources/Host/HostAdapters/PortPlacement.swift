@@ -41,6 +41,10 @@ package struct PortPlacement: Placement {
         try ports.checkFree(slots, uid: uid)
     }
 
+    package func fault(ofAddress address: String) async -> String? {
+        ports.fault(ofAddress: address)
+    }
+
     package func placeNewMember(
         of record: ClusterRecord,
         in network: ClusterSpec.Network

@@ -19,15 +19,32 @@ package enum Sudo {
 
     /// Set while the process acts as another user.
     private static let caller = Mutex<Caller?>(nil)
+    private static let visited = Mutex<Set<String>>([])
     private static let namedFiles = Mutex<Set<String>>([])
 
     package static var isActive: Bool { caller.withLock { $0 != nil } }
 
-    /// Does nothing unless this process runs as root, and another user owns the directory.
-    package static func actAsOwner(of directory: String) throws(OperatorError) {
-        guard geteuid() == 0, !isInWorkPod, let file = ownership(of: directory), file.st_uid != 0
-        else { return }
-        let owner = FileOwner(file)
+    /// Does nothing unless this process runs as root, and another user owns `entry`. It also stays
+    /// root for a directory that its owner cannot reach, such as a copy in root's home.
+    ///
+    /// - Returns: A path by which the process now reaches `directory`.
+    package static func actAsOwner(of entry: String, in directory: String) throws(OperatorError)
+        -> String
+    {
+        guard geteuid() == 0 || isActive, !isInWorkPod,
+            let resolved = asRoot({ realPath(directory) })
+        else { return directory }
+        if !isActive, let file = ownership(of: "\(resolved)/\(entry)"), file.st_uid != 0,
+            visited.withLock({ $0.insert(resolved).inserted })
+        {
+            try act(as: FileOwner(file), for: directory)
+            let closed = ancestry(of: resolved).first { unsafe access($0, X_OK) != 0 }
+            if let closed, owner(of: closed) != file.st_uid { try end() }
+        }
+        return isActive ? resolved : directory
+    }
+
+    private static func act(as owner: FileOwner, for directory: String) throws(OperatorError) {
         var groups = [gid_t](repeating: 0, count: Int(max(getgroups(0, nil), 0)))
         if !groups.isEmpty { _ = unsafe getgroups(Int32(groups.count), &groups) }
         let variables = ["HOME": environment("HOME"), "TMPDIR": environment("TMPDIR")]
@@ -121,11 +138,9 @@ package enum Sudo {
 
     /// Root owns the directory, and the other user can neither write to it nor replace it.
     private static func isRootsDirectory(_ directory: String) -> Bool {
-        var folder = "/"
         var info = stat()
         var canWrite = false
-        for name in directory.split(separator: "/", omittingEmptySubsequences: false) {
-            folder = absolutePath("\(folder)/\(name)")
+        for folder in ancestry(of: directory) {
             let isSticky = info.st_mode & S_ISVTX != 0
             guard !canWrite || isSticky, unsafe lstat(folder, &info) == 0,
                 info.st_mode & S_IFMT == S_IFDIR, info.st_uid != getuid()
@@ -133,6 +148,11 @@ package enum Sudo {
             canWrite = unsafe access(folder, W_OK) == 0
         }
         return info.st_uid == 0 && !canWrite
+    }
+
+    /// `/`, `/a` and `/a/b` for `/a/b`.
+    private static func ancestry(of path: String) -> [String] {
+        path == "/" ? [path] : ancestry(of: path.parent) + [path]
     }
 
     /// A symbolic link that another user made counts as that user's, wherever it leads.

@@ -32,7 +32,7 @@ package struct OperatorConfiguration: Hashable, Sendable {
     /// `/var/lib/etcd-operator` for root. For other users, `etcd-operator` in `$XDG_STATE_HOME` or
     /// else in `~/.local/state`.
     package static var defaultStateDirectory: String {
-        if effectiveUser() == 0 { return StateDirectory.servicePath }
+        if effectiveUser() == 0 || Sudo.isActive { return StateDirectory.servicePath }
         if let state = environment("XDG_STATE_HOME"), state.hasPrefix("/") {
             return "\(state)/etcd-operator"
         }

@@ -27,8 +27,7 @@ struct StateOptions: ParsableArguments {
 
     /// From here on, root acts as the directory's owner.
     func open() throws(OperatorError) -> StateDirectory {
-        try Sudo.actAsOwner(of: path + "/clusters")
-        return try StateDirectory(existing: path)
+        try StateDirectory(existing: try Sudo.actAsOwner(of: "clusters", in: path))
     }
 }
 

@@ -30,15 +30,16 @@ struct MachineAddresses {
 
     /// A port may be free again by the time the operator acts on what it has seen.
     func hasRefused(_ slot: ClusterRecord.Slot, at now: Int) -> Bool {
-        [slot.clientPort, slot.peerPort].contains { port in
+        if !has(slot.address) { return true }
+        return [slot.clientPort, slot.peerPort].contains { port in
             refusals[hostPort(slot.address, port)].map { now - $0 < 120_000_000 } ?? false
         }
     }
 }
 
 extension OperatorWorld {
-    /// Reboots the machine with another address. The user names it in the spec later, and sometimes
-    /// mistypes it first.
+    /// Gives the machine another address, mostly at a reboot. The user names it in the spec later,
+    /// and sometimes mistypes it first.
     ///
     /// - Parameter declare: Writes an address into the spec.
     func changeAddress(_ generator: inout Generator, declare: @escaping (String) -> Void) -> Bool {
@@ -46,9 +47,14 @@ extension OperatorWorld {
         guard guests.isEmpty, visitors.isEmpty, let record, record.activity.hasBootstrapped,
             record.slots.allSatisfy({ $0.address == addresses.current })
         else { return false }
-        losePower()
         addresses.renumber()
-        stage.plan(in: generator.seconds(1...20)) { [unowned self] in startOperator() }
+        if generator.chance(0.7) {
+            losePower()
+            stage.plan(in: generator.seconds(1...20)) { [unowned self] in startOperator() }
+        } else {
+            // They keep running, but nothing reaches them.
+            for process in processes where process.parent > 0 { process.isStopped = true }
+        }
         let delay = generator.seconds(1...120)
         if generator.chance(0.3) {
             stage.plan(in: delay / 2) { declare(MachineAddresses.typo) }

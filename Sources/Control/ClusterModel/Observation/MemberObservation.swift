@@ -5,8 +5,7 @@ package struct MemberObservation: Hashable, Sendable {
     package var lacksDatabase = false
     /// Why its disk takes no writes. Known only while it is stopped.
     package var diskFault: String?
-    /// Why it cannot listen at its address. Known only while it is stopped, and `spec.network`
-    /// names another.
+    /// Why it cannot listen at its address. Known only while `spec.network` names another.
     package var addressFault: String?
     /// Corruption that is not marked on its volume yet.
     package var unmarkedDamage: String?

@@ -48,7 +48,7 @@ package struct Observation: Hashable, Sendable {
     package var unmanagedSince: [EtcdMemberID: Duration] = [:]
     /// Since when only a recovery can restore the quorum, on the monotonic clock.
     package var quorumLostSince: Duration?
-    /// Why no member could listen where `spec.network` says. Known only beside an `addressFault`.
+    /// Why no member could listen where `spec.network` says. Known only while some do not serve.
     package var destinationFault: String?
     /// Leadership losses in the last five minutes, oldest first.
     package var leaderLosses: [LeaderLoss] = []

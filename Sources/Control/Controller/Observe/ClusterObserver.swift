@@ -96,7 +96,6 @@ final class ClusterObserver {
             let observed = await observeMember(member, in: record)
             seen.members.append(observed)
         }
-        await placement.observeAddresses(&seen, record)
         if !record.isRebuilding {
             seen.strays = await runtime.strays(besides: record.members.map(\.name))
         }
@@ -105,6 +104,7 @@ final class ClusterObserver {
         let reuses = mayReuseProbes && !exits.isEmpty && history.hasFreshProbes(at: base.now)
         if reuses {
             reuseProbes(&seen)
+            await placement.observeAddresses(&seen, record)
         } else {
             if record.isExternal {
                 await members.probeExternal(&seen, record, last: history.memberList)
@@ -113,6 +113,7 @@ final class ClusterObserver {
             } else {
                 await members.probeCluster(&seen, record)
             }
+            await placement.observeAddresses(&seen, record)
             seen.now.monotonic = clocks.monotonicNow()
             await updateHistories(&seen, record, began: base.now.monotonic)
         }

@@ -19,6 +19,9 @@ package protocol Placement: Sendable {
     /// Throws if another cluster or process has one of these addresses.
     func checkFree(_ slots: [ClusterRecord.Slot], uid: String) async throws(OperatorError)
 
+    /// Why nothing can listen at this address, on any port; nil if something can.
+    func fault(ofAddress address: String) async -> String?
+
     func placeNewMember(
         of record: ClusterRecord,
         in network: ClusterSpec.Network

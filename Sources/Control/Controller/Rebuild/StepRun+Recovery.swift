@@ -7,9 +7,8 @@ extension StepRun {
         let names = seen.members.filter(\.hasLostData).map(\.name).joined(separator: ", ")
         let what = names.isEmpty ? "a voter is missing" : "the data of \(names) is lost"
         let cluster = ClusterView(record, seen)
-        let why =
-            cluster.hasLostQuorum || cluster.votersWithoutAddress.isEmpty
-            ? "\(what), and the remaining members cannot form a quorum" : cluster.reasonToMove
+        let move = cluster.hasLostQuorum ? nil : cluster.reasonToMove
+        let why = move ?? "\(what), and the remaining members cannot form a quorum"
         let recovery = Recovery(why: why, at: clocks.wallNow())
         let voters = cluster.presumedVoters.map(\.name)
         try await changeMembers { $0.beginRecovery(recovery, voters: voters) }

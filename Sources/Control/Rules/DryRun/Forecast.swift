@@ -52,8 +52,11 @@ package struct Forecast: Hashable, Sendable {
         if Set(endpoints) != Set(record.staying.map(\.clientURL)) { newEndpoints = endpoints }
         interruptsService = dryRun.losesQuorum && wanted.spec.replicas > 0
         let away = (status?.members ?? []).filter { $0.health != .healthy }.map(\.name)
+        awake.accept(wanted)
         reservation =
-            if let step = dryRun.surprise {
+            if let ignored = awake.spentRestoreWarning {
+                ignored
+            } else if let step = dryRun.surprise {
                 "the dry run cannot predict the steps after \"\(step)\""
             } else if record.desired == .down {
                 "the cluster is down; the change takes effect after `etcd-operator up`"

@@ -101,11 +101,15 @@ extension ClusterView {
 
     /// Nil unless the voters have their data, but too few can listen at their old addresses.
     private func followNetwork(_ findings: inout Findings) -> Proposal? {
-        guard let fault = votersWithoutAddress.first?.observed.addressFault else { return nil }
-        let what = "\(reasonToMove) (\(fault))"
-        if let fault = seen.destinationFault {
-            let why = "\(what), or at the new one (\(fault))"
-            return findings.refuse(.portInUse, why, remedy: .correctSpec("spec.network"))
+        guard let what = reasonToMove else {
+            guard let fault = seen.destinationFault, list == nil else { return nil }
+            var note = Note(.degraded, .portInUse, "the members have no usable address (\(fault))")
+            note.remedy = .correctSpec("spec.network")
+            findings.add(note)
+            return nil
+        }
+        if seen.destinationFault != nil {
+            return findings.refuse(.portInUse, what, remedy: .correctSpec("spec.network"))
         }
         if let unknown = memberWithUnknownData {
             let why = "\(what), and the state of \(unknown.name)'s data is unknown"
@@ -135,8 +139,8 @@ extension ClusterView {
     private func beginRecovery(because why: String, awaiting: String, _ findings: inout Findings)
         -> Proposal
     {
+        if let blocker = recoveryBlocker { return findings.refuse(.quorumLost, why + blocker) }
         findings.note(.degraded, .quorumLost, why)
-        if let blocker = recoveryBlocker { return .refuse(.quorumLost, because: why + blocker) }
         let policy = spec.healing.quorumLoss
         let delay = policy.after - elapsed(since: seen.quorumLostSince ?? seen.now.monotonic)
         if policy.policy == .automatic, delay > .zero {

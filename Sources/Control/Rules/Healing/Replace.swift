@@ -4,8 +4,9 @@ import ClusterModel
 extension ClusterView {
     /// Marks members that cannot recover for removal; `scale` then adds new ones.
     ///
-    /// Only lost or wrong data, a failed disk, a hang that survives a restart, or a long absence
-    /// leads here. Any other fault would stop the replacement too (safety rule 15).
+    /// Only lost or wrong data, a failed disk, a port that the spec has given up, a hang that
+    /// survives a restart, or a long absence leads here. Any other fault would stop the replacement
+    /// too (safety rule 15).
     func replaceFailedMembers(_ findings: Findings) -> [Proposal] {
         guard voters.hasQuorum else { return [] }
         return staying.compactMap { member in
@@ -93,7 +94,9 @@ extension ClusterView {
                 "\(name) has been unreachable for \(duration): \(member.absence?.message ?? "")"
             return MemberRemoval(.unhealthy, why, at: now)
         }
-        if let why = diskFailure(of: member) { return MemberRemoval(.unhealthy, why, at: now) }
+        if let why = diskFailure(of: member) ?? addressFailure(of: member) {
+            return MemberRemoval(.unhealthy, why, at: now)
+        }
         guard member.lifecycle == .voter, member.health == .unresponsive,
             findings.blocked[name] == nil, member.observed.hasFailedRestart || member.isStuck,
             let since = member.observed.unservedSince,

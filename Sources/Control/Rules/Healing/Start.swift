@@ -6,7 +6,6 @@ extension ClusterView {
     func startStoppedMembers(_ findings: inout Findings) -> [Proposal] {
         var steps: [(step: Step, reason: String)] = []
         var backoffs: [(member: String, until: Duration)] = []
-        let withoutAddress = votersWithoutAddress.map(\.name)
         for member in members where findings.blocked[member.name] == nil && shouldRun(member) {
             let name = member.name
             switch StartDecision(member, in: record) {
@@ -18,8 +17,11 @@ extension ClusterView {
                 steps.append((.resetFailedStart(member: name), why))
             case .start(let state):
                 guard member.record.isVoter || canJoin(member) else { continue }
-                // While it ran, its address could not be tried, and the wait for a move would restart.
-                if withoutAddress.contains(name) { continue }
+                // Its failing starts would take the turns of the rules that move it.
+                if let fault = member.observed.addressFault {
+                    awaitAddress(of: member, fault, &findings)
+                    continue
+                }
                 if let why = fullDisk(of: member) {
                     findings.block(name, .noSpace, why)
                     continue
@@ -59,6 +61,16 @@ extension ClusterView {
             findings.waitIfIdle(awaitReachable(member))
         }
         return []
+    }
+
+    private func awaitAddress(of member: MemberView, _ fault: String, _ findings: inout Findings) {
+        // Without a quorum, `handleQuorumLoss` has more to say.
+        guard votersWithoutAddress.isEmpty else { return }
+        let name = member.name
+        var note = Note(.degraded, .portInUse, reasonToMove(name, fault), member: name)
+        if seen.destinationFault != nil { note.remedy = .correctSpec("spec.network") }
+        findings.add(note)
+        findings.waitIfIdle(.wait(for: "\(name) to be replaced", because: note.message))
     }
 
     func awaitReachable(_ member: MemberView) -> Proposal {

@@ -69,6 +69,11 @@ package final class Ports: Sendable {
         _ = try claim(slots, avoiding: reserved(besides: uid))
     }
 
+    /// Why no port of this address can be listened on; nil if it is one of this machine's.
+    package func fault(ofAddress address: String) -> String? {
+        if case .impossible(let why) = check(address, 0) { "cannot listen: \(why)" } else { nil }
+    }
+
     private func reserved(besides uid: String) -> Set<Int> {
         taken.withLock { taken in
             taken.filter { $0.key != uid }.values.reduce(into: Set()) { $0.formUnion($1) }

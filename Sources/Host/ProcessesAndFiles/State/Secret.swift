@@ -1,8 +1,27 @@
+import ClusterAPI
 package import Controller
+import DiskIO
+import Libc
+
+/// Rejects a secret file that this process is about to read, if it is not private or was left to
+/// root. Wider permissions cannot mend that, because they are rejected too.
+package func checkSecret(_ path: String) throws(OperatorError) {
+    try checkPrivate(path)
+    guard owner(of: path) == 0 else { return }
+    let descriptor = unsafe open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC)
+    if descriptor >= 0 { close(descriptor) }
+    guard descriptor < 0, errno == EACCES else { return }
+    throw OperatorError(
+        .state,
+        "cannot read the secret file, which belongs to root",
+        at: path,
+        remedy: "\(Phrase.mendAccess) `sudo chown \(effectiveUser()) \(path.shellQuoted)`"
+    )
+}
 
 /// Rejects a secret file that users other than its owner can access (safety rule 38, private
 /// secrets).
-package func checkSecret(_ path: String) throws(OperatorError) {
+package func checkPrivate(_ path: String) throws(OperatorError) {
     guard let mode = permissions(of: path), !isPrivate(mode: mode, at: realPath(path) ?? path)
     else { return }
     throw OperatorError(

@@ -25,6 +25,9 @@ struct PodPlacement: Placement, PodPort {
     func checkFree(_ slots: [ClusterRecord.Slot], uid: String) async throws(OperatorError) {
     }
 
+    /// A Pod brings its own address.
+    func fault(ofAddress address: String) async -> String? { nil }
+
     func placeNewMember(
         of record: ClusterRecord,
         in network: ClusterSpec.Network

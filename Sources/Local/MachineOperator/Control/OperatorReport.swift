@@ -45,7 +45,8 @@ package struct WatchedSpecs: Hashable, Sendable, Codable {
 
     /// A warning if the file exists, and the operator reads it under none of its names.
     package func warning(ifUnwatched file: String) -> String? {
-        guard let real = realPath(file), !paths.contains(where: { Self.reads(real, at: $0) })
+        let real = Sudo.accessing(file) { realPath(file) }
+        guard let real, !paths.contains(where: { Self.reads(real, at: $0) })
         else { return nil }
         return "the operator does not watch \(file), so edits of that file have no effect; "
             + "restart the operator with it as another argument of `etcd-operator run`"

@@ -88,7 +88,8 @@ extension Declaration {
         }
         if field.hasSuffix(".caFile") { return nil }
         do throws(OperatorError) {
-            try checkSecret(path)
+            // Only under sudo is this process known to have the operator's rights.
+            try Sudo.isActive ? checkSecret(path) : checkPrivate(path)
             return nil
         } catch {
             return error.description

@@ -151,7 +151,9 @@ package final class SpecWatcher: Sendable {
             readings[path] = .content(bytes, age: overflow ? .zero : .nanoseconds(age))
         } catch {
             // A file that disappeared between the two calls is left to the next scan.
-            if error.kind != .notFound { readings[path] = .unreadable(error.description) }
+            if error.kind == .notFound { return }
+            let remedy = error.isAccessDenied ? "; make it readable for the operator's user" : ""
+            readings[path] = .unreadable(error.description + remedy)
         }
     }
 }

@@ -50,18 +50,20 @@ struct BackupScope: LocalBackend {
             guard let found = file.clusters.first(where: { $0.name == name }) else {
                 throw CommandFailure(.notFound, "\(filename) does not declare cluster \(name)")
             }
-            try actAsOwnerOfStore(of: found)
-            return found
+            return try actingAsOwnerOfStore(found)
         }
     }
 
-    /// Without a state directory, root acts as the user who writes to the cluster's directory store.
-    private func actAsOwnerOfStore(of cluster: EtcdCluster) throws {
-        let backup = cluster.spec.backup
-        if let key = backup.keyFile { Sudo.noteNamed(key) }
-        for case let folder? in [backup.store.folder, backup.secondary.store.folder] {
-            try Sudo.actAsOwner(of: "\(folder)/\(cluster.name.namespace)/\(cluster.name.name)")
+    /// Without a state directory, root acts as the user who writes to the directory store.
+    private func actingAsOwnerOfStore(_ declared: EtcdCluster) throws -> EtcdCluster {
+        var cluster = declared
+        if let key = cluster.spec.backup.keyFile { Sudo.noteNamed(key) }
+        for store in [\ClusterSpec.Backup.store, \ClusterSpec.Backup.secondary.store] {
+            guard let folder = cluster.spec.backup[keyPath: store].folder else { continue }
+            let own = "\(cluster.name.namespace)/\(cluster.name.name)"
+            cluster.spec.backup[keyPath: store].folder = try Sudo.actAsOwner(of: own, in: folder)
         }
+        return cluster
     }
 
     var spec: ClusterSpec.Backup { get throws { try resource.spec.backup } }

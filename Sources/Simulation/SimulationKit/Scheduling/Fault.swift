@@ -251,7 +251,7 @@ package enum Fault: String, CaseIterable, Sendable {
     case volumeTypo
     /// The user selects a storage class whose driver is not installed.
     case missingDriver
-    /// The machine reboots with another address, and the user corrects the spec.
+    /// The machine gets another address, and the user corrects the spec.
     case newAddress
 
     /// The faults of the members and core worlds.

@@ -175,7 +175,7 @@ extension ClusterRecord {
         if before?.id != wanted.id || isChanged { spentRestore = wanted.id }
     }
 
-    var spentRestoreWarning: String? {
+    package var spentRestoreWarning: String? {
         guard let id = spentRestore, hasRestored(id) else { return nil }
         return "spec.restore is ignored, because restore \(id) has already run: set a new "
             + "spec.restore.id to restore again, or remove spec.restore"

@@ -44,8 +44,24 @@ extension ClusterView {
         return presumed.filter { $0.observed.addressFault != nil }
     }
 
-    package var reasonToMove: String {
-        "spec.network has changed, and \(votersWithoutAddress.names) cannot listen at the old address"
+    /// Nil unless there are `votersWithoutAddress`.
+    package var reasonToMove: String? {
+        let voters = votersWithoutAddress
+        return voters.first?.observed.addressFault.map { reasonToMove(voters.names, $0) }
+    }
+
+    package func reasonToMove(_ names: String, _ fault: String) -> String {
+        "spec.network has changed, and \(names) cannot listen at the old address (\(fault))"
+            + (seen.destinationFault.map { ", or at the new one (\($0))" } ?? "")
+    }
+
+    /// Why to replace a member whose old port keeps it down. The rollout would replace it too, but
+    /// waits for it to be healthy.
+    package func addressFailure(of member: MemberView) -> String? {
+        guard let fault = member.observed.addressFault, member.health == .down,
+            seen.destinationFault == nil, hasNotServed(member, for: spec.healing.unhealthyAfter)
+        else { return nil }
+        return reasonToMove(member.name, fault)
     }
 
     /// Where a rebuild must put its seeds; nil for the old members' slots.
@@ -59,6 +75,6 @@ extension ClusterView {
         guard let recovery = record.activity.recovery else { return false }
         return recovery.destination != nil && recovery.restore == nil
             && record.startedUnmanagedVoters.isEmpty
-            && members.allSatisfy { !$0.hasLostData || !$0.record.hasLog }
+            && members.allSatisfy { !$0.hasLostData || !$0.record.launched }
     }
 }
