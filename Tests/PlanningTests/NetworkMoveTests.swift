@@ -62,7 +62,7 @@ import Testing
     }
 
     @Test func `a cluster is moved only if the members that can listen are no quorum`() {
-        #expect(plan(stranded([2])).steps.isEmpty)
+        #expect(!plan(stranded([2])).steps.contains(.rebuild(.beginRecovery)))
         let two = stranded([1, 2]).with(0) { $0.probe = Probe(.noLeader) }
         #expect(plan(two).steps == [.rebuild(.beginRecovery)])
     }
@@ -93,6 +93,14 @@ import Testing
         for index in 0..<3 { seen = seen.with(index) { $0.addressFault = "cannot listen" } }
         (seen.spec.network, seen.destinationFault, seen.quorumLostSince) = (network, nil, .zero)
         #expect(plan(seen).steps == [.rebuild(.beginRecovery)])
+    }
+
+    @Test func `a move is not reported as waiting for a backup, which needs a quorum`() {
+        var seen = stranded()
+        seen.spec.backup.store.folder = "/backups"
+        seen.backups = BackupObservation(store: "/backups")
+        #expect(seen.view.editAwaitingBackup != nil)
+        #expect(plan(seen).notes.allSatisfy { $0.reason != .rolloutHeld })
     }
 
     @Test func `no move begins while a member's data is unreadable or in use`() {

@@ -95,7 +95,7 @@ extension ClusterView {
             editAwaitingBackup == nil
         {
             findings.note(.underway, .adopting, rolloutProgress)
-        } else if let edit = editAwaitingBackup {
+        } else if let edit = editAwaitingBackup, votersWithoutAddress.isEmpty {
             let cause: String? = seen.backupsBlocker ?? seen.backups?.failure
             let failure = cause.map { ": \($0)" }
             let message =

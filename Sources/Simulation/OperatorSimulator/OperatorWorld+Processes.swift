@@ -22,7 +22,8 @@ extension OperatorWorld {
     }
 
     private func portCheck(_ port: Int) -> PortCheck {
-        let isTaken = strangePorts.contains(port) || processes.contains { $0.listens(on: port) }
+        let listeners = processes.filter { !addresses.lacksAddress(of: $0.peerURL) }
+        let isTaken = strangePorts.contains(port) || listeners.contains { $0.listens(on: port) }
         if isTaken, record?.slots.contains(where: { $0.clientPort == port }) != true {
             clientPorts.excuse(port)
         }
