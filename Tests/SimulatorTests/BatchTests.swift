@@ -27,7 +27,7 @@ import Testing
     {
         let arguments =
             environment("OPERATOR_SEED").map { ["--seed", $0] }
-            ?? ["--first", "1", "--seeds", environment("OPERATOR_SEEDS") ?? "60"]
+            ?? ["--first", "1", "--seeds", environment("OPERATOR_SEEDS") ?? "80"]
         try await expectNothingOfOperators(arguments)
     }
 
@@ -72,11 +72,11 @@ import Testing
         }
         #expect(run.status == 0)
         #expect(run.summary.seeds > 0)
-        guard run.summary.seeds >= 60 else { return }
+        guard run.summary.seeds >= 80 else { return }
         for (kind, count) in run.summary.faults where count == 0 {
             Issue.record("\(kind) never happened")
         }
-        // These are too rare to be certain in sixty seeds.
+        // These are too rare to be certain in eighty seeds.
         let rare = [
             "stepMemberKept", "stepRecoveryCancelled", "stepLatched", "stepTrashPurged",
             "writeForgiven",
