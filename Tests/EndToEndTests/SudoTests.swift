@@ -117,9 +117,15 @@ extension EndToEndTests {
                 """
             )
             #expect(try await service.run("op exec box -- etcdctl get key") == "key\nbefore\n")
-            try await eventually("the first backup releases the copy", within: .seconds(90)) {
-                try await service.run("ls ../state/clusters/default/box").contains("piped") == false
-            }
+            let files = "ls ../state/clusters/default/box"
+            #expect(try await service.run("op backup create box; \(files)").contains("piped"))
+            let released = try await service.run(
+                """
+                sed -i '/^  restore:/,/^      file:/d' ../etc/box.yaml
+                op rollout status box --timeout 1m; op backup create box; \(files)
+                """
+            )
+            #expect(!released.contains("piped"))
             #expect(try await service.attempt("op run ../etc").status == 4)
             let rootsKey = try await service.attempt("chown 0 ../key; op backup create box")
             #expect(rootsKey.errors.contains("`sudo chown 65534 "), "\(rootsKey)")

@@ -1,4 +1,5 @@
 import Adapters
+import ClusterAPI
 import ClusterModel
 package import Controller
 package import DiskIO
@@ -8,8 +9,8 @@ package import ProcessesAndFiles
 /// The copy of a snapshot that `restore` was given. The operator may start much later, and may be
 /// unable to read the user's file or pipe.
 ///
-/// The copy stays in the cluster's directory until the restore has finished and, if there is a
-/// store, until the restored data has a backup. Before that, a loss of data repeats the restore.
+/// The copy stays in the cluster's directory until the restore has finished. On one machine with a
+/// store, it stays while the spec names it: a timeline without a backup is restored from it again.
 package struct KeptSnapshot: Sendable {
     private static let prefix = "piped-snapshot-"
 
@@ -61,14 +62,17 @@ package struct KeptSnapshot: Sendable {
         }
     }
 
-    /// Removes the copies whose restores have finished.
+    /// Removes the copies that are no longer needed.
     static func removeUsed(by record: ClusterRecord, in cluster: ClusterDirectory) throws(DiskError)
     {
         let sources = (record.restores ?? []).filter { $0.isDone && $0.source.contains(prefix) }
         if sources.isEmpty { return }
+        let spec = record.accepted.spec
+        // A work Pod's volume needs the space for backups.
+        let kept = spec.backup.store.isThere && !record.isOnKubernetes ? spec.restore?.file : nil
         for name in try cluster.disk.list(cluster.path)
         where name.hasPrefix(prefix) && sources.contains(where: { $0.source.contains(name) }) {
-            try cluster.disk.removeAll("\(cluster.path)/\(name)")
+            if name != kept?.lastComponent { try cluster.disk.removeAll("\(cluster.path)/\(name)") }
         }
     }
 }

@@ -518,9 +518,7 @@ extension ClusterDirectory {
         try onDisk { () throws(DiskError) in
             guard let lock = try restorePlace.enter() else { return }
             defer { lock.release() }
-            if let record, !record.accepted.spec.backup.store.isThere {
-                try KeptSnapshot.removeUsed(by: record, in: self)
-            }
+            if let record { try KeptSnapshot.removeUsed(by: record, in: self) }
             // Remove the state file next: without it, nothing refers to the other files.
             try disk.remove(restorePlace.path + "/state.json")
             for name in try disk.list(restorePlace.path) where name.hasPrefix("snapshot") {
