@@ -22,7 +22,7 @@ import Testing
         )
     }
 
-    @Test func `root's file in the state directory is mended by one chown of the directory`() {
+    @Test func `root's file in the state directory is fixed by one chown of the directory`() {
         let remedy = advice(state).remedy(for: "/s/clusters/lock", inState: nil)
         #expect(remedy == "/s/clusters/lock \(Self.mend) `sudo chown -R etcd: /s`")
     }

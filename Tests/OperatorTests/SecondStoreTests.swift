@@ -208,7 +208,7 @@ import Testing
     }
 
     @Test(.enabled(if: geteuid() != 0, "root can read any file"))
-    func `a manifest without read permission is not damage, and counts again once mended`() throws {
+    func `a manifest without read permission is not damage, and counts again once fixed`() throws {
         let stores = try TwoStores()
         stores.record.accepted.spec.backup.secondary = .init()
         try stores.addBackup(at: 10, to: [0])
@@ -217,9 +217,9 @@ import Testing
         let denied = try stores.check()
         #expect(denied.problems.isEmpty && denied.unreadable?.contains(manifest) == true)
         #expect(unsafe chmod(manifest, 0o600) == 0)
-        let mended = try stores.check()
-        #expect(mended.problems.isEmpty && mended.unreadable == nil)
-        #expect(mended.last?.name == "full-10")
+        let readable = try stores.check()
+        #expect(readable.problems.isEmpty && readable.unreadable == nil)
+        #expect(readable.last?.name == "full-10")
     }
 
     @Test func `a cached permission error is not reported as damage`() throws {

@@ -6,7 +6,7 @@ package struct AccessAdvice {
     private let isLink: (String) -> Bool
 
     /// - Parameters:
-    ///   - user: The user who was denied access.
+    ///   - user: The UID that got the error.
     ///   - passwd: The content of `/etc/passwd`.
     ///   - owner: The owner of a path; nil if it is missing or out of this user's reach.
     package init(

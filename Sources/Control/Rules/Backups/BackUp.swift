@@ -37,7 +37,7 @@ extension ClusterView {
         }
         let now = seen.now.wall
         let sinceAttempt = backups.tried.flatMap { $0 <= now ? now.since($0) : nil }
-        // A user who has run the advised command must not wait for a long backoff.
+        // Retry soon after a permission error, so that the advised chown takes effect.
         let limit = backups.failure?.says(.mendAccess) == true ? 60 : 1800
         // A rebuild interrupts a backup, which must not delay the first of the new timeline.
         if backups.failures > 0, let sinceAttempt, !predatesTimeline(backups.tried),

@@ -116,7 +116,7 @@ extension BackupScope {
         return (snapshot.name, bump)
     }
 
-    /// The tools that build the file run as the store's owner, who may have no access to `path`.
+    /// Builds the file in a temporary directory, because the store's owner may not reach `path`.
     private func exportForRoot(_ snapshot: ClusterSnapshot, to path: String, _ line: StatusLine)
         async throws
     {

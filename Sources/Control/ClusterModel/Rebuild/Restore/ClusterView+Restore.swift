@@ -122,7 +122,7 @@ extension ClusterView {
         // The edit may have corrected the cause, such as the store's location.
         let isEdited = prepared.generation.map { $0 != seen.generation } ?? false
         if isEdited, age >= .seconds(1) { return wanted }
-        // A user who has run the advised command must not wait for a long backoff.
+        // Retry soon after a permission error, so that the advised chown takes effect.
         let limit = failure.says(.mendAccess) ? 20 : 300
         let backoff = Duration.seconds(min(limit, 10 << min(prepared.failures - 1, 5)))
         return age < .zero || age >= backoff ? wanted : nil
