@@ -59,6 +59,20 @@ import Testing
         #expect(try #require(fitting.declarations.first).machineWarnings().isEmpty)
     }
 
+    @Test func `a metrics port for several members causes a warning, but not on Kubernetes`() {
+        let text = """
+            apiVersion: etcd-operator.dev/v1alpha1
+            kind: EtcdCluster
+            metadata: {name: a}
+            spec: {replicas: 3, settings: {extraArgs: {listen-metrics-urls: "http://[::1]:2381"}}}
+            """
+        let local = SpecFile(path: "/a.yaml", bytes: Array(text.utf8))
+        #expect(local.errors.isEmpty && local.warnings.count == 1)
+        #expect(local.warnings.first?.hasPrefix("/a.yaml:4:") == true)
+        let served = SpecFile(path: "/a.yaml", bytes: Array(text.utf8), runtime: .kubernetes)
+        #expect(served.errors.isEmpty && served.warnings.isEmpty)
+    }
+
     @Test(arguments: ["~/backups", "$HOME/backups", "s3://copies/etcd"])
     func `a path with ~, a variable or a URL scheme causes a warning`(path: String) {
         let warnings = file("backup: {store: {file: {path: \"\(path)\"}}}").warnings

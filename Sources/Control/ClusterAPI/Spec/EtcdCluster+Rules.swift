@@ -2,6 +2,7 @@ extension EtcdCluster {
     static let rules: [SpecRule<EtcdCluster>] = [
         engineRules, securityRules, timingRules, backupRules, restoreRules, targetRules, advice,
         pathRules, ignoredFieldRules, objectRules, serviceRules, adoptionRules, externalRules,
+        flagRules,
     ].flatMap(\.self)
 
     private static let engineRules: [SpecRule<EtcdCluster>] = [

@@ -17,7 +17,12 @@ package struct Declaration: Hashable, Sendable {
         self.cluster = cluster.searchingPath(text: text, in: folder)
         self.text = text
         self.folder = folder
-        warnings = text.map { EtcdCluster.decode($0, in: folder).warnings } ?? []
+        if let text {
+            let decoded = EtcdCluster.decode(text, in: folder)
+            warnings = decoded.warnings + cluster.warnings(on: .machine, source: text)
+        } else {
+            warnings = []
+        }
     }
 
     package var name: ClusterName { cluster.name }

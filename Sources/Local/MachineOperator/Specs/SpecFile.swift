@@ -62,6 +62,8 @@ package struct SpecFile: Hashable, Sendable {
                 } else if let cluster: EtcdCluster = read(tree) {
                     let problems = cluster.problems(on: runtime, source: tree)
                     errors += problems.map { $0.described(in: path) }
+                    let advice = cluster.warnings(on: runtime, source: tree)
+                    warnings += advice.map { $0.described(in: path) }
                     declarations.append(Declaration(cluster, text: tree, in: folder))
                     names.append(cluster.name)
                 } else if let name = SpecFile.name(in: tree) {
