@@ -20,6 +20,26 @@ extension ScenarioTests {
         }
     }
 
+    @Test(.allScenarios) func `three members and one recover from a reverted cipher list`()
+        async throws
+    {
+        let manifest = ScenarioCluster.manifest(
+            "{tls: {mode: Auto}, healing: {unhealthyAfter: 10s}}"
+        )
+        try await ScenarioCluster.run(
+            "ciphers",
+            manifest: manifest,
+            followsSecrets: true
+        ) { cluster in
+            try await cluster.applyAndRevertRSACiphers(members: 3)
+            try await cluster.step("scale to 1") {
+                try await cluster.scale(to: 1)
+                try await cluster.waitUntilReady(members: 1)
+            }
+            try await cluster.applyAndRevertRSACiphers(members: 1)
+        }
+    }
+
     @Test(.allScenarios, .kubeLab) func `raising the storage size expands the PVCs`() async throws {
         try await ScenarioCluster.run("growth") { cluster in
             let pods = try await cluster.pods()
@@ -39,6 +59,39 @@ extension ScenarioCluster {
     func waitUntilStalled(by reason: String) async throws {
         try await pollKubernetes("the cluster is stalled by \(reason)") {
             try await get(#"{.status.conditions[?(@.type=="Stalled")].reason}"#) == reason
+        }
+    }
+
+    /// The operator's certificates have ECDSA keys, so an updated member completes no handshake.
+    fileprivate func applyAndRevertRSACiphers(members count: Int) async throws {
+        let identity = "{.status.clusterID} {.status.members[*].id}"
+        let before = try await get(identity)
+        // One step, because a step ends with a write, which a single member may refuse meanwhile.
+        try await step("edit and revert the cipher list of a cluster of \(count)") {
+            try await patch(
+                #"{"settings":{"extraArgs":{"tls-max-version":"TLS1.2","#
+                    + #""cipher-suites":"TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256"}}}"#
+            )
+            try await waitForAdviceToRevert("cipher-suites")
+            try await patch(#"{"settings":null}"#)
+            try await waitUntilReady(members: count)
+        }
+        let after = try await get(identity)
+        try #require(after == before)
+    }
+
+    private func waitForAdviceToRevert(_ flag: String) async throws {
+        let names = try await get("{.status.members[*].name}").components(separatedBy: " ")
+        try await pollKubernetes("a condition names a member and \(flag), and advises a revert") {
+            let text = try await get(#"{range .status.conditions[*]}{.message}{"\n"}{end}"#)
+            let messages: [String] = text.lowercased().components(separatedBy: "\n")
+            for message in messages where message.contains("restore") {
+                throw ScenarioFailure("a condition suggests a restore: \(message)")
+            }
+            return messages.contains { message in
+                let namesMember = names.contains { name in message.contains(name) }
+                return namesMember && message.contains(flag) && message.contains("revert")
+            }
         }
     }
 }
