@@ -37,7 +37,7 @@ def json_object(text: str) -> Json:
     return value
 
 
-def add_common(parser: ArgumentParser, runs: int) -> None:
+def add_bin(parser: ArgumentParser) -> None:
     parser.add_argument(
         "--bin",
         type=absolute,
@@ -45,6 +45,10 @@ def add_common(parser: ArgumentParser, runs: int) -> None:
         metavar="DIR",
         help="has etcd-operator and etcd-member (.build/release)",
     )
+
+
+def add_common(parser: ArgumentParser, runs: int) -> None:
+    add_bin(parser)
     add_count(parser, "--runs", runs, "repetitions")
 
 
