@@ -159,6 +159,7 @@ PARTS = (
         f"{TEST} --skip-build --filter EndToEndTests",
         200, f"{END_TO_END} Manifests/systemd Manifests/kubernetes/samples", WITH_ETCD,
     ),
+    system("mistakes", 60, f"{PROGRAMS} {BENCHMARKING} Tests/System/mistakes", WITH_ETCD),
     # Only debug builds check exclusive access at run time.
     Part(
         "debug", 'for target in GRPC Server Conformance; do REQUIRE_ETCD=1 .ci/dev "$target"; done',
