@@ -116,7 +116,9 @@ import Testing
         let look = try await look(as: EtcdUser(parsing: "root:secret")) {
             $0.failures["Range"] = GRPCStatus(.unauthenticated, "etcdserver: invalid auth token")
         }
-        #expect(look.probe.verdict == .noLeader && look.probe.hasUsers)
+        #expect(
+            look.probe.verdict == .noLeader && look.probe.hasUsers && look.probe.rejectsOwnToken
+        )
         #expect(look.probe.message.contains("rejects the auth token it just issued"))
     }
 

@@ -11,7 +11,7 @@ import Testing
         .stop(members: ["orders-1"]), .discard, .restart(member: "orders-1"),
         .moveLeader(to: "orders-1"), .remove(id: Orders.healthy().known.members[1].id ?? ""),
         .trash(member: "orders-1"), .defragment(member: "orders-1"), .update(member: "orders-1"),
-        .rollBack(member: "orders-1", why: "test"),
+        .rollBack(member: "orders-1", why: "test"), .correctSettings(member: "orders-1"),
     ]
 
     /// The plan of a planner whose only rule proposes these steps without checking anything.

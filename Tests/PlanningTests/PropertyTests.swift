@@ -37,7 +37,7 @@ import Testing
             "AllocateMember", "AddLearner", "RecordLearner", "PromoteLearner", "RecordVoter",
             "CompareHashes", "Compact", "Defragment", "DisarmAlarms", "BeginRecovery",
             "CancelRecovery", "SelectSurvivor", "SnapshotSurvivor", "CreateSeedMember",
-            "RetireOldMembers", "AbandonSurvivor",
+            "RetireOldMembers", "AbandonSurvivor", "CorrectSettings",
         ]
         #expect(Set(all).subtracting(kinds).sorted() == [])
         #expect(kinds.subtracting(all).sorted() == [])
@@ -178,6 +178,22 @@ import Testing
             hold(record.activity.hasStarted && record.desired == .up)
             let isUnderWay = record.members.contains { $0.next != nil || $0.lastGood != nil }
             if step == .finishRollout { hold(!isUnderWay) }
+        case .correctSettings(let name):
+            hold(
+                record.activity.hasStarted && record.desired == .up && record.rollout?.halted == nil
+            )
+            hold(seen.member(name)?.probe.isServing == false)
+            hold(
+                seen.member(name)?.runsWithoutFiles == false || record.member(name)?.hasLog == false
+            )
+            let others = record.voters.filter { $0.name != name }.compactMap {
+                seen.member($0.name)
+            }
+            hold(
+                !isRunning(name, seen) || record.voters.count < 3 || VoterSet(seen).hasQuorum
+                    || !record.activity.hasBootstrapped
+                    || others.allSatisfy { $0.probe.isServing || $0.probe.verdict == .denied }
+            )
         case .reconfigure(let name, _):
             hold(record.activity.hasStarted && !isRunning(name, seen))
         case .putAside(_, let place), .putBack(_, let place):

@@ -100,11 +100,7 @@ import Testing
         // The operator may be the one that is cut off.
         #expect(plan(seen).steps.isEmpty)
         for index in 0..<replicas { seen.members[index].probe = Probe(.noLeader) }
-        if replicas == 1 {
-            // A sole voter elects itself, so this probe is more likely wrong than the member.
-            #expect(plan(seen).steps.isEmpty)
-            seen = seen.hanging(0, for: .seconds(60)).with(0) { $0.silentSince = .seconds(940) }
-        } else {
+        if replicas == 2 {
             // The other member may only be in an election.
             #expect(plan(seen).steps.isEmpty)
             seen = seen.hanging(0, for: .seconds(60)).with(0) { $0.probe = Probe(.noLeader) }

@@ -117,7 +117,7 @@ import Testing
         }
         if replicas == 1 { seen.memberList = nil }
         let name = seen.members[index].name
-        let why = "\(name) denies the operator access with the new TLS settings (bad certificate)"
+        let why = "\(name) denies the operator access with the new configuration (bad certificate)"
         #expect(plan(seen).steps == [.rollBack(member: name, why: why)])
     }
 

@@ -31,7 +31,7 @@ package struct Planner {
         { $0.standBy(&$1) },
         { $0.bootstrap(&$1) },
         { $0.rollBack($1) },
-        { $0.startStoppedMembers(&$1) },
+        { $0.getMembersRunning(&$1) },
         { cluster, _ in cluster.authenticate() },
         { $0.handleQuorumLoss(&$1) },
         { cluster, _ in cluster.awaitLongStep() },
@@ -85,6 +85,7 @@ package struct Planner {
         var plan = distrust(seen, &findings) ?? choose(cluster, &findings)
         let response = cluster.respondToReplacement(beside: plan, &findings)
         plan.replacement = response
+        cluster.noteSuspectSettings(&findings)
         if let note = seen.stopNote { findings.add(note) }
         plan.notes = findings.notes
         plan.facts = facts

@@ -89,7 +89,7 @@ extension ClusterView {
     private func noteRollout(_ findings: inout Findings) {
         let rollout = "the rollout of generation \(record.accepted.metadata.shownGeneration)"
         if let why = rolloutHalt {
-            let message = "rollout halted (\(rolloutProgress)): \(why); change the spec to resume"
+            let message = "rollout halted (\(rolloutProgress)): \(why); \(adviceOnHalt)"
             findings.note(.unmet, .rolloutHalted, message)
         } else if record.activity.isAdopting || record.adoption?.isActive == true,
             editAwaitingBackup == nil
@@ -109,6 +109,17 @@ extension ClusterView {
         } else if let change = tlsChange {
             findings.note(.underway, .rollingOut, "a rollout is pending, because \(change)")
         }
+    }
+
+    private var adviceOnHalt: String {
+        let edited = SpecDifference.all(of: record, to: spec).flatMap { difference in
+            difference.path == "spec.settings.extraArgs"
+                ? spec.settings.changedFlags(since: record.applied.spec.settings)
+                : [difference.path]
+        }
+        let revert =
+            edited.isEmpty ? "" : "revert the edit of \(edited.joined(separator: ", ")), or "
+        return "\(revert)change the spec to resume"
     }
 
     func noteCertificates(_ findings: inout Findings) {

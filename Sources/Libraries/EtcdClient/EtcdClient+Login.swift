@@ -35,11 +35,7 @@ extension EtcdClient {
         } catch {
             guard error.indicatesLoginRequired else { throw error }
             // Some etcd versions do this after receiving a snapshot (etcd-io/etcd#13134).
-            let what = "the member rejects the auth token it just issued and needs a restart"
-            throw GRPCStatus(
-                .unavailable,
-                "\(EtcdClientError.loginPrefix)\(what) (\(error.message))"
-            )
+            throw GRPCStatus(.unavailable, "\(EtcdClientError.uselessToken) (\(error.message))")
         }
     }
 

@@ -17,7 +17,12 @@ package struct EtcdClientError: Error, Sendable, Hashable, CustomStringConvertib
     /// itself had no effect.
     package var isLoginFailure: Bool { status.message.hasPrefix(EtcdClientError.loginPrefix) }
 
+    /// The member issued a token, and did not accept it.
+    package var isUselessToken: Bool { status.message.hasPrefix(EtcdClientError.uselessToken) }
+
     static let loginPrefix = "cannot log in: "
+    static let uselessToken =
+        loginPrefix + "the member rejects the auth token it just issued and needs a restart"
     /// The message of a request that timed out during its login.
     package static let slowLogin = loginPrefix + "context deadline exceeded"
 

@@ -117,11 +117,14 @@ struct MemberProbe {
         if failure.isFromLearner { return .learnerWithoutToken(because: "no voter is healthy") }
         // Not `isWithinReach`: it is not silent, and may be voting.
         if failure.isFromUnreadyMember {
-            return Probe(.unreachable, message: "it has not caught up with the cluster yet")
+            var probe = Probe(.unreachable, message: "it has not caught up with the cluster yet")
+            probe.isUnready = true
+            return probe
         }
         let verdict = MemberProbe.verdict(failure, answered: failure.isLoginFailure)
         var probe = Probe(verdict, message: "\(failure.status)")
         probe.failedHandshake = failure.isHandshakeFailure
+        probe.rejectsOwnToken = failure.isUselessToken
         if verdict == .unreachable {
             probe.isWithinReach = await isWithinReach()
             return probe
@@ -134,6 +137,7 @@ struct MemberProbe {
         probe.term = status.header.raftTerm
         if !status.hasQuorum {
             probe.verdict = .noLeader
+            probe.rejectsOwnToken = false
             probe.message = "no leader with a quorum"
         }
         return probe
@@ -161,6 +165,7 @@ struct MemberProbe {
                 return isReadOnly ? await status() : probe
             }
             probe.verdict = MemberProbe.verdict(error, answered: true)
+            probe.rejectsOwnToken = error.isUselessToken
             probe.message = "\(error.status)"
         }
         if isReadOnly, probe.isServing { probe = await status() }

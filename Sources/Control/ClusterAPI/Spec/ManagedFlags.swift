@@ -46,6 +46,18 @@ package struct ManagedFlags {
         judge: { name, _ in refusal(of: name) }
     )
 
+    /// The field of `spec.settings` that sets a member's flag; nil if the flag is no setting.
+    package static func setting(behind name: String) -> String? {
+        if let field = fields[name] { return field.hasPrefix("spec.settings.") ? field : nil }
+        // It belongs to the TLS settings, although `extraArgs` may set it too.
+        if name.hasSuffix("peer-skip-client-san-verification") { return nil }
+        return refusal(of: name) == nil ? field(ofExtraFlag: name) : nil
+    }
+
+    package static func field(ofExtraFlag name: String) -> String {
+        "spec.settings.extraArgs.\(name)"
+    }
+
     /// Why a flag is rejected; nil if it is allowed.
     static func refusal(of name: String) -> String? {
         if let field = fields[name] { return "managed by the operator; use \(field) instead" }

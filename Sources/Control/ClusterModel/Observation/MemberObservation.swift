@@ -245,6 +245,11 @@ package struct Probe: Hashable, Sendable {
     package var isWithinReach = false
     /// The verdict is `denied` because the TLS handshake failed, and not because of a login.
     package var failedHandshake = false
+    /// The member refuses the operator's new token. The verdict is `noLeader` and not `denied`,
+    /// because a restart may help.
+    package var rejectsOwnToken = false
+    /// The verdict is `unreachable` because an `etcd-member` has not caught up since its start.
+    package var isUnready = false
     /// The member has required authentication, as after `etcdctl auth enable`.
     package var hasUsers = false
     /// The Raft term of `leaderID`.
@@ -252,6 +257,10 @@ package struct Probe: Hashable, Sendable {
     package var appliedIndex: UInt64?
     /// The alarms, or why the probe failed; empty otherwise.
     package var message: String
+
+    /// In log entries; under load, probes never see exactly the same index. etcd's own check for a
+    /// promotion accepts a learner that lacks a tenth of the whole log.
+    package static let usualLag: UInt64 = 5000
 
     package init(_ verdict: Verdict, message: String = "") {
         self.verdict = verdict

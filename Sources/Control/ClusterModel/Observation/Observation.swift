@@ -169,7 +169,8 @@ extension Observation {
                 spec.auth.enabled == true && !spec.auth.hasCredentials
                 ? "the user etcd-operator has its saved password"
                 : "\(credentialsField) names a user with the root role"
-            return "\(denial): check \(tls)that \(user)"
+            let flags = hasExtraFlags ? "the flags in spec.settings.extraArgs, and " : ""
+            return "\(denial): check \(flags)\(tls)that \(user)"
         }
     }
 

@@ -69,13 +69,16 @@ extension ClusterRecord {
         package var launched: Bool
         /// The member's WAL has been observed. From then on an empty directory means data loss.
         package var hasLog: Bool
-        /// The configuration of the last or imminent start. Only a rollout changes it (safety rule
-        /// 35).
+        /// The configuration of the last or imminent start. It changes only after an edit (safety
+        /// rule 35).
         @Shared package var launch: MemberLaunchConfig?
         /// The configuration for the next start; nil to keep `launch`.
         @Shared package var next: MemberLaunchConfig?
         /// The last working configuration, kept while `launch` is on probation.
         @Shared package var lastGood: MemberLaunchConfig?
+        /// The generation whose settings it got because it did not serve with its own. Kept until a
+        /// rollout has dealt with the member.
+        package var correctedGeneration: Int64?
         /// The entry of `spec.storage.paths` that holds the member's files; nil for the state
         /// directory.
         package let disk: String?

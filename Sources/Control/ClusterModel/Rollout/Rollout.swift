@@ -34,7 +34,7 @@ package struct Rollout: Hashable, Sendable, Codable {
 
 extension MemberLaunchConfig {
     /// The value of a flag, by its name without dashes.
-    func value(of flag: String) -> String? {
+    package func value(of flag: String) -> String? {
         let prefix = "--\(flag)="
         return arguments.first { $0.hasPrefix(prefix) }.map { String($0.dropFirst(prefix.count)) }
     }
@@ -87,7 +87,18 @@ extension ClusterRecord {
         guard let target = rollout?.target else { return }
         applied = target
         rollout = nil
+        for index in members.indices { members[index].correctedGeneration = nil }
         if !usesTLS { retiringTLS = nil }
+    }
+
+    /// Gives the member the rollout's configuration at its next start.
+    package mutating func scheduleUpdate(of name: String) {
+        let next = member(name).flatMap(wantedLaunch)
+        update(name) { ($0.next, $0.correctedGeneration) = (next, nil) }
+    }
+
+    package mutating func endProbation(of name: String) {
+        update(name) { ($0.lastGood, $0.correctedGeneration) = (nil, nil) }
     }
 
     /// The spec that selected this configuration's binary.

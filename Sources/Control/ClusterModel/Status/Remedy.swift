@@ -5,6 +5,10 @@ package enum Remedy: Hashable, Sendable, Codable {
     /// The wait's message already states the remedy.
     case asStated
     case correctSpec(String)
+    /// The message names settings that may be the cause.
+    case revertSettings
+    /// A stopped member gets the spec's settings, but the operator does not dare to stop this one.
+    case stopMember(String, processID: Int32)
     /// A node or a volume is lacking.
     case addCapacity
     /// The Pod would fit a node that runs another member.
@@ -47,6 +51,12 @@ package enum Remedy: Hashable, Sendable, Codable {
         return switch self {
         case .asStated: nil
         case .correctSpec(let field): "correct \(field)"
+        case .revertSettings: "if that is the cause, revert or correct the setting"
+        case .stopMember(let member, let processID):
+            "to restart it anyway, at the risk of an outage, run "
+                + (onKubernetes
+                    ? "`kubectl delete pod \(member) -n \(cluster.namespace)`"
+                    : "`kill \(processID)`")
         case .addCapacity:
             "add a node or a volume that fits the Pod, or correct spec.pod or spec.storage"
         case .addNodeOrShare:

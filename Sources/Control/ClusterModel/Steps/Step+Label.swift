@@ -95,6 +95,8 @@ extension Step: CustomStringConvertible {
             ("UpdateMember", .memberStopping, "restart \(member) with the new configuration")
         case .reconfigure(let member, _):
             ("ReconfigureMember", .launchCorrected, "reconfigure \(member) from the current spec")
+        case .correctSettings(let member):
+            ("CorrectSettings", .launchCorrected, "restart \(member) with the spec's settings")
         case .markUpdated(let member): ("MarkUpdated", .memberUpdated, "mark \(member) as updated")
         case .rollBack(let member, _):
             ("RollBackMember", .rolledBack, "roll back \(member) to its previous configuration")
@@ -120,7 +122,7 @@ extension Step: CustomStringConvertible {
             .addLearner(let member), .recordLearner(let member, _), .promote(let member),
             .recordVoter(let member), .defragment(let member), .update(let member),
             .reconfigure(let member, _), .markUpdated(let member), .rollBack(let member, _),
-            .retirePod(let member):
+            .correctSettings(let member), .retirePod(let member):
             member
         case .remove(let id): "\(id)"
         case .stop(let members): members.joined(separator: ",")

@@ -86,6 +86,8 @@ package enum Step: Hashable, Sendable {
     case update(member: String)
     /// Give a new configuration to a member that cannot run with its current one.
     case reconfigure(member: String, keepsEngine: Bool = false)
+    /// Record the spec's settings for a member that does not serve with its own, and stop it.
+    case correctSettings(member: String)
     /// End a member's probation, and forget its previous configuration.
     case markUpdated(member: String)
     /// Return a member to its previous configuration, and halt the rollout.
@@ -100,7 +102,7 @@ package enum Step: Hashable, Sendable {
     /// It is complete only when a process has exited.
     package var endsProcess: Bool {
         switch self {
-        case .stop, .restart, .update, .rollBack: true
+        case .stop, .restart, .update, .correctSettings, .rollBack: true
         default: false
         }
     }
@@ -136,7 +138,7 @@ package enum Step: Hashable, Sendable {
     package var isDisruptive: Bool {
         switch self {
         case .stop, .discard, .restart, .moveLeader, .remove, .trash, .defragment, .update,
-            .rollBack, .retirePod:
+            .correctSettings, .rollBack, .retirePod:
             true
         case .purge, .allocate, .adopt, .rebuildRecord, .begin, .start, .resetFailedStart,
             .markBootstrapped, .setDesiredState, .markForRemoval, .cancelRemoval, .putAside,

@@ -19,9 +19,19 @@ extension Observation {
             spec.auth.enabled == true
             ? "set spec.auth.rootPassword to root's current password"
             : "set spec.auth.enabled to true and spec.auth.rootPassword to root's current password"
+        let last =
+            hasExtraFlags
+            ? "revert a flag in spec.settings.extraArgs that breaks logins"
+            : "as a last resort restore a backup, which rolls back every write since"
         return "authentication is on, and the operator's passwords are lost or rejected: put its "
             + "saved passwords back, \(remedy), name a root user in \(credentialsField), "
-            + "or as a last resort restore a backup, which rolls back every write since"
+            + "or \(last)"
+    }
+
+    /// The members may run with extra flags, which can lock the operator out too.
+    var hasExtraFlags: Bool {
+        guard case .read(let record) = record, !record.isExternal else { return false }
+        return [spec, record.applied.spec].contains { !$0.settings.extraArgs.isEmpty }
     }
 
     /// The field that names the operator's user on this cluster's runtime.

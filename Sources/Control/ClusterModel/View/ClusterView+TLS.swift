@@ -39,16 +39,6 @@ extension ClusterView {
         return old != new
     }
 
-    /// The member has denied the operator access ever since it got new TLS settings.
-    package func isLockedOutByUpdate(_ member: MemberView) -> Bool {
-        guard member.update == .probation || member.update == .rollingBack,
-            member.health == .denied, !member.observed.hasServed,
-            member.record.launch?.tls != member.record.lastGood?.tls,
-            let since = member.observed.failingSince
-        else { return false }
-        return elapsed(since: since) >= spec.healing.unhealthyAfter
-    }
-
     /// The member fails handshakes, and was configured with other CAs than the valid ones in its
     /// files. That follows an expired or lost CA, because etcd reads CAs only at startup. A restart
     /// leaves the recorded hash to the next rollout, so one that did not help is not repeated.

@@ -79,14 +79,4 @@ package final class ClusterView: Sendable {
         // more to elect a leader.
         return member.lifecycle == .removed && !members.contains(where: \.isLeaderless)
     }
-
-    /// One or two members have no quorum to vouch for the operator's probes, so other evidence is
-    /// needed that this one is at fault: it is reachable and silent, or both have long reported
-    /// no leader.
-    package func keepsSmallClusterDown(_ member: MemberView) -> Bool {
-        guard !VoterSet.toleratesFailure(members.count), seen.serving.isEmpty,
-            member.health == .unresponsive
-        else { return false }
-        return member.observed.silentSince != nil || members.count(where: \.isLeaderless) == 2
-    }
 }

@@ -149,6 +149,10 @@ extension ClusterWorker {
         case .restart(let member): observer[member].recordRestart()
         // The new configuration gets its own time before the member is replaced.
         case .reconfigure(let member, _): observer[member].resetTimers(at: clocks.monotonicNow())
+        case .correctSettings(let member):
+            observer[member].resetTimers(at: clocks.monotonicNow())
+            // Earlier exits must not roll back settings that are yet to be tried.
+            observer[member].exits.resetBackoff()
         case .rebuild(.retireOld), .rebuild(.promoteStandby):
             unstartedSeeds = Set(knownRecord?.members.map(\.name) ?? [])
         default: break

@@ -43,8 +43,13 @@ extension StepRun {
         guard let member = record.member(name), record.hasOutdatedConfig(member) else {
             return try await stop([name])
         }
-        let next = record.wantedLaunch(of: member)
-        try await changeMembers { $0.update(name) { $0.next = next } }
+        try await changeMembers { $0.scheduleUpdate(of: name) }
+        return try await stop([name]).afterChange
+    }
+
+    func correctSettings(of name: String) async throws(OperatorError) -> Outcome {
+        let spec = seen.spec
+        try await changeMembers { $0.correctSettings(of: name, for: spec) }
         return try await stop([name]).afterChange
     }
 

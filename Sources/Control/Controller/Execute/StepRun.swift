@@ -76,8 +76,8 @@ final class StepRun {
         case .update(let name): return try await updateMember(name)
         case .reconfigure(let name, let keepsEngine):
             return try await reconfigure(name, keepsEngine: keepsEngine)
-        case .markUpdated(let name):
-            try await changeMembers { $0.update(name) { $0.lastGood = nil } }
+        case .correctSettings(let name): return try await correctSettings(of: name)
+        case .markUpdated(let name): try await changeMembers { $0.endProbation(of: name) }
         case .rollBack(let name, let why): return try await rollBack(name, because: why)
         case .haltRollout(let why): try await changeMembers { $0.rollout?.halted = why }
         case .finishRollout: return try await finishRollout()

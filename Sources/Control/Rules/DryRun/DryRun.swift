@@ -135,8 +135,11 @@ package struct DryRun {
             let hash = seen.trustHash
             change { $0.beginRollout(to: target, program: name, sha256: sha256, trustHash: hash) }
         case .update(let name):
-            let next = record.member(name).flatMap(record.wantedLaunch)
-            change { $0.update(name) { $0.next = next } }
+            change { $0.scheduleUpdate(of: name) }
+            end(name, .stopped)
+        case .correctSettings(let name):
+            let spec = seen.spec
+            change { $0.correctSettings(of: name, for: spec) }
             end(name, .stopped)
         case .reconfigure(let name, let keepsEngine):
             if let member = record.member(name) {
@@ -148,7 +151,7 @@ package struct DryRun {
                 seen.members[index].exits = ExitHistory()
             }
         case .resetFailedStart(let name): change { $0.update(name) { $0.launched = false } }
-        case .markUpdated(let name): change { $0.update(name) { $0.lastGood = nil } }
+        case .markUpdated(let name): change { $0.endProbation(of: name) }
         case .rollBack(let name, let why):
             if let member = record.member(name) { change { $0.rollBack(member, why: why) } }
             end(name, .stopped)

@@ -10,7 +10,9 @@ import ClusterModel
 /// - Every member stops for `down`, `replicas: 0`, a deletion, a restore or a recovery.
 /// - A member stops if it runs on another member's directory.
 /// - A stop that has begun is completed.
-/// - A cluster of one or two members restarts in place for a rollout or a rollback.
+/// - A cluster of one or two members restarts in place for a rollout.
+/// - A failing member restarts with other settings, or for a rollback, unless a voter is in the
+///   way (`voterInTheWay`).
 /// - A rollback does not wait for another voter to return.
 /// - When no voter serves, a member that is reachable but silent, or lacks new CAs, is restarted.
 /// - A fully healthy cluster is defragmented even if it is too small to serve meanwhile.
@@ -60,6 +62,7 @@ struct DisruptionBudget {
         case .trash(let name): judge(name) { require(mayTrash($0)) }
         case .restart(let name): judge(name) { refusal(toRestart: $0, because: reason) }
         case .update(let name): judge(name, refusal(toUpdate:))
+        case .correctSettings(let name): judge(name) { refusal(toCorrect: $0, because: reason) }
         case .rollBack(let name, _): judge(name) { require(mayRollBack($0)) }
         case .defragment(let name): judge(name, refusal(toDefragment:))
         case .moveLeader:
@@ -173,9 +176,29 @@ struct DisruptionBudget {
 
     private func mayRollBack(_ member: MemberView) -> Bool {
         !member.isRunning || member.observed.isStopping || mayRestartInPlace(member)
-            || cluster.keepsSmallClusterDown(member)
-            || cluster.isLockedOutByUpdate(member)
-                && !VoterSet.toleratesFailure(cluster.members.count)
+            || cluster.isFailingByItself(member) && cluster.voterInTheWay(ofStopping: member) == nil
+    }
+
+    private func refusal(toCorrect member: MemberView, because reason: String) -> Verdict? {
+        guard cluster.isFailingByItself(member) else { return .refused(nil) }
+        if let other = cluster.memberOnTrial(before: member) {
+            let message = "\(reason); waiting for \(other.name) to serve with the spec's settings"
+            return .refused(Note(.underway, .rolloutHeld, message, member: member.name))
+        }
+        guard member.isRunning else { return nil }
+        if isVoterReturning(besides: member) { return .refused(nil) }
+        guard let voter = cluster.voterInTheWay(ofStopping: member) else { return nil }
+        let why = "not restarting it while \(voter) does not serve either"
+        var note = Note(.degraded, .memberUnhealthy, "\(reason); \(why)", member: member.name)
+        // Ephemeral data would go with the Pod.
+        if !cluster.spec.storage.isEphemeral, let id = member.observed.processID {
+            note.remedy = .stopMember(member.name, processID: id)
+        }
+        // Advice for one member at a time.
+        let isFirst = !findings.notes.contains {
+            if case .stopMember = $0.remedy { true } else { false }
+        }
+        return .refused(isFirst ? note : nil)
     }
 
     /// The others keep a quorum, or the spec asks for too few members for that. A brief outage

@@ -1,10 +1,6 @@
 import ClusterAPI
 import ClusterModel
 
-/// In log entries; under load, probes never see exactly the same index. etcd's own check accepts a
-/// learner that lacks a tenth of the whole log.
-private let maxPromotionLag: UInt64 = 5000
-
 extension ClusterView {
     /// Adds the joining member as a learner, then promotes it or marks it for removal.
     func advanceLearner(_ findings: inout Findings) -> [Proposal] {
@@ -90,7 +86,7 @@ extension ClusterView {
             return [wait]
         }
         let slowest = others.filter { !$0.isLearner }.compactMap(\.appliedIndex).min() ?? 0
-        if let own = learner.probe.appliedIndex, slowest - min(own, slowest) > maxPromotionLag {
+        if let own = learner.probe.appliedIndex, slowest - min(own, slowest) > Probe.usualLag {
             let why = "learner \(name) is behind the voters"
             return [.wait(for: catchUp, because: why, recheckAfter: .milliseconds(500))]
         }

@@ -1,9 +1,16 @@
 import ClusterModel
 
 extension ClusterView {
+    /// A correction comes before a start that would fail again. It spares the members that the
+    /// starts find blocked.
+    func getMembersRunning(_ findings: inout Findings) -> [Proposal] {
+        let starts = startStoppedMembers(&findings)
+        return correctSettings(findings) + starts
+    }
+
     /// Starts every stopped member that has its data and whose backoff has expired. Starts disrupt
     /// nothing, so they share one plan.
-    func startStoppedMembers(_ findings: inout Findings) -> [Proposal] {
+    private func startStoppedMembers(_ findings: inout Findings) -> [Proposal] {
         var steps: [(step: Step, reason: String)] = []
         var backoffs: [(member: String, until: Duration)] = []
         for member in members where findings.blocked[member.name] == nil && shouldRun(member) {

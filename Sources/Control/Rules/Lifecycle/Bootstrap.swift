@@ -106,10 +106,10 @@ extension ClusterView {
             return [.act(.markBootstrapped, because: why, .bootstrapping)]
         }
         if let again = restartUnwrittenCluster(findings) { return [again] }
-        let starts = startStoppedMembers(&findings) + repairConfiguration(findings)
-        guard starts.isEmpty else { return starts.map { $0.during(.bootstrapping) } }
+        let starts = (getMembersRunning(&findings) + repairConfiguration(findings))
+            .map { $0.during(.bootstrapping) }
         if let why = reasonToCompleteWithoutAllWALs(health) {
-            return [.act(.markBootstrapped, because: why, .bootstrapping)]
+            return starts + [.act(.markBootstrapped, because: why, .bootstrapping)]
         }
         let wait = Proposal.wait(
             for: "the members to form a cluster",
@@ -119,7 +119,7 @@ extension ClusterView {
         )
         let restarts = restartUnresponsiveMembers(findings)
         let idle = findings.idleWait?.during(.bootstrapping) ?? findings.blockedProposal() ?? wait
-        return restarts + [idle]
+        return starts + restarts + [idle]
     }
 
     /// A member syncs its WAL before it votes, and no endpoint is published yet. So if none has

@@ -5,7 +5,6 @@ extension ClusterView {
     /// A member that fails with a new configuration gets its previous one back, and the rollout
     /// halts (safety rule 15, classified exits). This precedes restarts, which would retry forever.
     func rollBack(_ findings: Findings) -> [Proposal] {
-        guard record.rollout != nil else { return [] }
         let candidates = members.filter { member in
             findings.blocked[member.name] == nil || member.unreadableInNewPod != nil
         }
@@ -24,7 +23,8 @@ extension ClusterView {
         // It still runs its old configuration.
         case .pending where member.isRunning: return nil
         case .pending, .probation:
-            if member.observed.hasServed, member.isRunning, cannotDowngrade(member) { return nil }
+            let mayHaveJoined = member.isRunning && (member.observed.hasServed || member.responds)
+            if mayHaveJoined, cannotDowngrade(member) { return nil }
             if awaitsNode(member) { return nil }
             guard let failure = member.isRunning ? hang(of: member) : failedStart(of: member) else {
                 return nil
@@ -81,16 +81,25 @@ extension ClusterView {
         }
     }
 
-    /// Members hang for many reasons, so the configuration is blamed only after a restart.
+    /// Why a running member's new configuration has failed; nil if that is not known.
     private func hang(of member: MemberView) -> String? {
-        if isLockedOutByUpdate(member) {
-            return "denies the operator access with the new TLS settings (\(member.probe.message))"
-        }
         if let failure = lackOfClients(of: member) { return failure }
-        let failsAlone = member.observed.hasFailedRestart && voters.hasQuorum
-        guard member.health == .unresponsive, failsAlone || keepsSmallClusterDown(member) else {
-            return nil
+        // It did not serve with its previous configuration either.
+        guard member.record.correctedGeneration == nil else { return nil }
+        if member.health == .denied {
+            // If all voters deny it, the fault may be the operator's.
+            let others = members.filter { $0.votes && $0.name != member.name }
+            guard isFailingByItself(member),
+                others.isEmpty || others.contains(where: { $0.health != .denied })
+            else { return nil }
+            return "denies the operator access with the new configuration (\(member.probe.message))"
         }
+        // Members hang for many reasons, so a restart comes first where the others allow one.
+        let hasFailed =
+            voters.hasQuorum(without: member.id)
+            ? member.health == .unresponsive && member.observed.hasFailedRestart
+            : isFailingByItself(member)
+        guard hasFailed else { return nil }
         let duration = seconds(since: member.observed.failingSince)
         return "has been unhealthy for \(duration) with the new configuration"
     }
@@ -113,7 +122,10 @@ extension ClusterView {
             guard hasNotServed(member, for: spec.healing.unhealthyAfter) else { return nil }
             return "cannot read its volume with the new configuration: \(why)"
         }
-        guard let absence = member.absence else { return crashLoop(of: member) }
+        guard let absence = member.absence else {
+            return crashLoop(of: member) ?? lackOfPort(of: member)
+        }
+        if member.hasOnlyCorrectedSettings { return nil }
         // The newer edit then gets the checks that come before any update.
         if member.update == .pending, hasOutdatedUpdate(member) {
             return "has not started with the new configuration, and the spec has changed since"
@@ -125,6 +137,19 @@ extension ClusterView {
             ? healing.nodeTimeout + healing.replaceAfter : healing.unhealthyAfter
         guard isUnreachable(member, for: limit) else { return nil }
         return "cannot start with the new configuration: \(absence.message)"
+    }
+
+    /// The only flag with a port that the operator does not manage.
+    private static let portFlag = "listen-metrics-urls"
+
+    /// A taken port implicates the configuration only if that adds one.
+    private func lackOfPort(of member: MemberView) -> String? {
+        guard let cause = member.observed.exits.last?.cause, case .portInUse = cause,
+            member.update == .probation, isFailingByItself(member),
+            let old = member.record.lastGood, let new = member.record.launch,
+            new.value(of: Self.portFlag).map({ $0 != old.value(of: Self.portFlag) }) == true
+        else { return nil }
+        return "failed with the new configuration: it \(cause)"
     }
 
     private func hasOutdatedUpdate(_ member: MemberView) -> Bool {
@@ -158,6 +183,12 @@ extension MemberView {
     /// Its update changes `spec.pod`.
     fileprivate var hasNewPod: Bool {
         (record.next ?? record.launch)?.pod != (record.lastGood ?? record.launch)?.pod
+    }
+
+    /// Its update is a correction of its settings, which cannot keep its Pod from running.
+    var hasOnlyCorrectedSettings: Bool {
+        record.correctedGeneration != nil && !hasNewPod
+            && (record.lastGood ?? record.launch)?.program == record.launch?.program
     }
 
     /// Why its volume cannot be read after an update of its Pod, as when that has another user.

@@ -16,8 +16,9 @@ extension ClusterView {
         return endProbation(findings).map { [$0] } ?? updateNext()
     }
 
-    /// Fixes what only a new configuration can: a member that rejects its flags or cannot run in
-    /// its Pod, or a full database whose quota was raised. None can wait for a healthy cluster.
+    /// Fixes what only a new configuration can: a member that cannot run with its binary or in its
+    /// Pod, a new one that rejects its flags, or a full database whose quota was raised. None can
+    /// wait for a healthy cluster.
     func repairConfiguration(_ findings: Findings) -> [Proposal] {
         let failing = members.filter { $0.failsOnItsConfiguration || failureInPod($0) != nil }
         if failing.isEmpty {
@@ -37,7 +38,7 @@ extension ClusterView {
                     keepsEngine: hasData,
                     keepsNodes: seen.strandedMembers.contains(member.name)
                 ),
-                corrected != member.record.launch, !member.wouldBeDowngraded(by: corrected),
+                member.needsRepair(by: corrected), !member.wouldBeDowngraded(by: corrected),
                 let cause = failureInPod(member) ?? member.observed.exits.last?.cause.description
             else { return nil }
             let why = "\(member.name) \(cause); the spec has changed since"
@@ -50,7 +51,9 @@ extension ClusterView {
     private func failureInPod(_ member: MemberView) -> String? {
         // A removal needs a quorum, which may need the vote or the data of the member that leaves.
         let isNeeded = !member.isLeaving || !voters.hasQuorum && member.absence != nil
-        guard isNeeded, [.current, .rollingBack].contains(member.update),
+        let hasNoRollback =
+            [.current, .rollingBack].contains(member.update) || member.hasOnlyCorrectedSettings
+        guard isNeeded, hasNoRollback,
             !member.isRunning, member.record.launched,
             let launch = member.record.next ?? member.record.launch,
             hasNotServed(member, for: spec.healing.unhealthyAfter)
@@ -85,6 +88,10 @@ extension ClusterView {
         // An edit resumes a halted rollout even if it first needs the same stage of TLS.
         if causes.isEmpty, record.rollout?.halted != nil, target.spec.tls.isEnabled {
             causes.append("the spec changed after the rollout halted")
+        }
+        let corrected = members.filter { $0.record.correctedGeneration != nil }
+        if causes.isEmpty, record.rollout == nil, !corrected.isEmpty {
+            causes.append("the settings of \(corrected.names) were corrected")
         }
         guard !causes.isEmpty else { return nil }
         var why = causes.joined(separator: ", ")
@@ -133,8 +140,8 @@ extension ClusterView {
                 recheckAfter: .milliseconds(200)
             )
         }
-        if !member.observed.receivesClients, record.hasOutdatedConfig(member.record) {
-            let why = "\(name) gets no clients, and the spec has changed since"
+        if let fault = faultOnProbation(member), record.hasOutdatedConfig(member.record) {
+            let why = "\(name) \(fault), and the spec has changed since"
             return .act(.update(member: name), because: why, .rollingOut)
         }
         if let left = member.probationLeft(in: self), left > .zero {
@@ -156,6 +163,17 @@ extension ClusterView {
         return compareData(since: since, except: findings.lost)
             ?? .act(.markUpdated(member: name), because: why, .rollingOut)
     }
+
+    /// Why a member that serves at the moment may never pass its probation.
+    private func faultOnProbation(_ member: MemberView) -> String? {
+        let observed = member.observed
+        guard observed.receivesClients else { return "gets no clients" }
+        guard let since = observed.servingSince, let start = observed.startedAt,
+            elapsed(since: since) < probation
+        else { return nil }
+        let hasExited = observed.exits.last.map { $0.cause != .stopped } ?? false
+        return hasExited || since - start >= probation ? "does not serve steadily" : nil
+    }
 }
 
 extension MemberView {
@@ -165,6 +183,12 @@ extension MemberView {
         guard observed.receivesClients else { return cluster.probation }
         return cluster.probation
             - cluster.elapsed(since: max(since, observed.withoutClientsAt ?? since))
+    }
+
+    /// Once a member has run, `correctSettings` brings it the settings.
+    fileprivate func needsRepair(by launch: MemberLaunchConfig) -> Bool {
+        launch
+            != (record.hasLog ? record.launch?.withSettings(of: launch.arguments) : record.launch)
     }
 
     /// The member would reject its data, whose version only a healthy cluster can lower.
