@@ -21,7 +21,7 @@ import Testing
         let counters = [
             "stepBootstrapped", "stepMemberPromoted", "stepRolledOut", "podEvicted",
             "replacementGranted", "replacementRefused", "adoptionCompleted", "adoptionCanceled",
-            "roomMade", "leftServiceFirst", "declaredUserWritten",
+            "roomMade", "leftServiceFirst", "declaredUserWritten", "settingsCorrected",
         ]
         for counter in counters {
             let reached: Int = summary.occasions[counter] ?? 0
@@ -43,7 +43,7 @@ import Testing
         async throws
     {
         var arguments = ["--first", "1798681562", "--seeds", "1", "--duration", "53920"]
-        for fault in ["clockJump", "restore", "writeConflict", "drain"] {
+        for fault in ["clockJump", "restore", "writeConflict", "drain", "harmfulFlag"] {
             arguments += ["--without", fault]
         }
         _ = try await expectNoViolation(arguments)
@@ -79,7 +79,8 @@ import Testing
         seed: Int,
         of _: String
     ) async throws {
-        _ = try await expectNoViolation(["--first", "\(seed)", "--seeds", "1"])
+        let arguments = ["--first", "\(seed)", "--seeds", "1", "--without", "harmfulFlag"]
+        _ = try await expectNoViolation(arguments)
     }
 
     /// Neither seed has a spare node. In the second, a node fits only one member.
@@ -122,6 +123,7 @@ import Testing
             ("losesSafetyBackup", "a restore can be undone, and reuses no revision"),
             ("missesSpecEdits", "convergence"), ("keepsOldUsers", "right access"),
             ("ignoresReadiness", "the operator judges through the Service"),
+            ("holdsRevertInPods", "convergence"),
         ] as [(String, String)]
     )
     func `a bug injected into the Kubernetes simulation is found by its checker`(

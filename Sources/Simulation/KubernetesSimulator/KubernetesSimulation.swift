@@ -144,7 +144,8 @@ package final class KubernetesSimulation {
         for process in world.processes {
             let labels = world.store.get(.pods, process.name)?.labels ?? [:]
             guard process.flags["snapshot-count"] == "\(user.snapshotCount)",
-                labels[SimulatedUser.revisionLabel] == "r\(user.podRevision)"
+                labels[SimulatedUser.revisionLabel] == "r\(user.podRevision)",
+                process.harmfulFlag == nil
             else { return "\(process.name) has an outdated configuration" }
             let claim = world.volume(of: process.name).flatMap {
                 world.store.get(.claims, $0.claimName)

@@ -49,6 +49,10 @@ extension KubernetesWorld: MemberWorld {
 
     private func boot(_ process: SimulatedProcess, on disk: MemoryDisk) {
         let data = process.data
+        // The agent has that port.
+        if process.harmfulFlag == .takesPort {
+            return end(process, .code(69), HarmfulFlag.portError)
+        }
         do {
             try disk.createDirectory(data + "/member")
             if try RetiredMarker.read(fromDataDirectory: data, on: disk) != nil {

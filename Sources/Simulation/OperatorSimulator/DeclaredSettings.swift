@@ -10,6 +10,8 @@ struct DeclaredSettings: Hashable {
     var timeout = 1_000
     /// Whether the spec has a flag that members reject at startup.
     var isNonsense = false
+    var harmfulFlag: HarmfulFlag?
+    var hasAuth = false
     var isEtcd = false
     /// Whether the spec names an engine that the operator must reject.
     var isRefused = false
@@ -68,8 +70,14 @@ struct DeclaredSettings: Hashable {
             snapshotCount: \(snapshotCount)
             heartbeatInterval: \(beat)ms
             electionTimeout: \(timeout)ms
-            extraArgs: \(isNonsense ? "{ \(Self.nonsense): \"1\" }" : "{}")
+            extraArgs: { \(extraArgs.joined(separator: ", ")) }
+          auth: \(hasAuth ? "{ enabled: true }" : "{}")
         """
+    }
+
+    private var extraArgs: [String] {
+        let harmful = harmfulFlag.map { ["\($0.rawValue): \(HarmfulFlag.value)"] } ?? []
+        return (isNonsense ? ["\(Self.nonsense): \"1\""] : []) + harmful
     }
 
     private var engine: String {
@@ -91,6 +99,9 @@ struct DeclaredSettings: Hashable {
             && flags["heartbeat-interval"] == "\(beat)"
             && flags["election-timeout"] == "\(timeout)"
             && (flags[Self.nonsense] != nil) == isNonsense
+            && HarmfulFlag.allCases.allSatisfy {
+                (flags[$0.rawValue] != nil) == ($0 == harmfulFlag)
+            }
             && (flags["compatibility"] == nil) == isEtcd
     }
 

@@ -85,7 +85,7 @@ extension MemberWorld {
     func isServing(_ id: UInt64) -> Bool {
         processes.contains { process in
             guard let replica = process.active, replica.id == id else { return false }
-            return !process.isBusy(at: stage.now) && confirms(replica)
+            return !process.isBusy(at: stage.now) && process.harmedProbe == nil && confirms(replica)
         }
     }
 

@@ -33,6 +33,18 @@ final class OnCallEngineer {
         }
     }
 
+    /// Stops the member that a stalled cluster's status names.
+    func stopMembersAsAdvised() {
+        world.stage.repeatEvery(60_000_000) { [unowned self] in
+            guard let id = world.advisedStop, world.status?.condition(.stalled)?.status == .true,
+                let process = world.processes.first(where: { $0.id == id })
+            else { return }
+            world.note(.ask, "the user stops \(process.name)")
+            world.stage.count(.stoppedAsAdvised)
+            world.terminate(process)
+        }
+    }
+
     /// Restores lost files as the runbook's "Operator files are lost" describes, if the cluster is
     /// not ready. The long delay forces the operator to repair what it can by itself.
     func restoreMarkerFiles() {

@@ -63,6 +63,7 @@ extension OperatorBug {
         case .clearsLeftovers:
             seen.leftovers = []
             seen.rebuilt = nil
+        case .holdsRevert: seen = seen.withoutCorrections
         case .neverPromotes:
             let plan = Rules.plan(seen)
             guard case .promote? = plan.steps.first else { return plan }

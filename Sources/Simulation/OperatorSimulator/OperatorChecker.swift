@@ -147,6 +147,7 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
             if case .read(let record) = seen.record { record.activity.isAdopting } else { false }
         isHibernating = seen.spec.replicas == 0 && !adopts
         if let occasion = plan.replacementOccasion { world.stage.count(occasion) }
+        if plan.correctsSettings { world.stage.count(.settingsCorrected) }
         if plan.phase == .paused { world.stage.count(.passPaused) }
         if plan.phase == .hibernated { world.stage.count(.passHibernated) }
         checkCompactionWarning(plan, seen)
@@ -309,16 +310,13 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         else { return }
         disruptsVoter(replica.id, Self.restarted, run)
         let voters = run.voters.isEmpty ? Set(roster.voters.map(\.id)) : run.voters
-        // A rollout restarts a cluster of one or two members in place if it is healthy, and rolls
-        // back a member that is not.
-        let isRollout = record.member(process.name)?.next != nil
-        if isRollout, voters.count < 3 {
+        if isCorrection(of: replica.id, run) { return }
+        // A rollout restarts a cluster of one or two members in place if it is healthy.
+        if record.member(process.name)?.next != nil, voters.count < 3 {
             let isHealthy = voters.allSatisfy { run.said.contains(EtcdMemberID($0)) }
             if isHealthy && record.accepted.spec.replicas < 3 || !world.isServing(replica.id) {
                 return
             }
-            // Both falsely report no leader, which the operator cannot tell from an outage.
-            if voters.count == 2, run.said.isEmpty, world.lies.count == 2 { return }
         }
         checkQuorumLeft(
             replica.id,

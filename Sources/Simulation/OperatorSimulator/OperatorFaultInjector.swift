@@ -34,6 +34,7 @@ final class OperatorFaultInjector {
 
     func start() {
         schedule.start()
+        if rates[.harmfulFlag] > 0 { onCall.stopMembersAsAdvised() }
         if world.options.asksForConsent { onCall.approveRecoveries { [unowned self] in declare() } }
     }
 
@@ -47,6 +48,7 @@ final class OperatorFaultInjector {
         world.deaf = []
         world.cutOff = []
         world.lies = []
+        world.lockout = nil
         world.strangePorts = []
         world.doomedSeeds = 0
         world.lostQuestions = 0
@@ -61,6 +63,7 @@ final class OperatorFaultInjector {
         // A halted rollout resumes only after a spec change.
         if settings != DeclaredSettings() || world.record?.rollout?.halted != nil {
             settings.isNonsense = false
+            settings.harmfulFlag = nil
             settings.isRefused = false
             settings.snapshotCount = 20_000
         }
@@ -188,6 +191,8 @@ final class OperatorFaultInjector {
         case .settings:
             settings.change(&generator)
             declare()
+        case .harmfulFlag: return setHarmfulFlag(&generator)
+        case .lockout: return lockOut(&generator)
         case .tls: return changeTLS(&generator)
         case .order:
             isDown.toggle()
@@ -449,6 +454,32 @@ final class OperatorFaultInjector {
             declare()
         }
         return true
+    }
+
+    private func setHarmfulFlag(_ generator: inout Generator) -> Bool {
+        guard settings.harmfulFlag == nil else { return false }
+        settings.harmfulFlag = generator.pick(HarmfulFlag.allCases)
+        declare()
+        if settings.harmfulFlag?.needsAuthentication == true, world.options.guests == 0 {
+            _ = forWhile(20...150, &generator) { [unowned self] in
+                settings.hasAuth = true
+                declare()
+            }
+        }
+        return forWhile(5...400, &generator) { [unowned self] in
+            settings.harmfulFlag = nil
+            declare()
+        }
+    }
+
+    private func lockOut(_ generator: inout Generator) -> Bool {
+        guard world.lockout == nil else { return false }
+        world.lockout = Lockout()
+        if generator.chance(0.7) {
+            settings.snapshotCount += 1
+            declare()
+        }
+        return forWhile(1...300, &generator) { [unowned world] in world.lockout = nil }
     }
 
     private func changeTLS(_ generator: inout Generator) -> Bool {

@@ -20,6 +20,8 @@ final class OperatorRun: @unchecked Sendable {  // because one thread drives the
     /// If no voter reported healthy, the IDs of the members that were reachable but did not
     /// respond.
     var silent: Set<UInt64> = []
+    /// The IDs of the members that denied the operator access in the last probe.
+    var denied: Set<UInt64> = []
     /// The voter IDs in the last probe's member list; empty if no member returned one.
     var voters: Set<UInt64> = []
     /// The number of members disrupted in the current reconcile.

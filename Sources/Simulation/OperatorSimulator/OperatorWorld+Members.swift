@@ -51,6 +51,10 @@ extension OperatorWorld: MemberWorld {
                 let name = DeclaredSettings.nonsense
                 return end(process, .code(64), "flag provided but not defined: -\(name)")
             }
+            let holdsPort = processes.contains { $0.harmfulFlag == .takesPort && $0.replica != nil }
+            if process.harmfulFlag == .takesPort, holdsPort {
+                return end(process, .code(69), HarmfulFlag.portError)
+            }
             if try RetiredMarker.read(fromDataDirectory: data, on: disk) != nil {
                 return end(process, .code(67), "the directory is retired")
             }

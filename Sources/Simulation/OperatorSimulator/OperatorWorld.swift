@@ -45,6 +45,9 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
     var cutOff: Set<String> = []
     /// Data directories of members that report the opposite of their real health.
     var lies: Set<String> = []
+    var lockout: Lockout?
+    /// The process that the last plan advised to stop.
+    private(set) var advisedStop: Int32?
     /// Ports in use by unrelated processes.
     var strangePorts: Set<Int> = []
     var addresses = MachineAddresses()
@@ -262,6 +265,7 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
         if site?.bug == .ignoresDivergence { plan.keepTimeline(seen) }
         // The fake backup has no store to run jobs on.
         if site == nil { plan.jobs.removeAll { $0.kind != .fetching } }
+        advisedStop = plan.advisedStop
         site?.decides(plan, seen)
         checker.decides(plan, seen)
         checker.checkExit(plan, seen)

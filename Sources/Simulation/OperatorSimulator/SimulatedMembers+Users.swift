@@ -10,6 +10,7 @@ extension SimulatedMembers: AuthRequests, UserRequests {
 
     /// Whether the operator's saved password logs in as root, or authentication is disabled.
     func hasAccess(to replica: Replica) -> Bool {
+        guard world.lockout == nil else { return false }
         guard replica.story.auth.isEnabled else { return true }
         let saved = try? world.directory?.passwords.users()
         return saved.map { replica.story.auth.isRoot(world.aliased($0.operator)) } ?? false

@@ -20,15 +20,19 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
         if !isReadOnly { sendsChange("an unrestricted probe, which commits an entry") }
         var looks = urls.map { _ in MemberProbeResult(probe: Probe(.unknown)) }
         var silent: Set<UInt64> = []
+        var denied: Set<UInt64> = []
         var passed = 0
         let moments = urls.indices.map { (after: world.responseDelay(), index: $0) }
         for (after, index) in moments.sorted(by: <) {
             await world.sleep(after - passed)
             passed = after
             looks[index] = look(at: urls[index])
-            let standsStill = looks[index].probe.isWithinReach
-            if standsStill, let id = world.listener(urls[index])?.replica?.id { silent.insert(id) }
+            guard let id = world.listener(urls[index])?.replica?.id else { continue }
+            let probe = looks[index].probe
+            if probe.isWithinReach { silent.insert(id) }
+            if probe.verdict == .denied || probe.rejectsOwnToken { denied.insert(id) }
         }
+        run.denied = denied
         run.saidOwn = Set(looks.filter(\.probe.isServing).compactMap(\.probe.memberID))
         world.checker.notices(run.said)
         run.silent = looks.contains { $0.probe.isServing && !$0.probe.isLearner } ? [] : silent
@@ -77,6 +81,7 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
             probe.isWithinReach = true
             return MemberProbeResult(probe: probe)
         }
+        if let harmed = process.harmedProbe { return MemberProbeResult(probe: harmed) }
         var probe = Probe(.noLeader, message: "it knows no leader")
         let isServing =
             replica.isLearner
@@ -225,7 +230,8 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
 
     func voter(_ url: String) throws(MemberError) -> Replica {
         guard !run.isDead, let process = world.listener(url), let replica = process.active,
-            !world.deaf.contains(process.data), !process.isBusy(at: world.stage.now)
+            !world.deaf.contains(process.data), !process.isBusy(at: world.stage.now),
+            process.harmedProbe == nil
         else { throw MemberError(.notYet, "connection refused") }
         return replica
     }

@@ -75,6 +75,8 @@ package enum KubernetesBug: String, Sendable, CaseIterable {
     case ignoresReadiness
     /// The operator recreates a Pod without asking whether a node can take it.
     case ignoresStranding
+    /// A reverted setting waits for a healthy cluster.
+    case holdsRevertInPods
 
     /// The faults that expose the bug.
     fileprivate var faults: [Fault] {
@@ -88,6 +90,7 @@ package enum KubernetesBug: String, Sendable, CaseIterable {
         case .losesSafetyBackup: [.restore]
         case .ignoresReadiness: [.badSidecar]
         case .ignoresStranding: [.nodePool]
+        case .holdsRevertInPods: [.harmfulFlag]
         case .keepsOldUsers: [.restore, .users]
         }
     }
@@ -112,7 +115,10 @@ extension Options {
         let late: [Fault] = [.lateNode, .lateVolume]
         for fault in late where requests.chance(0.25) { faults[fault] = 60_000 }
         if requests.chance(0.5) { faults[.lostSeed] = 20_000 }
-        let drawn: [Fault] = late + [.replacement, .lostSeed] + Fault.ofUsers + Fault.ofSecondDay
+        var flags = seed.generator(for: 16)
+        if flags.chance(0.3) { faults[.harmfulFlag] = 60_000 }
+        let drawn: [Fault] =
+            late + [.replacement, .lostSeed, .harmfulFlag] + Fault.ofUsers + Fault.ofSecondDay
         for fault in Fault.ofKubernetes
         where !drawn.contains(fault) && !Fault.ofMoves.contains(fault) {
             let isOn = generator.chance(0.35)

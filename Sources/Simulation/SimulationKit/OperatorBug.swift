@@ -16,6 +16,8 @@ package enum OperatorBug: String, Sendable, CaseIterable {
     case clearsLeftovers
     /// Learners are never promoted.
     case neverPromotes
+    /// A reverted setting waits for a healthy cluster.
+    case holdsRevert
     /// A recovery drops the entries that the survivor did not know to be committed.
     case dropsUndecided
     /// A learner is added again if the response to the first request was lost.

@@ -132,7 +132,9 @@ extension Options {
         faults = FaultRates()
         for fault in Fault.ofOperators {
             // The aftermath of these faults blocks other faults.
-            let rare: [Fault] = [.outsideAddition, .corruptAlarm, .lostStamp, .tls, .newAddress]
+            let rare: [Fault] = [
+                .outsideAddition, .corruptAlarm, .lostStamp, .tls, .newAddress, .lockout,
+            ]
             let isRare = rare.contains(fault)
             let isOn = generator.chance(isRare ? 0.15 : 0.35)
             let interval = generator.pick([20_000, 90_000, 400_000])

@@ -69,6 +69,7 @@ extension KubernetesChecker {
     /// The member's ID and its leader's member list, if the member is a voter that serves.
     func servingVoter(in container: Container) -> (id: UInt64, roster: SimulatedMembership)? {
         guard container.node.state == .up, let replica = container.memberProcess?.replica,
+            container.memberProcess?.harmedProbe == nil,
             let leader = world.leader(ofServingVoter: replica)
         else { return nil }
         return (id: replica.id, roster: leader.roster)

@@ -30,12 +30,29 @@ extension FaultInjector {
                 user.hasVolumeTypo = false
                 user.applySpec()
             }
+        case .harmfulFlag:
+            guard user.harmfulFlag == nil else { return false }
+            setHarmfulFlag(&generator)
         case .nodeDeletion: return deleteNode(&generator)
         case .hungDisk: return hangDisk(&generator)
         default: return false
         }
         user.applySpec()
         return true
+    }
+
+    private func setHarmfulFlag(_ generator: inout Generator) {
+        user.harmfulFlag = generator.pick(HarmfulFlag.allCases)
+        if user.harmfulFlag?.needsAuthentication == true, world.options.originals == 0 {
+            world.stage.plan(in: generator.seconds(20...90)) { [unowned self] in
+                user.wantsAuth = true
+                user.applySpec()
+            }
+        }
+        world.stage.plan(in: generator.seconds(5...200)) { [unowned self] in
+            user.harmfulFlag = nil
+            user.applySpec()
+        }
     }
 
     /// Selects the other pool, and grows it to `size` nodes.

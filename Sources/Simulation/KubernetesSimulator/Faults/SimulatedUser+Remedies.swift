@@ -15,7 +15,11 @@ extension SimulatedUser {
             return world.store.delete(.claims, claim.name)
         }
         switch wait.remedy {
-        case .correctSpec:
+        case .stopMember(let name, _):
+            world.note(.ask, "the user deletes Pod \(name), so that it gets the settings")
+            world.stage.count(.stoppedAsAdvised)
+            world.store.delete(.pods, name)
+        case .correctSpec, .revertSettings:
             world.stage.count(.specCorrected)
             correctSpec()
         case .inspectPod:

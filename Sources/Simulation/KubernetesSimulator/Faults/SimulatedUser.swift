@@ -23,6 +23,9 @@ final class SimulatedUser {
     var podRevision = 0
     var hasBadSidecar = false
     var hasVolumeTypo = false
+    var harmfulFlag: HarmfulFlag?
+    /// Whether it has turned authentication on, in a cluster that began without.
+    var wantsAuth = false
     /// The Pods' ServiceAccount.
     var account: String?
     /// Whether anti-affinity is only preferred.
@@ -87,7 +90,10 @@ final class SimulatedUser {
             spec["pod", "resources", "requests", "cpu"] = .string("\(request)m")
         }
         if selectsPool { spec["pod", "nodeSelector", "pool"] = .string(pool) }
-        if options.hasUsers { spec["auth", "enabled"] = true }
+        if let harmfulFlag {
+            spec["settings", "extraArgs", harmfulFlag.rawValue] = .string(HarmfulFlag.value)
+        }
+        if options.hasUsers || wantsAuth { spec["auth", "enabled"] = true }
         if let restore {
             spec["restore", "id"] = .string(restore)
             spec["restore", "from", "url"] = .string("https://backups.example/\(restore).db")
@@ -102,6 +108,8 @@ final class SimulatedUser {
             "snapshotCount \(snapshotCount), Pod revision \(podRevision), image \(image), class "
             + "\(storageClass), pool \(pool)\(hasBadSidecar ? ", a bad sidecar" : "")"
         if hasVolumeTypo { settings += ", a mistyped volume" }
+        if let harmfulFlag { settings += ", a harmful \(harmfulFlag.rawValue)" }
+        if wantsAuth { settings += ", authentication" }
         if let account { settings += ", \(account)" }
         if sharesNodes { settings += ", preferred anti-affinity" }
         world.note(.fault, "the user applies \(replicas) replicas, \(settings)")
@@ -176,6 +184,7 @@ final class SimulatedUser {
 
     func correctSpec() {
         if let name = account, world.missingAccounts.contains(name) { account = nil }
+        harmfulFlag = nil
         hasVolumeTypo = false
         hasBadSidecar = false
         if world.store.all(.pods).contains(where: { world.lostImages.contains($0.image) }) {

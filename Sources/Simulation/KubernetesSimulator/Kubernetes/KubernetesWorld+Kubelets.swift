@@ -53,7 +53,8 @@ extension KubernetesWorld {
         if pod.isTerminating, running?.isHung != true { return shutDown(pod, running) }
         guard let running else { return startContainer(of: pod, on: node) }
         if let process = running.memberProcess, process.terminatedAt == nil,
-            let replica = process.replica, leader(ofServingVoter: replica) != nil
+            process.harmedProbe == nil, let replica = process.replica,
+            leader(ofServingVoter: replica) != nil
         {
             if running.agent?.wantsClients != false, !pod.hasSidecar { running.readyAt = stage.now }
             checker.memberServes(pod.name)

@@ -24,6 +24,7 @@ struct MembersPort: Members {
     func probeUnmanaged(_ urls: [String]) async -> [Probe] { urls.map { examine($0).probe } }
 
     private func examine(_ url: String) -> MemberProbeResult {
+        if let harmed = listener(url)?.harmedProbe { return MemberProbeResult(probe: harmed) }
         guard let member = reachable(url) else {
             return MemberProbeResult(probe: Probe(.unreachable, message: "no response"))
         }
@@ -115,11 +116,15 @@ struct MembersPort: Members {
 
     // MARK: - Connections
 
-    private func reachable(_ url: String) -> Replica? {
+    private func listener(_ url: String) -> SimulatedProcess? {
         guard !process.isDead, let found = world.processes.first(where: { $0.clientURL == url }),
             !world.isBehindPartition(found.data), !world.isHung(found.data)
         else { return nil }
-        return found.replica
+        return found
+    }
+
+    private func reachable(_ url: String) -> Replica? {
+        listener(url).flatMap { $0.harmedProbe == nil ? $0.replica : nil }
     }
 
     private func connect(to url: String) throws(MemberError) -> Replica {
@@ -165,7 +170,7 @@ extension MembersPort: AuthRequests, UserRequests {
     }
 
     func requiresAuthentication(at urls: [String]) async -> Bool? {
-        urls.lazy.compactMap { reachable($0) }.first?.story.auth.isEnabled ?? false
+        urls.lazy.compactMap { listener($0)?.replica }.first?.story.auth.isEnabled ?? false
     }
 
     func logIn(as account: Account, at url: String) async throws(MemberError) -> Login {

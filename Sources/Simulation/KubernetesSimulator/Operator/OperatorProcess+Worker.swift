@@ -105,6 +105,7 @@ extension OperatorProcess {
             seen.members[index].withoutClientsAt = nil
         }
         if world.options.bug == .ignoresStranding { seen.strandedMembers = [] }
+        if world.options.bug == .holdsRevertInPods { seen = seen.withoutCorrections }
         var plan = Rules.plan(seen.expiredTrash.isEmpty ? seen : seen.withInventedBackup)
         plan.jobs.removeAll { $0.kind != .fetching }
         if !isDead { world.checker.operatorPlanned(plan) }
@@ -117,6 +118,7 @@ extension OperatorProcess {
             }
         }
         if let occasion = plan.replacementOccasion { world.stage.count(occasion) }
+        if plan.correctsSettings { world.stage.count(.settingsCorrected) }
         trace(plan)
         return plan
     }

@@ -132,6 +132,12 @@ package enum CoverageCounter: String, CaseIterable, Sendable {
     case replacementRefused
     /// A recovery or restore put its seeds at another address or port.
     case seedsMoved
+    /// A member that did not serve was given the spec's settings.
+    case settingsCorrected
+    /// The user stopped a member that the operator did not dare to, as the status advised.
+    case stoppedAsAdvised
+    /// An operator that was wrongly denied access restarted a member after an edit.
+    case restartedInLockout
 
     // Counters of the Kubernetes world only.
 
@@ -278,7 +284,7 @@ package enum CoverageCounter: String, CaseIterable, Sendable {
             .stepRolledOut, .stepScaled, .writeForgiven, .stepRestoreBegun, .restored,
             .seedBuiltTogether, .seedLost, .oneSeedKept, .replacementGranted, .replacementRefused,
             .rebuiltWithAuthentication, .deletedUserLeftOut, .declaredUserWritten,
-            .accessCheckedAfterSwitch,
+            .accessCheckedAfterSwitch, .settingsCorrected, .stoppedAsAdvised, .stepRolledBack,
         ]
         return shared
             + Array(

@@ -253,12 +253,17 @@ package enum Fault: String, CaseIterable, Sendable {
     case missingDriver
     /// The machine gets another address, and the user corrects the spec.
     case newAddress
+    /// The user sets a flag with which members do not serve, and takes it back later.
+    case harmfulFlag
+    /// Every member denies the operator access for a while, and the user may edit the settings.
+    case lockout
 
     /// The faults of the members and core worlds.
     package static let ofMembers = Array(allCases.prefix { $0 != .operatorKill })
     package static let ofOperators: [Fault] = {
         let own = Fault.allCases.dropFirst(Fault.ofMembers.count).prefix { $0 != .staleCache }
-        return Array(own) + [.replacement, .lostSeed, .longHistory, .newAddress]
+        return Array(own)
+            + [.replacement, .lostSeed, .longHistory, .newAddress, .harmfulFlag, .lockout]
     }()
     package static let ofKubernetes: [Fault] = {
         let shared: [Fault] = [
@@ -267,7 +272,7 @@ package enum Fault: String, CaseIterable, Sendable {
         ]
         let own = Fault.allCases.drop { $0 != .staleCache }.prefix { $0 != .replacement }
         return shared + Array(own) + [.restore, .replacement, .lostSeed] + Fault.ofUsers
-            + Fault.ofSecondDay + Fault.ofMoves
+            + Fault.ofSecondDay + Fault.ofMoves + [.harmfulFlag]
     }()
     static let ofMoves: [Fault] = [.lastingCordon, .lateAccount, .volumeTypo, .missingDriver]
     static let ofSecondDay = Array(
