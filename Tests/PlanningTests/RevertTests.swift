@@ -244,6 +244,26 @@ import Testing
         #expect(plan(cluster.seen).steps == [.update(member: "orders-2")])
     }
 
+    @Test func `a member that serves only now and then is not given another engine`() {
+        var cluster = DryRun(onProbation(replicas: 3))
+        cluster.edit { $0.engine = .etcd(version: nil, binary: "/bin/etcd") }
+        cluster.turn()
+        cluster.seen.now.monotonic += .seconds(30)
+        cluster.seen.members[2].servingSince = cluster.seen.now.monotonic
+        #expect(!plan(cluster.seen).steps.contains(.update(member: "orders-2")))
+    }
+
+    @Test func `a new member that finds its flag's port taken gets the revert`() {
+        var cluster = mistaken(replicas: 1)
+        cluster.edit { $0.replicas = 3 }
+        cluster.flaw = { $0.arguments.contains("--auth-token=jwt") ? "" : nil }
+        for _ in 0..<50 where cluster.seen.members.last?.exits.streak ?? 0 < 3 { cluster.turn() }
+        cluster.edit { $0.settings.extraArgs = [] }
+        cluster.seen = cluster.seen.ended(1, .portInUse(""), served: false)
+        let steps = (0..<2).flatMap { _ in cluster.turn().steps }
+        #expect(steps.map(\.kind) == ["BeginRollout", "ReconfigureMember"])
+    }
+
     // MARK: - Rollbacks
 
     @Test(arguments: [(Symptom.denies, 1), (.denies, 3), (.servesNothing, 1), (.servesNothing, 2)])

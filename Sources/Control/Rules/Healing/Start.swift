@@ -5,7 +5,10 @@ extension ClusterView {
     /// starts find blocked.
     func getMembersRunning(_ findings: inout Findings) -> [Proposal] {
         let starts = startStoppedMembers(&findings)
-        return correctSettings(findings) + starts
+        // A new member's failed starts and their withdrawals could take every turn.
+        let hasFailingNew = members.contains { !$0.record.hasLog && $0.failsOnItsConfiguration }
+        return correctSettings(findings) + (hasFailingNew ? repairConfiguration(findings) : [])
+            + starts
     }
 
     /// Starts every stopped member that has its data and whose backoff has expired. Starts disrupt

@@ -51,9 +51,7 @@ extension ClusterView {
                 other.record.correctedGeneration ?? .min > own || triesRollout(other)
             else { return false }
             // It may need this member for a quorum.
-            if member.isRunning, record.activity.hasBootstrapped {
-                return !other.hasAwaitedLeader
-            }
+            if member.isRunning { return !other.hasAwaitedLeader }
             return !other.awaitsLeader && !hasNotServed(other, for: spec.healing.unhealthyAfter)
         }
     }
@@ -71,7 +69,8 @@ extension ClusterView {
         guard isMeantToRun, record.activity.recovery == nil, !record.isExternal else { return }
         let failing = failingMembers(findings)
         let early = members.filter { member in
-            member.update == .probation && hasNotServed(member, for: probation)
+            (member.update == .probation || !member.record.hasLog)
+                && hasNotServed(member, for: probation)
                 && (member.refusesOperator || member.observed.exits.streak > 2)
         }
         let suspects = members.filter { member in

@@ -140,7 +140,9 @@ extension ClusterView {
                 recheckAfter: .milliseconds(200)
             )
         }
-        if let fault = faultOnProbation(member), record.hasOutdatedConfig(member.record) {
+        if let fault = faultOnProbation(member), record.hasOutdatedConfig(member.record),
+            !record.cannotUpdateInPlace(member.record)
+        {
             let why = "\(name) \(fault), and the spec has changed since"
             return .act(.update(member: name), because: why, .rollingOut)
         }
@@ -198,7 +200,7 @@ extension MemberView {
     }
 
     /// Its exits suggest that it cannot run as configured, and no rollback applies.
-    fileprivate var failsOnItsConfiguration: Bool {
+    var failsOnItsConfiguration: Bool {
         guard !isLeaving, update == .current, record.launch != nil, !isRunning,
             observed.exits.streak > 1
         else { return false }
@@ -206,7 +208,8 @@ extension MemberView {
         case .configuration, .binaryMissing: true
         // A negative code means that no process was created, so the flags were never tried.
         case .failed(let code, _): code >= 0
-        default: false
+        // A member that has never run has nothing to lose.
+        default: !record.hasLog
         }
     }
 }
