@@ -112,6 +112,7 @@ extension WAL {
     static let fillAheadMax: Int64 = 1 << 20
 
     private func syncTail() throws(WALError) {
+        invariant(encoder.buffer.isEmpty, "cannot sync the WAL: buffered records are not written")
         if unsynced > 0 {
             try poisoning { () throws(DiskError) in try tail.sync() }
             unsynced = 0
@@ -124,6 +125,10 @@ extension WAL {
 
     /// Ends this segment and begins the next, whose head repeats checksum, metadata and state.
     private func cut() throws(WALError) {
+        invariant(
+            encoder.buffer.isEmpty,
+            "cannot end WAL segment \(tailName): buffered records are not written"
+        )
         let name = SegmentName(
             sequence: segments[segments.count - 1].sequence + 1,
             firstIndex: lastIndex + 1
