@@ -52,6 +52,9 @@ extension Keyspace {
             while rows.count < compactionBatchLimit, let row = work.obsolete.popMin() {
                 rows.append(row)
             }
+            if let newest = rows.last?.revision, newest.main > work.revision {
+                fatalError("compaction at \(work.revision) would delete revision \(newest)")
+            }
             pending.delete(rows)
             counters.compactedRevisions += rows.count
         }
