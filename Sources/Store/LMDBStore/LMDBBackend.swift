@@ -1,6 +1,7 @@
 internal import CLMDB
 internal import Glibc
 package import Keyspace
+internal import Synchronization
 
 /// A backend on LMDB: `data.mdb` and `lock.mdb` in a directory, one named table per bucket.
 ///
@@ -20,6 +21,8 @@ package final class LMDBBackend: Backend, @unchecked Sendable {  // LMDB does it
     private var recordCursor: RecordCursor?
     private let path: String
     private let mapSize: Int
+    /// Whether a compact copy exists and holds every commit.
+    private let hasCurrentCopy = Mutex<Bool>(false)
     package private(set) var sizeInUse: Int64 = 0
 
     /// The longest key that LMDB takes, in bytes.
@@ -55,6 +58,7 @@ package final class LMDBBackend: Backend, @unchecked Sendable {  // LMDB does it
 
     package func commit(_ batch: WriteBatch) throws(BackendError) {
         let environment = try checkOpen("commit")
+        hasCurrentCopy.withLock { $0 = false }
         // An external reader that was killed keeps its slot, which pins every page freed since.
         try unsafe LMDBEnvironment.check(
             mdb_reader_check(environment.pointer, nil),
@@ -202,11 +206,17 @@ package final class LMDBBackend: Backend, @unchecked Sendable {  // LMDB does it
     // MARK: Defragmentation
 
     package func writeCompactCopy() throws(BackendError) {
+        hasCurrentCopy.withLock { $0 = false }
         try CompactCopy(in: path).write(try checkOpen("defragment"))
+        hasCurrentCopy.withLock { $0 = true }
     }
 
     package func adoptCompactCopy() throws(BackendError) {
         _ = try checkOpen("defragment")
+        guard hasCurrentCopy.withLock({ $0 }) else {
+            fatalError("the defragmented copy in \(path) is unfinished or lacks a later commit")
+        }
+        hasCurrentCopy.withLock { $0 = false }
         try CompactCopy(in: path).adopt()
         let fresh = try LMDBEnvironment(directory: path, mapSize: mapSize)
         let freshReader = try unsafe fresh.begin(MDB_RDONLY, "begin reading")

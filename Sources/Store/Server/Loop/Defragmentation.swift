@@ -1,4 +1,5 @@
 import Keyspace
+import Raft
 
 /// The state of backend defragmentation: the waiting callers and the deferred commit.
 struct Defragmentation {
@@ -15,6 +16,10 @@ struct Defragmentation {
     /// Defers the batch and returns true if a copy is in progress.
     mutating func holds(_ batch: WriteBatch) -> Bool {
         guard isCopying else { return false }
+        invariant(
+            heldBatch == nil,
+            "cannot defer backend batch \(batch.number): an earlier one is still deferred"
+        )
         heldBatch = batch
         return true
     }
