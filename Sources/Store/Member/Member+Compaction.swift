@@ -8,6 +8,10 @@ extension Member {
     package func committed(_ number: UInt64) {
         keyspace.committed(number)
         guard let batch = backendBatch, batch.number <= number else { return }
+        invariant(
+            heldBatch == nil,
+            "backend batch \(number) was reported committed, but still waits for the WAL"
+        )
         durableAppliedIndex = batch.applied
         backendBatch = nil
         noteBackendCommit()
@@ -37,6 +41,10 @@ extension Member {
         logCompaction.consider(at: durableAppliedIndex)
         let target = isBarred ? max(compactionTarget, barrier) : compactionTarget
         guard target >= log.firstIndex, target > logCompaction.startedAt || isBarred else { return }
+        invariant(
+            target <= durableAppliedIndex,
+            "cannot compact the Raft log to \(target): the backend is at \(durableAppliedIndex)"
+        )
         let confState = logCompaction.confState(at: target)
         do throws(LogError) {
             let term = try log.term(at: target)

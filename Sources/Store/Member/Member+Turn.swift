@@ -98,6 +98,10 @@ extension Member {
         guard backendBatch == nil, isDue || isLarge, let batch = keyspace.sealBatch() else {
             return
         }
+        invariant(
+            keyspace.consistentIndex == appliedIndex.rawValue,
+            "backend batch ends at entry \(keyspace.consistentIndex), not at \(appliedIndex)"
+        )
         backendBatch = (batch.number, appliedIndex)
         heldBatch = batch
     }
