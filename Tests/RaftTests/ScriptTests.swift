@@ -2,8 +2,9 @@ import Raft
 import TestKit
 import Testing
 
-/// The scripts in Testdata, and those in the directory that `RAFT_SCRIPTS` names, such as a copy of
-/// etcd-io/raft's. A relative path starts at the repository root.
+/// This project's own scripts, in Testdata. They have the format of etcd-io/raft's, which are not
+/// in the repository and run only if `RAFT_SCRIPTS` names a directory with a copy of them. A
+/// relative path starts at the repository root.
 enum RaftScripts {
     static func all(in kind: String) -> [Script] {
         Script.all(in: kind) + (external.map { Script.all(in: "\($0)/\(kind)") } ?? [])
@@ -30,7 +31,7 @@ enum RaftScripts {
 
 @Suite struct InteractionScriptTests {
     @Test(arguments: RaftScripts.all(in: "interaction"))
-    func `Raft nodes exchange the same messages as in etcd's interaction scripts`(script: Script)
+    func `Raft nodes exchange the messages that each interaction script expects`(script: Script)
         throws
     {
         let world = InteractionWorld()
@@ -40,7 +41,9 @@ enum RaftScripts {
 
 @Suite struct ConfChangeScriptTests {
     @Test(arguments: RaftScripts.all(in: "confchange"))
-    func `configuration changes match etcd's confchange scripts`(script: Script) throws {
+    func `configuration changes give the results that each confchange script expects`(
+        script: Script
+    ) throws {
         var tracker = ProgressTracker(maxInflightMessages: 10)
         var lastIndex = LogIndex.zero
         try script.run { command in
@@ -71,7 +74,8 @@ enum RaftScripts {
 
 @Suite struct QuorumScriptTests {
     @Test(arguments: RaftScripts.all(in: "quorum"))
-    func `quorum decisions match etcd's quorum scripts`(script: Script) throws {
+    func `votes and commit indexes are those that each quorum script expects`(script: Script) throws
+    {
         try script.run { try QuorumQuestion($0).answer() }
     }
 }
