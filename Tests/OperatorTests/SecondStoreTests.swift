@@ -195,31 +195,37 @@ import Testing
         #expect(try both.contents(checking: check).gaps(in: "u0-1").isEmpty)
     }
 
-    @Test(.enabled(if: geteuid() != 0, "root can read any file"))
-    func `checking a single backup store reports an unreadable delta log segment`() throws {
-        let stores = try TwoStores()
-        stores.record.accepted.spec.backup.secondary = .init()
-        try stores.addBackup(at: 10, to: [0])
-        let segment = try stores.addSegment(from: 11, to: [0])
-        #expect(unsafe chmod(stores.path(segment.fileName, in: 0), 0) == 0)
-        let seen = try stores.check()
-        #expect(seen.logLoss?.contains("11 to 20 cannot be read") == true)
-        #expect(seen.problems.isEmpty && seen.unreadable != nil)
+    @Test
+    func `checking a single backup store reports an unreadable delta log segment`() async {
+        await #expect(processExitsWith: .success) {
+            try dropRootPrivileges()
+            let stores = try TwoStores()
+            stores.record.accepted.spec.backup.secondary = .init()
+            try stores.addBackup(at: 10, to: [0])
+            let segment = try stores.addSegment(from: 11, to: [0])
+            #expect(unsafe chmod(stores.path(segment.fileName, in: 0), 0) == 0)
+            let seen = try stores.check()
+            #expect(seen.logLoss?.contains("11 to 20 cannot be read") == true)
+            #expect(seen.problems.isEmpty && seen.unreadable != nil)
+        }
     }
 
-    @Test(.enabled(if: geteuid() != 0, "root can read any file"))
-    func `a manifest without read permission is not damage, and counts again once fixed`() throws {
-        let stores = try TwoStores()
-        stores.record.accepted.spec.backup.secondary = .init()
-        try stores.addBackup(at: 10, to: [0])
-        let manifest = stores.path("full-10.json", in: 0)
-        #expect(unsafe chmod(manifest, 0) == 0)
-        let denied = try stores.check()
-        #expect(denied.problems.isEmpty && denied.unreadable?.contains(manifest) == true)
-        #expect(unsafe chmod(manifest, 0o600) == 0)
-        let readable = try stores.check()
-        #expect(readable.problems.isEmpty && readable.unreadable == nil)
-        #expect(readable.last?.name == "full-10")
+    @Test
+    func `a manifest without read permission is not damage, and counts again once fixed`() async {
+        await #expect(processExitsWith: .success) {
+            try dropRootPrivileges()
+            let stores = try TwoStores()
+            stores.record.accepted.spec.backup.secondary = .init()
+            try stores.addBackup(at: 10, to: [0])
+            let manifest = stores.path("full-10.json", in: 0)
+            #expect(unsafe chmod(manifest, 0) == 0)
+            let denied = try stores.check()
+            #expect(denied.problems.isEmpty && denied.unreadable?.contains(manifest) == true)
+            #expect(unsafe chmod(manifest, 0o600) == 0)
+            let readable = try stores.check()
+            #expect(readable.problems.isEmpty && readable.unreadable == nil)
+            #expect(readable.last?.name == "full-10")
+        }
     }
 
     @Test func `a cached permission error is not reported as damage`() throws {
@@ -347,4 +353,12 @@ private struct FaultyStore: ObjectStore {
     func remove(_ name: String) throws(StoreError) { try real.remove(name) }
 
     func abandonUploads(_ folder: String, before limit: Timestamp) throws(StoreError) {}
+}
+
+/// Makes file permissions apply to this process, since root can read any file. It cannot be undone,
+/// so call it only in an exit test, which has a process of its own.
+func dropRootPrivileges() throws {
+    guard geteuid() == 0 else { return }
+    try #require(setgid(65534) == 0)
+    try #require(setuid(65534) == 0)
 }
