@@ -1,6 +1,10 @@
 import Adapters
+import ClusterAPI
 import ClusterModel
 import Controller
+import DiskIO
+import PKI
+import ProcessesAndFiles
 import TestKit
 import Testing
 
@@ -66,6 +70,47 @@ import Testing
         #expect(position.term == 2)
         #expect(position.index == 5)
         #expect(position.revision == 2)
+    }
+
+    /// The clock is set to the day after the recording, so that no renewal is due.
+    @Test(arguments: ["0306a36", "10a1ba88", "55a1731c"] + StoredBackupTests.releases)
+    func `an earlier release's CAs and certificates stay in use unchanged`(release: String)
+        async throws
+    {
+        let cluster = "state/clusters/default/secure"
+        let paths = ["\(cluster)/cluster.json", "\(cluster)/pki"]
+        let directory = try await unpackRelease(release, only: paths)
+        defer { directory.remove() }
+        let recordFile = try readFile("\(directory.path)/\(cluster)/cluster.json")
+        let record = try StateFile.decode(ClusterRecord.self, from: recordFile)
+        func text(_ file: String) throws -> String {
+            let bytes = try readFile("\(directory.path)/\(cluster)/pki/\(file)")
+            return String(decoding: bytes, as: UTF8.self)
+        }
+        var files = ["authority.json", "operator/ca.crt", "operator/tls.pem"]
+        for member in record.members {
+            for name in ["client-ca", "peer-ca", "server", "peer"] {
+                files.append("members/\(member.name)/\(name).pem")
+            }
+        }
+        let stored: [String] = try files.map { try text($0) }
+        let authority = try Certificate(pem: try text("operator/ca.crt"))
+        let now = Timestamp(seconds: authority.notBefore + 86_400)
+
+        let state = try StateDirectory(existing: "\(directory.path)/state", on: FileDisk())
+        let pki = state.cluster(record.cluster).certificates
+        let manager = CertificateManager(store: pki, delivery: pki)
+        let reconciled = await manager.reconcile(record, clients: nil, at: now)
+        let observed = try #require(reconciled)
+        #expect(observed.problem == nil)
+        #expect(observed.rotation == nil)
+        // With another hash, the operator would restart the members.
+        let hash = try #require(observed.trustHash)
+        #expect(record.allMembersTrust(hash))
+        for (file, old) in zip(files, stored) {
+            let new = try text(file)
+            #expect(new == old, "\(file)")
+        }
     }
 
     private func checkRoundTrip<Value: Codable>(_ type: Value.Type, at path: String) throws {
