@@ -52,7 +52,6 @@ extension EndToEndTests {
                     #expect(Self.memberIDs(status) == Self.memberIDs(old))
                     let login = name == "secure" ? try await fixture.login(to: name) : nil
                     if let login {
-                        // The client certificate is renewed once the archive is a year old.
                         #expect(login.authorities == storedLogin?.authorities)
                         #expect(login.root == storedLogin?.root)
                     }
@@ -376,6 +375,7 @@ private struct Login {
 }
 
 /// An unpacked archive whose specs name its new location, and whose members run the current binary.
+/// Its certificates are valid from today; `StoredRecordTests` checks them with their own dates.
 private struct ReleaseFixture {
     let directory: TemporaryDirectory
     /// Holds `specs` and `state`.
@@ -394,6 +394,12 @@ private struct ReleaseFixture {
             atPath: "\(directory.path)/etcd-member",
             withDestinationPath: "\(builtPrograms())/etcd-member"
         )
+        let redated = try await Program.run(
+            "\(repositoryRoot())/Tests/FixtureTools/redate-certificates",
+            [state],
+            within: .seconds(120)
+        )
+        try #require(redated.status == 0, "\(redated.errors)")
     }
 
     func edit(_ spec: String, replacing old: String, with new: String) throws {
