@@ -146,9 +146,10 @@ package struct DryRun {
                 let keepsNodes = seen.strandedMembers.contains(name)
                 change { $0.reconfigure(member, keepsEngine: keepsEngine, keepsNodes: keepsNodes) }
             }
-            // Exits under the previous configuration do not count against the new one.
+            // Earlier exits do not count against the new configuration. The last one is kept,
+            // because it shows that a new member's start can be withdrawn.
             if let index = seen.members.firstIndex(where: { $0.name == name }) {
-                seen.members[index].exits = ExitHistory()
+                seen.members[index].exits.resetBackoff()
             }
         case .resetFailedStart(let name): change { $0.update(name) { $0.launched = false } }
         case .markUpdated(let name): change { $0.endProbation(of: name) }
