@@ -55,6 +55,18 @@ import Testing
         #expect(losses(memory).map(\.member) == ["orders-1"])
     }
 
+    @Test(arguments: [(1, 1), (2, 0)])
+    func `a leader whose quorum has exited has not lost its leadership`(exits: Int, lost: Int) {
+        var memory = LeaderHistory()
+        memory.update(seen(0, term: 2, at: 1), record)
+        var back = seen(0, term: 3, at: 4)
+        for index in 1...exits {
+            back.members[index].process = .running(processID: 9, since: .seconds(3))
+        }
+        memory.update(back, record)
+        #expect(losses(memory).count == lost)
+    }
+
     @Test func `rule 17: a leader's exit or a requested transfer is not a lost leadership`() {
         var memory = LeaderHistory()
         memory.update(seen(0, term: 2, at: 1), record)

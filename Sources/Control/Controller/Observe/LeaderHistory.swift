@@ -39,6 +39,10 @@ package struct LeaderHistory {
         // A leader that has exited since, restarted or not, explains the change.
         guard case .running(_, let since)? = seen.member(former.name)?.process, since <= last.at
         else { return }
+        // So do voters whose exits cost it the quorum, as each restart does in a cluster of two.
+        let voters = record.voters
+        let exited = voters.count { seen.member($0.name)?.hasExited(since: last.at) == true }
+        guard VoterSet.isMajority(voters.count - exited, of: voters.count) else { return }
         losses.append(LeaderLoss(member: former.name, at: now))
     }
 
@@ -57,5 +61,11 @@ package struct LeaderHistory {
     package func fill(_ seen: inout Observation) {
         seen.leaderLosses = losses
         seen.leaderMovedAt = movedAt
+    }
+}
+
+extension MemberObservation {
+    fileprivate func hasExited(since time: Duration) -> Bool {
+        process == .none || startedAt ?? time > time
     }
 }
