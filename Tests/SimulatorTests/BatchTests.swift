@@ -55,6 +55,14 @@ import Testing
         #expect(summary.seeds > 0 && summary.violations.isEmpty == false)
     }
 
+    @Test func `a simulation's JSON summary lists every violation`() async throws {
+        let mistake = ["--world", "members", "--bug", "appliesTwice", "--seeds", "20"]
+        let run = try await SimulateProgram.run(mistake + ["--keep-going", "--no-shrink"])
+        let told = run.errors.split(separator: "\n").count { $0.hasPrefix("VIOLATION in seed") }
+        #expect(told > 3)
+        #expect(run.summary.violations.count == told)
+    }
+
     @Test(arguments: [(5, 10, false), (6, 10, true), (25, 500, false), (26, 500, true)])
     func `a batch of simulations fails if too many linearizability checks are inconclusive`(
         count: Int,

@@ -27,6 +27,10 @@ import Testing
             ("--clients=-1", "--clients must not be negative"),
             ("--seed 1 --first 2", "cannot be combined with --first"),
             ("--seed 1 --trace -o json", "omit --output json"),
+            ("--options replicas=1", "use --world operators"),
+            ("--world sites --options drain=1000", "'drain=1000' is no valid option"),
+            ("--world kubernetes --options replicas=many", "'replicas=many' is no valid option"),
+            ("--until rewindChecked", "unknown counter 'rewindChecked'"),
             ("--seeds 0", "--seeds must be at least 1"),
             ("--minutes 0", "--minutes must be greater than 0"),
         ] as [(String, String)]
@@ -39,6 +43,22 @@ import Testing
         let outcome = try await Program.run(SimulateProgram.path, words)
         #expect(outcome.status == 64)
         #expect(outcome.errors.contains(message), "\(outcome.errors)")
+    }
+
+    @Test(arguments: Options.Kind.allCases.filter(\.runsOperator))
+    func `a seed's stored options hold all that it draws`(kind: Options.Kind) {
+        var overrides = Overrides()
+        overrides.kind = kind
+        // These include the seeds with an external etcd.
+        for value in stride(from: UInt64(1), to: 6_000, by: 20) {
+            let drawn = Options.swarm(Seed(value), kind: kind)
+            overrides.stored = drawn.stored
+            let loaded = overrides.applied(to: Seed(value + 1))
+            #expect(loaded.duration == drawn.duration && loaded.faults == drawn.faults)
+            #expect(loaded.operators == drawn.operators)
+            #expect(loaded.kubernetes == drawn.kubernetes)
+            #expect(loaded.sites == drawn.sites)
+        }
     }
 
     @Test(arguments: Options.Kind.allCases)

@@ -12,6 +12,7 @@ struct SimulateProgram {
             let checker: String
             let text: String
             let replay: String
+            let options: String?
         }
         let seeds: Int
         let virtualHours: Double
@@ -22,6 +23,7 @@ struct SimulateProgram {
 
     let status: Int32
     let summary: Summary
+    let errors: String
 
     /// The reports of a worker process for its seeds, including their digests.
     static func reports(_ arguments: [String]) async throws -> [Report] {
@@ -44,6 +46,6 @@ struct SimulateProgram {
             try? JSONDecoder().decode(Summary.self, from: data),
             "\(outcome.output) \(outcome.errors)"
         )
-        return SimulateProgram(status: outcome.status, summary: summary)
+        return SimulateProgram(status: outcome.status, summary: summary, errors: outcome.errors)
     }
 }

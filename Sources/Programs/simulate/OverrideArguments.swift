@@ -22,6 +22,14 @@ struct OverrideArguments: ParsableArguments {
     )
     var world: String?
 
+    @Option(
+        help: """
+            Use these options instead of those that the seed draws, as --seed prints them. Only \
+            for the worlds with an operator.
+            """
+    )
+    var options: String?
+
     @Option(help: "Initial number of members, from 1 to 7.")
     var members: Int?
 
@@ -70,6 +78,7 @@ struct OverrideArguments: ParsableArguments {
         if let members, !(1...7).contains(members) {
             throw ValidationError("--members must be between 1 and 7")
         }
+        overrides.stored = options
         overrides.members = members
         overrides.clients = clients
         overrides.observers = observers

@@ -29,6 +29,8 @@ struct ShrunkViolation {
         story = last.story
     }
 
+    var storedOptions: String? { overrides.applied(to: Seed(report.seed)).stored }
+
     /// The command that reproduces the violation.
     var command: String {
         let words = [".build/release/simulate --seed \(report.seed)"] + overrides.arguments

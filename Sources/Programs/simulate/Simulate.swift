@@ -42,6 +42,11 @@ struct Simulate: ParsableCommand {
     @Option(help: "Stop starting new seeds after this many minutes.")
     var minutes: Double?
 
+    @Option(help: "Stop at the first seed that reaches this coverage counter; fail if none does.")
+    var until: String?
+
+    private var goal: CoverageCounter? { until.flatMap { CoverageCounter(rawValue: $0) } }
+
     @Flag(help: "Continue after a violation.")
     var keepGoing = false
 
@@ -77,6 +82,7 @@ struct Simulate: ParsableCommand {
     func validate() throws {
         if jobs < 1 { throw ValidationError("--jobs must be at least 1") }
         if trace && seed == nil { throw ValidationError("--trace requires --seed") }
+        if trace && until != nil { throw ValidationError("--trace runs one seed; omit --until") }
         if trace && json { throw ValidationError("--trace prints text; omit --output json") }
         if seeds == 0 { throw ValidationError("--seeds must be at least 1") }
         if let minutes, !(minutes.isFinite && minutes > 0) {
@@ -94,6 +100,10 @@ struct Simulate: ParsableCommand {
 
     func run() throws {
         let overrides = try changes.overrides()
+        let counters = (overrides.kind ?? .members).occasions
+        if let until, !counters.contains(where: { $0 == goal }) {
+            throw ValidationError("unknown counter '\(until)'; a run's summary lists the world's")
+        }
         if role.worker {
             Interruption.leaveToParent()
             let worker = Worker(overrides: overrides, tellsStory: role.story)
@@ -114,7 +124,8 @@ struct Simulate: ParsableCommand {
             count: seed == nil ? seeds ?? (minutes == nil ? 100 : .max) : 1,
             jobs: jobs,
             seconds: minutes.map { $0 * 60 },
-            stopsAtViolation: !keepGoing
+            stopsAtViolation: !keepGoing,
+            goal: goal
         )
         var summary = Summary(first: plan.first, overrides.kind)
         if seed != nil, !json {
@@ -122,8 +133,10 @@ struct Simulate: ParsableCommand {
         }
         Interruption.watch()
         let display = ProgressLine(total: plan.count, isShown: !json && seed == nil)
+        var reachedBy: UInt64?
         WorkerPool(plan: plan, overrides: overrides).run { report in
             summary.add(report)
+            if let goal, report.occasions[goal] > 0 { reachedBy = report.seed }
             if let violation = report.violation, keepGoing {
                 display.tell("VIOLATION in seed \(report.seed): \(violation)")
             }
@@ -131,14 +144,12 @@ struct Simulate: ParsableCommand {
         }
         display.clear()
         summary.end()
-        for report in summary.violated.prefix(3) {
-            let find = ShrunkViolation(
-                report,
-                overrides,
-                shrinks: !noShrink && Interruption.signal == nil
-            )
+        for (index, report) in summary.violated.enumerated() {
+            let isShown = index < 3
+            let shrinks = isShown && !noShrink && Interruption.signal == nil
+            let find = ShrunkViolation(report, overrides, shrinks: shrinks)
             summary.finds.append(find)
-            if !json { print(find.text) }
+            if isShown, !json { print(find.text) }
         }
         print(json ? summary.json : summary.text)
         if !summary.violated.isEmpty { throw ExitCode.failure }
@@ -147,5 +158,11 @@ struct Simulate: ParsableCommand {
             throw ExitCode.failure
         }
         if let signal = Interruption.signal { throw ExitCode(128 + signal) }
+        guard let until else { return }
+        guard let reachedBy else {
+            display.tell("FAILED: no seed reaches \(until)")
+            throw ExitCode.failure
+        }
+        display.tell("seed \(reachedBy) reaches \(until)")
     }
 }

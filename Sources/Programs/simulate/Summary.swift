@@ -98,6 +98,7 @@ struct Summary {
             let checker: String
             let text: String
             let replay: String
+            let options: String?
         }
         let first: UInt64
         let seeds: Int
@@ -127,7 +128,8 @@ struct Summary {
                     seed: find.report.seed,
                     checker: find.violation.checker,
                     text: find.violation.text,
-                    replay: find.command
+                    replay: find.command,
+                    options: find.storedOptions
                 )
             }
         )

@@ -11,6 +11,8 @@ struct WorkerPool {
         /// No seed is started after this many seconds.
         var seconds: Double?
         var stopsAtViolation: Bool
+        /// The run stops at the first seed that reaches this counter.
+        var goal: CoverageCounter?
     }
 
     let plan: Plan
@@ -56,6 +58,7 @@ struct WorkerPool {
                 for report in worker.read() {
                     body(report)
                     if report.violation != nil, plan.stopsAtViolation { return }
+                    if let goal = plan.goal, report.occasions[goal] > 0 { return }
                 }
                 if worker.hasEnded, worker.left > 0 {
                     remains.append((worker.seed &+ 1, worker.left))

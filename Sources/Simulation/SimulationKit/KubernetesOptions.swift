@@ -1,6 +1,6 @@
 import SeededRandom
 
-package struct KubernetesOptions: Sendable, CustomStringConvertible {
+package struct KubernetesOptions: Hashable, Sendable, CustomStringConvertible {
     /// The initial `spec.replicas`.
     package var replicas = 3
     /// Seconds, as in `spec.healing`.

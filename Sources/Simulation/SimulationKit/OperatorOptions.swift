@@ -1,6 +1,6 @@
 import SeededRandom
 
-package struct OperatorOptions: Sendable {
+package struct OperatorOptions: Hashable, Sendable {
     /// The initial `spec.replicas`.
     package var replicas = 3
     /// Seconds, as in the spec's `healing`.

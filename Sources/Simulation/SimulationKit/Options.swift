@@ -174,6 +174,8 @@ extension Options {
 /// Changes to a seed's options, made by the user or the shrinker.
 package struct Overrides: Hashable, Sendable {
     package var kind: Options.Kind?
+    /// Replaces what the seed draws; see `Options.stored`.
+    package var stored: String?
     package var members: Int?
     package var clients: Int?
     package var observers: Int?
@@ -190,6 +192,7 @@ package struct Overrides: Hashable, Sendable {
 
     package func applied(to seed: Seed) -> Options {
         var options = Options.swarm(seed, kind: kind)
+        if let stored, let word = options.load(stored) { fatalError("invalid option \(word)") }
         if let members {
             options.world.members = members
             options.operators.replicas = members
@@ -212,6 +215,7 @@ package struct Overrides: Hashable, Sendable {
     package var arguments: [String] {
         var words: [String] = []
         if let kind { words += ["--world", kind.rawValue] }
+        if let stored { words += ["--options", "'\(stored)'"] }
         if let members { words += ["--members", "\(members)"] }
         if let clients { words += ["--clients", "\(clients)"] }
         if let observers { words += ["--observers", "\(observers)"] }
@@ -234,8 +238,8 @@ extension Options: CustomStringConvertible {
             var setup: String = kind == .kubernetes ? "\(kubernetes)" : "\(operators)"
             if kind == .sites { setup += ", \(sites)" }
             let active = faults.active.map { "\($0.rawValue) about every \(faults[$0] / 1_000)s" }
-            return (["world \(kind.rawValue): \(setup)", "faults for \(duration)ms"] + active)
-                .joined(separator: "\n")
+            let head = ["world \(kind.rawValue): \(setup)", "faults for \(duration)ms"]
+            return (head + active + ["--options '\(stored ?? "")'"]).joined(separator: "\n")
         }
         var lines = [
             "world \(kind.rawValue): \(world.members) members, \(clients) clients on \(keys) keys,"

@@ -1,3 +1,5 @@
+import SeededRandom
+
 extension Overrides {
     /// Why one of the overrides is invalid or would have no effect, in terms of the flags of
     /// `simulate`; nil if there is no such override.
@@ -6,13 +8,22 @@ extension Overrides {
     }
 
     /// The part of `firstProblem` that needs no knowledge of a world's checkers.
-    var flagProblem: String? { countProblem ?? bugProblem ?? faultProblem }
+    var flagProblem: String? { storedProblem ?? countProblem ?? bugProblem ?? faultProblem }
 
     private var runsOperator: Bool { kind?.runsOperator == true }
 
     /// The worlds that the run can use, for messages.
     private var worlds: String {
         kind.map { "the \($0.rawValue) world" } ?? "the members and core worlds"
+    }
+
+    private var storedProblem: String? {
+        guard let stored else { return nil }
+        guard runsOperator else { return noEffect("--options", outside: .operators) }
+        var options = Options.swarm(Seed(1), kind: kind)
+        return options.load(stored).map { word in
+            "'\(word)' is no valid option of \(worlds); --seed N prints examples"
+        }
     }
 
     private var countProblem: String? {
