@@ -133,6 +133,7 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
         runs += 1
         let next = OperatorRun(number: runs)
         note(.start, "operator \(runs) starts")
+        if site?.lacksUserFile == true { stage.count(.operatorStartedWithoutUserFile) }
         do throws(OperatorError) {
             try begin(next)
         } catch {
@@ -406,6 +407,8 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
         userSpecs["/specs/\(user).yaml"] = text.map { (Array($0.utf8), stage.now) }
         run?.ring()
     }
+
+    func lacksFile(ofUser user: String) -> Bool { userSpecs["/specs/\(user).yaml"] == nil }
 
     private func lookAtSpecs(_ run: OperatorRun) {
         let age = Duration.microseconds(stage.now - specChangedAt)

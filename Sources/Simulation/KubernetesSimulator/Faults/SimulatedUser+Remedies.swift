@@ -44,6 +44,7 @@ extension SimulatedUser {
             requestReplacement(of: id)
         case .deleteUnusedClaim(let name):
             world.note(.ask, "the user deletes PVC \(name), which was never used")
+            world.stage.count(.unusedClaimDeleted)
             world.store.delete(.claims, name)
         case .provideVolume(let name): provideVolume(of: name ?? KubernetesWorld.defaultClass)
         case .admitPod:

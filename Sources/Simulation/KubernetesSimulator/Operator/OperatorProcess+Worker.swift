@@ -112,6 +112,7 @@ extension OperatorProcess {
         if !isDead, !isDeposed {
             world.checker.access.operatorPlanned(plan, seen)
             world.checker.checkEdits(in: plan, seen)
+            RareSituations.count(plan, seen, in: world)
             world.waits = plan.waits(seen)
             if !seen.strandedMembers.isEmpty, plan.steps.contains(where: \.allocatesMember) {
                 world.stage.count(.movedByReplacement)

@@ -43,6 +43,9 @@ final class Bucket {
         let now = world.stage.now
         let folder = name.split(separator: "/").dropFirst(2).first
         if folder == "heartbeats", site.bug == .dropsLastHeartbeat, site.spec.isStopped { return }
+        if folder == "heartbeats", site.spec.isStopped, world.primary.predecessor === site {
+            site.count(.stopAnnouncedAfterSwitchover, if: world.standby?.followed === site)
+        }
         remove(name)
         let stamp = Timestamp.simulationStart.advanced(by: .microseconds(now)).advanced(
             by: wallOffset
@@ -63,6 +66,7 @@ final class Bucket {
             let index = logs[segment.timelineName]?.lastIndex { $0.name < name } ?? -1
             logs[segment.timelineName, default: []].insert((name, segment, now), at: index + 1)
             site.checkHistory(of: segment, in: self)
+            site.countUpload(of: segment, to: self)
         } else if name.contains("/full-"), name.hasSuffix(".json"),
             let backup = try? JSON.decode(Backup.self, from: bytes)
         {

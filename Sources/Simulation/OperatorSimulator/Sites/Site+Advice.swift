@@ -55,6 +55,7 @@ extension Site {
         {
             machine.note(.fault, "it is sent to timeline \(timeline.timelineName): \(message)")
             stage.count(.timelineNamed)
+            countNamed(timeline)
             spec.timeline = timeline.timelineName
         } else if message.says(.removeTimeline),
             source.timeline?.line.contains(where: { $0.timelineName == spec.timeline }) == false

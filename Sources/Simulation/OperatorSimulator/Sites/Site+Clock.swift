@@ -6,6 +6,9 @@ extension Site {
     func stepClock(by step: Duration) {
         machine.wallOffset += step
         clockSteps.append((machine.wallOffset, stage.now))
+        if step < .seconds(-600), spec.isContinuous, leader != nil {
+            count(.clockSetBackInOutage, if: buckets[0].downUntil > stage.now + 100_000_000)
+        }
         if step != .zero { machine.note(.fault, "its clock is off by \(machine.wallOffset)") }
     }
 

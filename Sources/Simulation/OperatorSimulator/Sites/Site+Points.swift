@@ -35,6 +35,7 @@ extension Site {
         guard let range = machine.status?.backup?.recoverable, let record = machine.record
         else { return "the status has no restorable range" }
         let (from, to) = (range.from, range.to)
+        countRange(from: from.time)
         var points: Set<String> = spec.isContinuous ? ["latest"] : []
         for step: Int64 in 0...8 {
             let revisions: Int64 = (to.revision - from.revision) * step / 8

@@ -43,7 +43,7 @@ extension Site {
     /// Checks an automatic restore. It must never fall back past a timeline that a restore or
     /// promotion began.
     private func checkRecovered(_ data: Replica.AppliedState, asOf time: Int, _ id: String) {
-        if isUnstartedRestore(data) { return }
+        if isUnstartedRestore(data) { return stage.count(.restoreLostBeforeStart) }
         // The status warns that an unreachable store may have newer data.
         let buckets = buckets.filter { $0.path != unreadStore }
         for timeline in timeline?.line ?? [] {
@@ -53,6 +53,8 @@ extension Site {
                 saved = buckets.map { $0.reach(of: timeline.timelineName, from: first, asOf: time) }
                     .max()
                 stage.count(.originRepeated)
+                let isPromoted = source != nil && timeline === timelines.first
+                count(.rivalRestoredFromSource, if: isRival && isPromoted)
             }
             if timeline.held(data, since: saved ?? 0) { return }
             if timeline.revert?.abandoned.first?.held(data) == true,

@@ -103,6 +103,10 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
     /// The users whose files are currently invalid or empty.
     var brokenUsers: Set<String> = []
     var mendedAt = 0
+    /// When each user's file was last removed for a moment.
+    var fileRemovedAt: [String: Int] = [:]
+    /// The number of the last operator that has seen the cluster's users.
+    var lastServedOperator = 0
     private(set) var declaredAt: [String: Int] = [:]
     /// Saving credentials fails until this time.
     var credentialsFailUntil = 0
@@ -205,6 +209,7 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
     func decides(_ plan: Plan, _ seen: Observation) {
         if case .read(let record) = seen.record { uid = record.uid }
         external?.checker.decides(plan, seen)
+        countSituations(plan, seen)
         stagedUsers = seen.staged?.point?.authRevision
         if case .read(let record) = seen.record, let restore = record.activity.recovery?.restore {
             unreadStore = restore.unreadStore
@@ -236,6 +241,7 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
             for running in machine.processes.compactMap(\.replica) {
                 world.history.observe(running)
             }
+            countStart(of: process, in: known)
             guard process.minor < known.story.version else { return }
             let versions = "3.\(process.minor) in a cluster of 3.\(known.story.version)"
             return report(SiteChecker.versions, "\(process.name) started as \(versions)")
@@ -264,6 +270,7 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
         )
         timelines.append(next)
         world.history.timelines[replica.clusterID] = next
+        countNewTimeline()
         if origin == .store, isDoomed { loseDataSoon() }
         if origin == .survivor { slowFirstBackup() }
     }

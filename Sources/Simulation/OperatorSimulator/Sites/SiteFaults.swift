@@ -264,6 +264,9 @@ extension Site {
         let broken = generator.pick(typos)
         machine.note(.fault, "the file of user \(name) breaks")
         machine.declare(user: name, broken)
+        let wasRemoved = stage.now - fileRemovedAt[name, default: Self.never] < 3_000_000
+        count(.userFileEmptiedAfterRemoval, if: broken == "" && wasRemoved)
+        if broken == nil { fileRemovedAt[name] = stage.now }
         stage.plan(in: broken == nil ? 500_000 : generator.seconds(2...150)) { [self] in
             guard brokenUsers.remove(name) != nil else { return }
             mendedAt = stage.now
@@ -280,6 +283,10 @@ extension Site {
         case .decryption:
             guard spec.isEncrypted, leader != nil, !backups.isEmpty, !hasOpenRequest
             else { return false }
+            if spec.isContinuous, let leader {
+                let saved = buckets[0].reach(of: leader.clusterID, asOf: stage.now)
+                count(.decryptedWithUnsavedWrites, if: saved ?? 0 < leader.story.revision)
+            }
             spec.isEncrypted = false
         case .secondStore:
             // The second store may have the only backup.

@@ -96,6 +96,7 @@ package final class SiteSimulation {
                     site.continueDeletion(askedAt: asked)
                     continue
                 }
+                site.countLastingSituations()
                 site.checkRewinds()
                 site.checkStatus()
                 site.checkPasswords()

@@ -92,6 +92,7 @@ final class SiteWorld: @unchecked Sendable {  // because one thread drives the w
         (spec.promotes, spec.restore, spec.isStopped) = (false, nil, false)
         for name in spec.users.keys { spec.users[name]?.rewind = nil }
         if stage.generator.chance(0.5) { spec.users["ann"] = nil }
+        if rival?.spec.startsEmpty == true { stage.count(.standbyBegunBesideEmptyCluster) }
         let isSecond = standby != nil
         let site = addSite(spec, following: source)
         if isSecond { site.replicaDelay = replicaDelay }

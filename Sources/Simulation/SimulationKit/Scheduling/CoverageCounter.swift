@@ -189,6 +189,32 @@ package enum CoverageCounter: String, CaseIterable, Sendable {
     /// The run ended with a cluster that cannot be healed, and a status that says why.
     case endedBlocked
 
+    // Rare situations on Kubernetes. Each has a pinned seed, whose name describes it.
+
+    case lateNodeRolledBack
+    case onlyMemberRolledBackToGrow
+    case sidecarRemovedOnProbation
+    case restoreLostWithoutSource
+    case restoreFoundNoNode
+    case restoreLackedWorkVolume
+    case seedTiedToFullNode
+    case seedBlockedBesideUnscheduled
+    case quorumLostBesideUnscheduled
+    case unusedWorkVolumeLost
+    case unusedClaimDeleted
+    case imageLostInRecovery
+    case imageLostInRefusedRestore
+    case imageLostInHeldMove
+    case imageLostOnLastData
+    case imageLostOnRemovedMember
+    case imageLostOnLeavingVoter
+    case poolChangedBeforeScheduling
+    case poolChangedWithoutQuorum
+    case poolChangedForDownLearner
+    case newMemberVolumeLost
+    case newMemberKeptOldPod
+    case newMemberHalfDropped
+
     // Counters of the sites world.
 
     case stepBackupTaken
@@ -249,6 +275,30 @@ package enum CoverageCounter: String, CaseIterable, Sendable {
     case oldPrimaryRestored
     /// The operator deleted a cluster that had the primary's name.
     case rivalDeleted
+
+    // Rare situations of sites. Each has a pinned seed, whose name describes it.
+
+    case joinedAfterVersionRose
+    case restoreLostBeforeStart
+    case rivalRestoredFromSource
+    case rebuiltBeforeUsersLoaded
+    case rebuiltBesideBrokenUser
+    case operatorStartedWithoutUserFile
+    case firstServedWithoutUserFile
+    case userFileEmptiedAfterRemoval
+    case timelineNamedWithGap
+    case timelineNamedBeforeBackup
+    case timelineBegunUnencrypted
+    case decryptedBesideRival
+    case decryptedWithUnsavedWrites
+    case segmentReplacedInStandby
+    case standbyBegunBesideEmptyCluster
+    case promotedWithoutFirstBackup
+    case stopAnnouncedAfterSwitchover
+    case revertedWithoutLog
+    case branchesInTwoStores
+    case rangeBeganAtClockStep
+    case clockSetBackInOutage
 
     // Counters of the sites world with an external etcd.
 
