@@ -395,7 +395,8 @@ let tests: [Target] = [
         name: "SimulatorTests",
         dependencies: [
             "Simulator", "SeededRandom", "TestKit", "simulate", "SimulationKit", "StoreSimulator",
-        ]
+        ],
+        exclude: ["Testdata"]
     ),
     .testTarget(
         name: "ServerTests",
