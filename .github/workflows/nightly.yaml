@@ -29,6 +29,13 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - run: .ci/nightly
+      - if: failure()
+        uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
+        with:
+          name: violations
+          path: .build/nightly/violations
+          include-hidden-files: true
+          if-no-files-found: ignore
 
   parts:
     if: vars.LAB_RUNNER == ''
@@ -66,3 +73,10 @@ jobs:
       - run: .ci/nightly "$PART"
         env:
           PART: ${{ matrix.part }}
+      - if: failure()
+        uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
+        with:
+          name: violations-${{ matrix.part }}
+          path: .build/nightly/violations
+          include-hidden-files: true
+          if-no-files-found: ignore

@@ -115,8 +115,10 @@ def simulation(world: str, inputs: str) -> Part:
     script = f"""
 length=(--minutes "$MINUTES")
 if [[ $SEEDS_PER_WORLD ]]; then length=(--seeds "$SEEDS_PER_WORLD"); fi
-.build/release/simulate --world {world} --first "$FIRST_SEED" "${{length[@]}}" --jobs "$(nproc)"
+PYTHONPATH=Tests/Benchmarks:Tests/System python3 -B -m nightly.violations {world} \\
+    --first "$FIRST_SEED" "${{length[@]}}" --jobs "$(nproc)"
 """
+    inputs += " Tests/System/nightly/violations.py"
     return Part(f"simulate-{world}", script, 60, inputs, budgets=("seeds", "minutes"))
 
 
@@ -143,6 +145,12 @@ PARTS = (
         "fuzz", FUZZ, 60,
         f"{PROGRAMS} {TEST_KIT} Sources/Simulation Tests/RaftProto {targets(FUZZED)}",
         budgets=("minutes",),
+    ),
+    system(
+        "sanitizer", 180,
+        f"{PROGRAMS} {TEST_KIT} Sources/Simulation Tests/RaftProto "
+        f"{targets(f'{FUZZED} Conformance')}",
+        (SETUP, ETCD),
     ),
     Part(
         "backup-memory", "Tests/Benchmarks/measure backups --only folder --runs 1 --memory 64", 60,

@@ -2,6 +2,7 @@
 
 import contextlib
 import io
+import json
 import os
 import tempfile
 import unittest
@@ -14,8 +15,10 @@ from benchmarking.commands import run
 
 from . import command, results, supervisor
 from .parts import FUZZED, PARTS, Part, Step, targets
+from .violations import KNOWN
 
 REAL = {part.name: part for part in PARTS}
+VIOLATION = '{"seed": 42, "checker": "convergence", "text": "no leader", "options": "replicas=1"}'
 
 
 def part(name: str, script: str = "", limit: float = 1, needs: tuple[Step, ...] = ()) -> Part:
@@ -113,14 +116,59 @@ class Runs(unittest.TestCase):
                 self.nightly([first, gone])
             self.assertRegex(self.output, "b +passed")
 
+    def simulation(self, violations: str) -> list[Part]:
+        """Its search finds these violations, and its replays fail until .build/fixed exists."""
+        script = f"""#!/bin/sh
+            case "$*" in *"--seed "*) test -e .build/fixed; exit ;; esac
+            echo "$@" >>.build/ran
+            echo '{{"violations": [{violations}]}}'
+            test -z '{violations}'"""
+        self.write(".build/release/simulate", script).chmod(0o755)
+        if not (self.root / KNOWN).exists():
+            self.write(str(KNOWN), "[]")
+            for folder in ("Tests/Benchmarks", "Tests/System"):
+                (self.root / folder).symlink_to(ROOT / folder)
+        real = REAL["simulate-sites"]
+        return [replace(real, script=f"exec >/dev/null 2>&1\n{real.script}", needs=())]
+
     def test_simulations_get_minutes_unless_seeds_are_given(self) -> None:
-        self.write(".build/release/simulate", '#!/bin/sh\necho "$@" >>.build/ran').chmod(0o755)
-        parts = [replace(REAL["simulate-sites"], needs=())]
+        parts = self.simulation("")
         for option in ("", "--minutes 3", "--seeds 7"):
             length = option or "--minutes 20"
-            ran, _ = self.nightly(parts, *option.split())
-            self.assertRegex(ran, rf"^--world sites --first \d+ {length} --jobs \d+$")
+            ran, passed = self.nightly(parts, *option.split())
+            self.assertRegex(ran, rf"^--world sites --first \d+ {length} --jobs \d+ --keep-going ")
             self.assertIn(length, self.output)
+            self.assertTrue(passed)
+
+    def test_a_violation_is_recorded_and_fails_until_it_is_listed(self) -> None:
+        parts = self.simulation(VIOLATION)
+        self.assertFalse(self.nightly(parts)[1])
+        record = json.loads((self.root / ".build/nightly/violations/sites.json").read_text())
+        commit = run("git", "-C", self.root, "rev-parse", "--short", "HEAD").strip()
+        self.assertEqual([(v["seed"], v["commit"]) for v in record["violations"]], [(42, commit)])
+        self.write(str(KNOWN), '[{"world": "kubernetes", "seed": 42}]')
+        self.assertEqual(self.nightly(parts, "--needed"), ("", False))
+        self.write(str(KNOWN), '[{"world": "sites", "seed": 42}]')
+        self.assertEqual(self.nightly(parts, "--needed"), ("", True))
+        self.assertIn("--first", self.nightly(parts)[0])
+
+    def test_a_violation_is_fixed_only_by_a_commit_that_names_its_seed(self) -> None:
+        self.nightly(self.simulation(VIOLATION))
+        parts = self.simulation("")
+        self.write(".build/fixed", "")
+        self.git("commit", "--no-gpg-sign", "--allow-empty", "-m", "Fix seed 420")
+        ran, passed = self.nightly(parts)
+        self.assertEqual(("--first" in ran, passed), (True, False))
+        self.git("commit", "--no-gpg-sign", "--allow-empty", "-m", "Fix seed 42.")
+        (self.root / ".build/fixed").unlink()
+        self.assertEqual(self.nightly(parts), ("", False))
+        self.write(".build/fixed", "")
+        self.assertEqual(self.nightly(parts), ("", True))
+
+    def test_a_simulator_that_fails_without_a_violation_fails_its_part(self) -> None:
+        parts = self.simulation("")
+        self.write(".build/release/simulate", "#!/bin/sh\nexit 64")
+        self.assertFalse(self.nightly(parts)[1])
 
     def test_the_fuzzers_get_new_seeds_until_the_time_is_over_or_one_fails(self) -> None:
         self.write("Tests/ParserTests.swift", "Fuzz.run")
@@ -166,6 +214,10 @@ class RealParts(unittest.TestCase):
         files = [file for file in ROOT.glob("Tests/**/*.swift") if "Fuzz.run" in file.read_text()]
         found = {"/".join(file.relative_to(ROOT).parts[:2]) for file in files}
         self.assertEqual(found, set(targets(FUZZED).split()))
+
+    def test_the_sanitizer_runs_every_target_with_a_fuzz_test(self) -> None:
+        names = " ".join(sorted([*FUZZED.split(), "Conformance"]))
+        self.assertIn(f"targets=({names})", (ROOT / "Tests/System/test-sanitizer").read_text())
 
     def test_a_page_outdates_only_the_parts_that_run_it(self) -> None:
         for page, names in (("Tutorial", ["tutorial"]), ("Trust", [])):
