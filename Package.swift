@@ -26,6 +26,7 @@ let defaultTests = [
 let nioCore: Target.Dependency = .product(name: "NIOCore", package: "swift-nio")
 let nioPosix: Target.Dependency = .product(name: "NIOPosix", package: "swift-nio")
 let nioHTTP1: Target.Dependency = .product(name: "NIOHTTP1", package: "swift-nio")
+let nioEmbedded: Target.Dependency = .product(name: "NIOEmbedded", package: "swift-nio")
 let protobuf: Target.Dependency = .product(name: "SwiftProtobuf", package: "swift-protobuf")
 let logging: Target.Dependency = .product(name: "Logging", package: "swift-log")
 let arguments: Target.Dependency = .product(
@@ -404,7 +405,7 @@ let tests: [Target] = [
             "ClusterAPI", "Cryptography", "DiskIO", "EtcdClient", "EtcdProto", "GRPC", "Keyspace",
             "KeyspaceDoubles", "LMDBStore", "Member", "PKI", "Prometheus", "Raft", "Server",
             "Storage", "StorageDoubles", "TLS", "TestKit", "etcd-member", nioCore, nioPosix,
-            nioHTTP1, protobuf, logging,
+            nioEmbedded, nioHTTP1, protobuf, logging,
         ]
     ),
     .testTarget(

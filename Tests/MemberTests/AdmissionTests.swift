@@ -70,9 +70,27 @@ import Testing
         world.run(milliseconds: 100)
         let inspection: Set<CallClass> = [.healthCheck, .monitoring, .status, .identity]
         #expect(served(by: member) == inspection)
-        #expect(member.admission(of: .ordinary, requiresLeader: true) == .refuseWithoutLeader)
         world.run(milliseconds: 3_000)
         #expect(served(by: member) == inspection.union([.hash, .snapshot]))
+    }
+
+    @Test(arguments: [CallClass.ordinary, .identity])
+    func `a member says that it has no leader only after it has caught up`(call: CallClass) throws {
+        let (world, follower) = try clusterWithCrashedFollower()
+        world.drops = { _ in true }
+        world.run(milliseconds: 100)
+        try world.start(follower)
+        let member = try #require(world.machines[follower].member)
+        world.run(milliseconds: 100)
+        #expect(member.admission(of: call, requiresLeader: true) == .wait)
+        world.run(milliseconds: 3_000)
+        #expect(member.admission(of: call, requiresLeader: true) == .sendAway)
+
+        world.drops = nil
+        world.run(atMost: 20_000) { member.hasCaughtUp }
+        world.drops = { _ in true }
+        world.run(atMost: 20_000) { !member.hasLeader }
+        #expect(member.admission(of: call, requiresLeader: true) == .refuseWithoutLeader)
     }
 
     @Test func `a restarted member catches up even if its first proposal to the leader is dropped`()

@@ -51,8 +51,10 @@ extension Member {
         let blocking = restrictions.subtracting(callClass().servedWhile)
         if blocking.contains(.empty) { return .sendAway }
         if blocking.contains(.learner) { return .refuseAsLearner }
-        if restrictions.contains(.leaderless), requiresLeader() { return .refuseWithoutLeader }
-        if blocking.isEmpty { return .serve }
+        let lacksLeader = restrictions.contains(.leaderless) && requiresLeader()
+        // A client takes `no leader` as final, although other members may serve.
+        if lacksLeader, hasCaughtUp { return .refuseWithoutLeader }
+        if blocking.isEmpty, !lacksLeader { return .serve }
         return hasJustStarted && !blocking.contains(.stalled) ? .wait : .sendAway
     }
 

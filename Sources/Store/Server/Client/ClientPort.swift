@@ -17,6 +17,7 @@ final class ClientPort {
     private let routes: ClientHTTP.Routes
     private let http: ClientHTTP
     private let certificates: CertificateLedger
+    private let handshakeDelay: HandshakeDelay
     private var servers: [ObjectIdentifier: GRPCServerHandler] = [:]
     private var channels: [ObjectIdentifier: any Channel] = [:]
     private var whenEmpty: (() -> Void)?
@@ -28,6 +29,7 @@ final class ClientPort {
         configuration = GRPCServerConfiguration(settings, router: services.router)
         routes = services.routes
         certificates = services.certificates
+        handshakeDelay = services.handshakeDelay
         http = ClientHTTP(settings, configuration, services, eventLoop: eventLoop)
         flushQueue = FlushQueue(eventLoop: eventLoop)
     }
@@ -40,7 +42,7 @@ final class ClientPort {
             self.servers[id] = nil
             if self.channels.isEmpty { self.whenEmpty?() }
         }
-        let sniffer = ProtocolSniffer { found, channel in
+        let sniffer = ProtocolSniffer(delay: handshakeDelay) { found, channel in
             switch (found, role) {
             case (.http2, .grpcAndHTTP), (.http2, .grpc): try self.installGRPC(channel)
             case (.http1, .grpcAndHTTP), (.http1, .http): try self.installHTTP(channel)

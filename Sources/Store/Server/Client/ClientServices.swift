@@ -12,6 +12,7 @@ struct ClientServices {
     let identifiesByCertificate: (@escaping (Bool) -> Void) -> Void
     let gatewaySlots: GatewaySlots
     let certificates: CertificateLedger
+    let handshakeDelay: HandshakeDelay
 }
 
 extension ClientServices {
@@ -32,6 +33,7 @@ extension ClientServices {
         applies.onLeaseEnded = { [weak accounting] in accounting?.leaseEnded($0) }
         loop.member.applyObserver = applies
         certificates = CertificateLedger()
+        handshakeDelay = HandshakeDelay()
         let gate = ClientGate(
             LayeredRouter(over: GRPCServerConfiguration(settings, router: base), calls),
             extensions: [

@@ -33,6 +33,7 @@ final class ClientThreads: Sendable {
         let paths = CallClass.methods.keys.sorted()
         let configuration = GRPCServerConfiguration(settings, router: services.router)
         let (slots, certificates) = (services.gatewaySlots, services.certificates)
+        let delay = services.handshakeDelay
         let services = NIOLoopBound(services, eventLoop: inbox.eventLoop)
         relays.value = ports.map { [inbox] port in
             let loop = port.eventLoop
@@ -46,6 +47,7 @@ final class ClientThreads: Sendable {
                     router,
                     slots,
                     certificates,
+                    delay,
                     loop
                 )
                 port.value = ClientPort(relayed, settings, eventLoop: loop)
@@ -61,6 +63,7 @@ final class ClientThreads: Sendable {
         _ router: RelayRouter,
         _ gatewaySlots: GatewaySlots,
         _ certificates: CertificateLedger,
+        _ handshakeDelay: HandshakeDelay,
         _ loop: any EventLoop
     ) -> ClientServices {
         func ask<Answer: Sendable>(
@@ -79,7 +82,8 @@ final class ClientThreads: Sendable {
             routes: { head, reply in ask(reply) { $0.routes(head, $1) } },
             identifiesByCertificate: { reply in ask(reply) { $0.identifiesByCertificate($1) } },
             gatewaySlots: gatewaySlots,
-            certificates: certificates
+            certificates: certificates,
+            handshakeDelay: handshakeDelay
         )
     }
 

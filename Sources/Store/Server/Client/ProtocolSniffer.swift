@@ -12,15 +12,21 @@ package final class ProtocolSniffer: ChannelInboundHandler, RemovableChannelHand
     }
 
     private let install: (DetectedProtocol, any Channel) throws -> Void
+    private let delay: HandshakeDelay
     private var received: ByteBuffer?
     private var timer: Scheduled<Void>?
+    private var isWaiting = false
     private var isDone = false
 
     /// How long to wait for the first bytes.
     private static let timeout = TimeAmount.seconds(30)
 
     /// `install` adds the detected protocol's handlers after this one.
-    package init(_ install: @escaping (DetectedProtocol, any Channel) throws -> Void) {
+    package init(
+        delay: HandshakeDelay,
+        _ install: @escaping (DetectedProtocol, any Channel) throws -> Void
+    ) {
+        self.delay = delay
         self.install = install
     }
 
@@ -56,9 +62,21 @@ package final class ProtocolSniffer: ChannelInboundHandler, RemovableChannelHand
             bytes = before
         }
         received = bytes
-        guard let found = Self.judge(bytes.readableBytesView) else { return }
-        isDone = true
+        guard !isWaiting, let found = Self.judge(bytes.readableBytesView) else { return }
         timer?.cancel()
+        guard found == .http2, delay.isActive else { return handOver(to: found, context) }
+        isWaiting = true
+        // What the client sends meanwhile stays in the socket.
+        setReading(false, context)
+        delay.wait(on: context.eventLoop) { [self] in
+            guard context.channel.isActive else { return }
+            handOver(to: found, context)
+        }
+    }
+
+    private func handOver(to found: DetectedProtocol, _ context: ChannelHandlerContext) {
+        guard let bytes = received else { return }
+        isDone = true
         do {
             try install(found, context.channel)
         } catch {
@@ -68,7 +86,17 @@ package final class ProtocolSniffer: ChannelInboundHandler, RemovableChannelHand
         received = nil
         context.fireChannelRead(wrapInboundOut(bytes))
         context.fireChannelReadComplete()
+        if isWaiting { setReading(true, context) }
         context.pipeline.syncOperations.removeHandler(context: context, promise: nil)
+    }
+
+    private func setReading(_ isReading: Bool, _ context: ChannelHandlerContext) {
+        guard context.channel.isActive else { return }
+        do {
+            try context.channel.syncOptions?.setOption(.autoRead, value: isReading)
+        } catch {
+            context.close(promise: nil)
+        }
     }
 
     package func errorCaught(context: ChannelHandlerContext, error: any Error) {

@@ -29,6 +29,7 @@ final class MemberComponents {
     let logins: LoginSharing
     let loginFile: LoginFile
     private let clientPort: ClientPort
+    private let handshakeDelay: HandshakeDelay
     private let clientThreads: ClientThreads?
     let peerPort: PeerPort
     let monitor: CorruptionMonitor
@@ -89,6 +90,7 @@ final class MemberComponents {
         )
         let services = ClientServices(calls, watches, settings)
         clientPort = ClientPort(services, settings, eventLoop: plan.eventLoop)
+        handshakeDelay = services.handshakeDelay
         clientThreads = plan.clientThreads
         loop.memory.clientLoops = clientThreads?.group
         clientThreads?.open(services, settings)
@@ -96,6 +98,7 @@ final class MemberComponents {
 
     func start(_ remotes: [MemberInfo]) {
         loop.onReady = { [weak self] in
+            self?.handshakeDelay.end()
             self?.loop.logger.info("ready to serve client requests")
             self?.notifyInitDaemon()
         }
