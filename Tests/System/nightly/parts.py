@@ -58,7 +58,7 @@ CHARTS = (
 IMAGE = ".ci/image .ci/packaging/components .ci/packaging/copy-executable.c Manifests/debian"
 PACKAGE = (
     f"{PROGRAMS} {IMAGE} .ci/package .ci/packaging/generate-man .ci/version LICENSE "
-    ".ci/packaging/build-curl .ci/packaging/link-static .ci/packaging/name-services.c "
+    ".ci/packaging/build-curl .ci/packaging/link-static .ci/packaging/no-modules.c "
     "Manifests/monitoring Manifests/samples Manifests/systemd"
 )
 HOSTS = f"{PACKAGE} Tests/System/vm-lab Tests/System/record-writes"
@@ -239,6 +239,7 @@ PARTS = (
     system("package", 180, f"{HOSTS} Tests/System/previous-release {MANUAL}/Install.md", lab=True),
     system("service", 60, f"{HOSTS} {MANUAL}/Install.md", lab=True),
     Part("static-stores", STATIC_STORES, 30, f"{PACKAGE} {END_TO_END}"),
+    system("static-openssl", 30, PACKAGE),
     platforms("distributions", 60, "debian-11 debian-13 glibc-2.34 image"),
     platforms("old-headers", 60, "old-headers"),
     platforms("cgroup-v2", 60, "cgroup-v2"),
