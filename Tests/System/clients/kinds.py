@@ -1,0 +1,28 @@
+"""Sorts the error messages of all clients into kinds of failure."""
+
+import re
+
+# The run itself finds these two. They are failures even if etcd has them too.
+STUCK, STORM = "stuck", "reconnect storm"
+# The first match counts.
+PATTERNS = {
+    "cannot connect": "failed to connect to all|connection refused|error while dialing",
+    "sent away": "there is no connection available",
+    "no leader": "etcdserver: no leader",
+    "learner": "not supported for learner",
+    "leader changed": "etcdserver: leader changed|raft proposal dropped",
+    "server timeout": "etcdserver: request timed out",
+    "server stopped": "etcdserver: server stopped",
+    "lease ended": "expired or revoked",
+    "connection lost": "connection reset|broken pipe|socket closed|transport is closing|\\bEOF\\b"
+    "|closed connection|connection is (closing|draining)|goaway|cancelling all calls",
+    "deadline": "deadline.?exceeded|timed out",
+}
+
+
+def kind_of(message: str) -> str:
+    """An unknown message is its own kind, without the numbers that differ between runs."""
+    for kind, pattern in PATTERNS.items():
+        if re.search(pattern, message, re.IGNORECASE):
+            return kind
+    return re.sub(r"\d+", "N", " ".join(message.split()))[:120]

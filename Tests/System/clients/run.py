@@ -1,0 +1,79 @@
+"""Takes one server and its clients through one situation."""
+
+import contextlib
+import copy
+import dataclasses
+import threading
+import time
+from pathlib import Path
+
+from benchmarking import Failed, progress
+from benchmarking.servers import Server
+from benchmarking.waiting import wait
+
+from . import IDLE_KEY, PAUSE, PORTS, TIMEOUT
+from .client import Client, Session, Tally
+from .connections import count_connections
+from .kinds import STORM, STUCK
+from .members import Members, set_up_loopback
+from .situations import Situation
+
+# The new connections a second that an idle client may open, beyond two for each member.
+CONNECTION_RATE = 2
+
+
+def repeat(client: Client, session: Session) -> None:
+    while True:
+        client.act(session)
+        time.sleep(PAUSE)
+
+
+def await_successes(members: Members, sessions: list[Session]) -> None:
+    """Gives the watches events until each client has had a new success, or counts as stuck."""
+    begin = time.monotonic()
+
+    def waiting() -> list[Session]:
+        rest = (each for each in sessions if STUCK not in each.tally.failures)
+        return [each for each in rest if each.last_success < begin]
+
+    with contextlib.suppress(Failed):
+        wait("successes", lambda: members.put(IDLE_KEY) and not waiting(), TIMEOUT, PAUSE)
+    for session in waiting():
+        session.fail(STUCK)
+
+
+def perform(
+    situation: Situation, server: Server, etcdctl: Path, directory: Path
+) -> dict[str, Tally]:
+    """Returns the tallies by client. The end of the PID namespace stops members and clients."""
+    set_up_loopback()
+    server = dataclasses.replace(server, flags=server.flags + situation.flags)
+    members = Members(directory, etcdctl, server)
+    for port in PORTS:
+        members.launch(port)
+    members.wait_for_leader()
+    wait("the new cluster takes a write", lambda: members.put(IDLE_KEY), TIMEOUT)
+    situation.prepare(members)
+
+    progress("starting the clients")
+    sessions = {}
+    for number, client in enumerate(situation.clients, 1):
+        host = f"127.0.1.{number}"
+        session = Session(client.name, host, etcdctl, situation.deadline, situation.ttl)
+        sessions[client] = session
+        threading.Thread(target=count_connections, args=[session], daemon=True).start()
+        threading.Thread(target=repeat, args=[client, session], daemon=True).start()
+    await_successes(members, list(sessions.values()))
+
+    progress("the situation begins")
+    begin = time.monotonic()
+    before = {client: session.tally.connections for client, session in sessions.items()}
+    situation.unfold(members)
+    progress("the situation is over")
+    allowed = CONNECTION_RATE * (time.monotonic() - begin) + 2 * len(PORTS)
+    for client, session in sessions.items():
+        if client.is_idle and session.tally.connections - before[client] > allowed:
+            session.fail(STORM)
+    await_successes(members, [each for client, each in sessions.items() if not client.is_slow])
+    members.check_running()
+    return {client.name: copy.deepcopy(each.tally) for client, each in sessions.items()}
