@@ -4,38 +4,81 @@ import math
 from dataclasses import dataclass
 from fnmatch import fnmatch
 
+from .kinds import STUCK
+
 
 @dataclass(frozen=True)
 class Allowance:
+    reason: str
     kinds: tuple[str, ...]
     # Shell patterns.
     situations: tuple[str, ...]
-    clients: str
-    reason: str
+    clients: tuple[str, ...] = ("*",)
     # For each kind and client.
     at_most: float = math.inf
 
     def covers(self, situation: str, client: str, kind: str, count: int) -> bool:
-        applies = fnmatch(client, self.clients) and kind in self.kinds and count <= self.at_most
-        return applies and any(fnmatch(situation, each) for each in self.situations)
+        return (
+            kind in self.kinds
+            and count <= self.at_most
+            and any(fnmatch(situation, each) for each in self.situations)
+            and any(fnmatch(client, each) for each in self.clients)
+        )
 
 
-# etcd has these too, but only in some runs.
-CHANCE = (
+# etcd has these too, though not in every run.
+SHARED = (
     Allowance(
-        ("connection lost",),
-        ("cold-start",),
-        "*",
         "a call was in flight when its member stopped",
+        ("connection lost", "server stopped"),
+        ("cold-start", "rollout", "lost-leader"),
         at_most=3,
     ),
     Allowance(
+        "a call was in flight during an election",
         ("leader changed", "server timeout"),
         ("*",),
-        "*",
-        "a call was in flight during an election",
         at_most=3,
+    ),
+    Allowance(
+        "a call that requires a leader began during an election",
+        ("no leader", "lease ended"),
+        ("rollout", "lost-leader"),
+        ("etcdctl * watch", "Go *, leader"),
+        at_most=6,
+    ),
+    Allowance(
+        "the client does not wait for a member to listen",
+        ("cannot connect",),
+        ("cold-start", "rollout"),
+        ("grpcio put", "grpcio watch", "gateway put"),
+    ),
+    Allowance(
+        "a call was sent to the dead node before a ping went unanswered",
+        ("connection lost", "deadline"),
+        ("dead-node",),
+        ("Go put, keepalive",),
+        at_most=3,
+    ),
+    Allowance(
+        "without keepalive, a client keeps its connection to a dead node",
+        (STUCK, "deadline", "lease ended"),
+        ("dead-node",),
+        ("Go put", "Go watch", "Go lease"),
     ),
 )
 # etcd never has these. Compatibility.md must name each.
-DIFFERENCES: tuple[Allowance, ...] = ()
+DIFFERENCES = (
+    Allowance(
+        "a member that is not ready refuses the gateway's requests, where etcd does not respond",
+        ("sent away",),
+        ("cold-start", "isolated", "join", "rollout", "lost-leader"),
+        ("gateway put",),
+    ),
+    Allowance(
+        "if no member is ready, a call is refused, where etcd completes no connection",
+        ("sent away",),
+        ("cold-start",),
+        ("grpcio *",),
+    ),
+)

@@ -3,9 +3,11 @@
 import time
 from collections.abc import Callable
 from dataclasses import dataclass, field
+from itertools import pairwise
 from pathlib import Path
 
 from benchmarking import progress
+from benchmarking.commands import Command, started
 
 from . import PORTS
 from .kinds import kind_of
@@ -17,6 +19,8 @@ class Tally:
     # By kind. For a watch or a lease, each failure means that it ended.
     failures: dict[str, int] = field(default_factory=dict)
     connections: int = 0
+    # The most seconds without a success, in the situations that measure it.
+    stall: float | None = None
 
 
 @dataclass
@@ -31,7 +35,7 @@ class Session:
     deadline: int
     ttl: int
     tally: Tally = field(default_factory=Tally)
-    last_success: float = 0
+    success_times: list[float] = field(default_factory=list)
 
     @property
     def endpoints(self) -> str:
@@ -39,12 +43,29 @@ class Session:
 
     def succeed(self) -> None:
         self.tally.successes += 1
-        self.last_success = time.monotonic()
+        self.success_times.append(time.monotonic())
 
     def fail(self, message: str) -> None:
         progress(f"{self.name}: {message}")
         kind = kind_of(message)
         self.tally.failures[kind] = self.tally.failures.get(kind, 0) + 1
+
+    def follow(self, command: Command) -> None:
+        """Runs a program that prints a line for each outcome: `ok`, or the error."""
+        with started([*command, f"--endpoints={self.endpoints}"]) as process:
+            for line in process.stdout or ():
+                if line == "ok\n":
+                    self.succeed()
+                else:
+                    self.fail(line.strip())
+            self.fail(f"the client exited with {process.wait()}")
+
+    def successes_since(self, begin: float) -> list[float]:
+        return [each for each in self.success_times if each > begin]
+
+    def longest_stall(self, begin: float) -> float:
+        times = [begin, *self.successes_since(begin), time.monotonic()]
+        return max(later - earlier for earlier, later in pairwise(times))
 
 
 @dataclass(frozen=True)

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from .allowances import CHANCE, DIFFERENCES
+from .allowances import DIFFERENCES, SHARED
 from .client import Tally
 from .kinds import STORM, STUCK
 
@@ -23,6 +23,8 @@ def print_table(results: Results, ours: str, etcd: str) -> None:
     for situation, client, *tallies in pairs(results, ours, etcd):
         for server, tally in zip((ours, etcd), tallies):
             failures = [f"{count} {kind}" for kind, count in sorted(tally.failures.items())]
+            if tally.stall is not None:
+                failures.append(f"no success for {tally.stall:.0f} s")
             counts = [str(tally.successes), str(tally.connections)]
             rows.append([situation, client, server, *counts, ", ".join(failures) or "-"])
     widths = [max(map(len, column)) for column in zip(*rows)]
@@ -38,7 +40,7 @@ def judge(results: Results, ours: str, etcd: str) -> int:
             if kind in reference.failures and kind not in (STUCK, STORM):
                 continue
             finding = f"{situation}, {client}: {count} {kind}"
-            for allowance in (*DIFFERENCES, *CHANCE):
+            for allowance in (*DIFFERENCES, *SHARED):
                 if allowance.covers(situation, client, kind, count):
                     print(f"allowed {finding} ({allowance.reason})")
                     break

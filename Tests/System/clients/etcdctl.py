@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 from benchmarking.commands import started
 
-from . import IDLE_KEY
+from . import WATCHED_KEY
 from .client import Client, Session
 
 
@@ -23,7 +23,7 @@ def lines(session: Session, *arguments: str, is_stream: bool = False) -> Iterato
 
 
 def get(session: Session) -> None:
-    if IDLE_KEY in list(lines(session, "get", IDLE_KEY)):
+    if WATCHED_KEY in list(lines(session, "get", WATCHED_KEY)):
         session.succeed()
 
 
@@ -34,13 +34,13 @@ def put(session: Session) -> None:
 
 def new_watch(session: Session) -> None:
     """Stops at the first event, which is in the history."""
-    if IDLE_KEY in lines(session, "watch", "--rev=1", IDLE_KEY, is_stream=True):
+    if WATCHED_KEY in lines(session, "watch", "--rev=1", WATCHED_KEY, is_stream=True):
         session.succeed()
 
 
 def idle_watch(session: Session) -> None:
-    for line in lines(session, "watch", IDLE_KEY, is_stream=True):
-        if line == IDLE_KEY:
+    for line in lines(session, "watch", WATCHED_KEY, is_stream=True):
+        if line == WATCHED_KEY:
             session.succeed()
 
 

@@ -13,7 +13,7 @@ PATTERNS = {
     "leader changed": "etcdserver: leader changed|raft proposal dropped",
     "server timeout": "etcdserver: request timed out",
     "server stopped": "etcdserver: server stopped",
-    "lease ended": "expired or revoked",
+    "lease ended": "expired or revoked|keep-alive channel closed",
     "connection lost": "connection reset|broken pipe|socket closed|transport is closing|\\bEOF\\b"
     "|closed connection|connection is (closing|draining)|goaway|cancelling all calls",
     "deadline": "deadline.?exceeded|timed out",

@@ -1,5 +1,6 @@
-"""Starts, stops and cuts off the three members of a run."""
+"""Starts and stops the three members of a run."""
 
+import subprocess
 from pathlib import Path
 
 from benchmarking.cluster import Cluster, Member, Setup, identity_flags
@@ -41,23 +42,20 @@ class Members(Cluster):
         request = field(1, key.encode()) + field(2, b"value")
         return self.setup.endpoint(PORTS[-1]).attempt("KV/Put", request, 5) is not None
 
+    def etcdctl(self, *arguments: str) -> None:
+        """Repeats the command until it succeeds: etcd refuses changes to a cluster that is new."""
+        command = [str(self.setup.etcdctl), f"--endpoints={self.setup.url(PORTS[-1])}", *arguments]
+        what = f"etcdctl {' '.join(arguments)} succeeds"
+        wait(what, lambda: subprocess.run(command, check=False).returncode == 0, TIMEOUT, 1)
+
+    def stop(self, member: Member) -> None:
+        member.process.terminate()
+        member.process.wait(TIMEOUT)
+        self.members.remove(member)
+
     def await_listening(self, port: int) -> None:
         def listens() -> str:
             self.check_running()
             return run("ss", "--no-header", "--listening", "--tcp", f"sport = {port}")
 
         wait(f"the member on port {port} listens", listens, TIMEOUT)
-
-    def isolate(self, port: int) -> None:
-        """Cuts a member off from its peers, but not from clients."""
-        rule = ["ip", "rule", "add", "preference", "1", "blackhole", "ipproto", "tcp", "dport"]
-        run(*rule, str(port + 1))
-        for other in PORTS:
-            run(*rule, str(other + 1), "uidrange", f"{port}-{port}")
-
-
-def set_up_loopback() -> None:
-    """Puts the rule for local addresses last. Otherwise no other rule would apply to them."""
-    run("ip", "link", "set", "lo", "up")
-    run("ip", "rule", "add", "preference", "1000", "lookup", "local")
-    run("ip", "rule", "delete", "preference", "0")

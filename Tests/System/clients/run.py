@@ -11,11 +11,12 @@ from benchmarking import Failed, progress
 from benchmarking.servers import Server
 from benchmarking.waiting import wait
 
-from . import IDLE_KEY, PAUSE, PORTS, TIMEOUT
+from . import CLIENT_HOSTS, PAUSE, PORTS, TIMEOUT, WATCHED_KEY
 from .client import Client, Session, Tally
 from .connections import count_connections
 from .kinds import STORM, STUCK
-from .members import Members, set_up_loopback
+from .members import Members
+from .network import set_up_loopback
 from .situations import Situation
 
 # The new connections a second that an idle client may open, beyond two for each member.
@@ -34,10 +35,10 @@ def await_successes(members: Members, sessions: list[Session]) -> None:
 
     def waiting() -> list[Session]:
         rest = (each for each in sessions if STUCK not in each.tally.failures)
-        return [each for each in rest if each.last_success < begin]
+        return [each for each in rest if not each.successes_since(begin)]
 
     with contextlib.suppress(Failed):
-        wait("successes", lambda: members.put(IDLE_KEY) and not waiting(), TIMEOUT, PAUSE)
+        wait("successes", lambda: members.put(WATCHED_KEY) and not waiting(), TIMEOUT, PAUSE)
     for session in waiting():
         session.fail(STUCK)
 
@@ -52,28 +53,32 @@ def perform(
     for port in PORTS:
         members.launch(port)
     members.wait_for_leader()
-    wait("the new cluster takes a write", lambda: members.put(IDLE_KEY), TIMEOUT)
+    wait("the new cluster takes a write", lambda: members.put(WATCHED_KEY), TIMEOUT)
     situation.prepare(members)
 
     progress("starting the clients")
     sessions = {}
     for number, client in enumerate(situation.clients, 1):
-        host = f"127.0.1.{number}"
+        host = str(CLIENT_HOSTS[number])
         session = Session(client.name, host, etcdctl, situation.deadline, situation.ttl)
         sessions[client] = session
         threading.Thread(target=count_connections, args=[session], daemon=True).start()
         threading.Thread(target=repeat, args=[client, session], daemon=True).start()
     await_successes(members, list(sessions.values()))
 
+    before = {client: session.tally.connections for client, session in sessions.items()}
+    situation.lead_up(members)
     progress("the situation begins")
     begin = time.monotonic()
-    before = {client: session.tally.connections for client, session in sessions.items()}
     situation.unfold(members)
     progress("the situation is over")
-    allowed = CONNECTION_RATE * (time.monotonic() - begin) + 2 * len(PORTS)
+    allowed = situation.connections or CONNECTION_RATE * (time.monotonic() - begin) + 2 * len(PORTS)
     for client, session in sessions.items():
         if client.is_idle and session.tally.connections - before[client] > allowed:
             session.fail(STORM)
     await_successes(members, [each for client, each in sessions.items() if not client.is_slow])
     members.check_running()
+    if situation.measures_stalls:
+        for session in sessions.values():
+            session.tally.stall = session.longest_stall(begin)
     return {client.name: copy.deepcopy(each.tally) for client, each in sessions.items()}
