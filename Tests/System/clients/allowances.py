@@ -30,7 +30,7 @@ class Allowance:
 SHARED = (
     Allowance(
         "a call was in flight when its member stopped",
-        ("connection lost", "server stopped"),
+        ("connection lost",),
         ("cold-start", "rollout", "lost-leader"),
         at_most=3,
     ),

@@ -12,10 +12,12 @@ PATTERNS = {
     "learner": "not supported for learner",
     "leader changed": "etcdserver: leader changed|raft proposal dropped",
     "server timeout": "etcdserver: request timed out",
-    "server stopped": "etcdserver: server stopped",
     "lease ended": "expired or revoked|keep-alive channel closed",
+    # A member that stops ends its streams with Unavailable: etcd by closing the connection, and
+    # etcd-member with `server stopped`.
     "connection lost": "connection reset|broken pipe|socket closed|transport is closing|\\bEOF\\b"
-    "|closed connection|connection is (closing|draining)|goaway|cancelling all calls",
+    "|closed connection|connection is (closing|draining)|goaway|cancelling all calls"
+    "|etcdserver: server stopped",
     "deadline": "deadline.?exceeded|timed out",
 }
 
