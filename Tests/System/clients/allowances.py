@@ -4,7 +4,7 @@ import math
 from dataclasses import dataclass
 from fnmatch import fnmatch
 
-from .kinds import STUCK
+from .kinds import LATE, STUCK
 
 
 @dataclass(frozen=True)
@@ -80,5 +80,18 @@ DIFFERENCES = (
         ("sent away",),
         ("cold-start",),
         ("grpcio *",),
+    ),
+    Allowance(
+        "if no member is ready, the Go client runs out of attempts, where it waits for etcd",
+        (LATE,),
+        ("cold-start",),
+        ("etcdctl get", "etcdctl put", "Go get", "Go put*"),
+    ),
+    Allowance(
+        "if the ready members are slow to accept, a client can connect to one that is not ready",
+        ("sent away",),
+        ("isolated", "rollout", "lost-leader"),
+        ("grpcio *",),
+        at_most=5,
     ),
 )

@@ -36,6 +36,7 @@ class Session:
     ttl: int
     tally: Tally = field(default_factory=Tally)
     success_times: list[float] = field(default_factory=list)
+    last_outcome: float = field(default_factory=time.monotonic)
 
     @property
     def endpoints(self) -> str:
@@ -43,11 +44,14 @@ class Session:
 
     def succeed(self) -> None:
         self.tally.successes += 1
-        self.success_times.append(time.monotonic())
+        self.last_outcome = time.monotonic()
+        self.success_times.append(self.last_outcome)
 
     def fail(self, message: str) -> None:
-        progress(f"{self.name}: {message}")
-        kind = kind_of(message)
+        waited = time.monotonic() - self.last_outcome
+        self.last_outcome += waited
+        progress(f"{self.name}, after {waited:.1f} s: {message}")
+        kind = kind_of(message, waited)
         self.tally.failures[kind] = self.tally.failures.get(kind, 0) + 1
 
     def follow(self, command: Command) -> None:

@@ -4,6 +4,9 @@ import re
 
 # The run itself finds these two. They are failures even if etcd has them too.
 STUCK, STORM = "stuck", "reconnect storm"
+# etcd's Go client repeats a call that is sent away 100 times. That must take this many seconds.
+LONG_WAIT = 45
+LATE = f"sent away after {LONG_WAIT} s"
 # The first match counts.
 PATTERNS = {
     "cannot connect": "failed to connect to all|connection refused|error while dialing",
@@ -22,9 +25,9 @@ PATTERNS = {
 }
 
 
-def kind_of(message: str) -> str:
+def kind_of(message: str, waited: float) -> str:
     """An unknown message is its own kind, without the numbers that differ between runs."""
     for kind, pattern in PATTERNS.items():
         if re.search(pattern, message, re.IGNORECASE):
-            return kind
+            return LATE if kind == "sent away" and waited >= LONG_WAIT else kind
     return re.sub(r"\d+", "N", " ".join(message.split()))[:120]

@@ -126,7 +126,7 @@ QUICK = {
     "isolated": ISOLATED(lambda _: time.sleep(12), clients=BASIC, ttl=600),
 }
 FULL = {
-    "cold-start": COLD_START(partial(cold_start, alone=45)),
+    "cold-start": COLD_START(partial(cold_start, alone=60)),
     "isolated": ISOLATED(lambda _: time.sleep(30)),
     "join": Situation(join, prepare=remove_first, flags=CALM),
     "rollout": Situation(rollout),
