@@ -24,7 +24,7 @@ class Tally:
 
 
 @dataclass
-class Session:
+class Trial:
     """One client in one run."""
 
     name: str
@@ -76,7 +76,7 @@ class Session:
 class Client:
     name: str
     # Makes one call, or keeps one watch, lease or process until it ends. The run repeats it.
-    act: Callable[[Session], None]
+    act: Callable[[Trial], None]
     # Whether it only holds a stream open, and so has no reason to open many connections.
     is_idle: bool = False
     # Whether minutes may pass between two successes, as between the renewals of a long lease.

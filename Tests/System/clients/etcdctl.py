@@ -5,51 +5,51 @@ from collections.abc import Iterator
 from benchmarking.commands import started
 
 from . import WATCHED_KEY
-from .client import Client, Session
+from .client import Client, Trial
 
 
-def lines(session: Session, *arguments: str, is_stream: bool = False) -> Iterator[str]:
+def lines(trial: Trial, *arguments: str, is_stream: bool = False) -> Iterator[str]:
     """Yields etcdctl's output without its log. The end of a stream is a failure."""
-    flags = [f"--endpoints={session.endpoints}"]
-    flags += [f"--{name}-timeout={session.deadline}s" for name in ("dial", "command")]
+    flags = [f"--endpoints={trial.endpoints}"]
+    flags += [f"--{name}-timeout={trial.deadline}s" for name in ("dial", "command")]
     output = []
-    with started([session.etcdctl, *flags, *arguments]) as process:
+    with started([trial.etcdctl, *flags, *arguments]) as process:
         for line in process.stdout or ():
             if not line.startswith('{"level"'):
                 output.append(line.strip())
                 yield output[-1]
         if process.wait() != 0 or is_stream:
-            session.fail(" ".join(output[-2:]) or "etcdctl exited without a message")
+            trial.fail(" ".join(output[-2:]) or "etcdctl exited without a message")
 
 
-def get(session: Session) -> None:
-    if WATCHED_KEY in list(lines(session, "get", WATCHED_KEY)):
-        session.succeed()
+def get(trial: Trial) -> None:
+    if WATCHED_KEY in list(lines(trial, "get", WATCHED_KEY)):
+        trial.succeed()
 
 
-def put(session: Session) -> None:
-    if "OK" in list(lines(session, "put", "/etcdctl", "value")):
-        session.succeed()
+def put(trial: Trial) -> None:
+    if "OK" in list(lines(trial, "put", "/etcdctl", "value")):
+        trial.succeed()
 
 
-def new_watch(session: Session) -> None:
+def new_watch(trial: Trial) -> None:
     """Stops at the first event, which is in the history."""
-    if WATCHED_KEY in lines(session, "watch", "--rev=1", WATCHED_KEY, is_stream=True):
-        session.succeed()
+    if WATCHED_KEY in lines(trial, "watch", "--rev=1", WATCHED_KEY, is_stream=True):
+        trial.succeed()
 
 
-def idle_watch(session: Session) -> None:
-    for line in lines(session, "watch", WATCHED_KEY, is_stream=True):
+def idle_watch(trial: Trial) -> None:
+    for line in lines(trial, "watch", WATCHED_KEY, is_stream=True):
         if line == WATCHED_KEY:
-            session.succeed()
+            trial.succeed()
 
 
-def lease(session: Session) -> None:
-    for grant in list(lines(session, "lease", "grant", str(session.ttl))):
+def lease(trial: Trial) -> None:
+    for grant in list(lines(trial, "lease", "grant", str(trial.ttl))):
         if "granted" in grant:
-            for line in lines(session, "lease", "keep-alive", grant.split()[1], is_stream=True):
+            for line in lines(trial, "lease", "keep-alive", grant.split()[1], is_stream=True):
                 if "keepalived" in line:
-                    session.succeed()
+                    trial.succeed()
 
 
 # etcdctl's watches require a leader.

@@ -7,15 +7,15 @@ import json
 import time
 
 from . import PAUSE, PORTS
-from .client import Client, Session
+from .client import Client, Trial
 
 PUT = json.dumps({"key": base64.b64encode(b"/gateway").decode()})
 # Seconds. With etcd, only this moves the client on from a member that is not ready.
 DEADLINE = 10
 
 
-def put_until_error(session: Session, port: int) -> str:
-    connection = http.client.HTTPConnection(session.host, port, timeout=DEADLINE)
+def put_until_error(trial: Trial, port: int) -> str:
+    connection = http.client.HTTPConnection(trial.host, port, timeout=DEADLINE)
     with contextlib.closing(connection):
         try:
             while True:
@@ -24,15 +24,15 @@ def put_until_error(session: Session, port: int) -> str:
                 body = response.read().decode()
                 if response.status != http.client.OK:
                     return f"HTTP {response.status}: {body}"
-                session.succeed()
+                trial.succeed()
                 time.sleep(PAUSE)
         except (OSError, http.client.HTTPException) as error:
             return str(error)
 
 
-def put(session: Session) -> None:
+def put(trial: Trial) -> None:
     for port in PORTS:
-        session.fail(put_until_error(session, port))
+        trial.fail(put_until_error(trial, port))
         time.sleep(PAUSE)
 
 

@@ -7,7 +7,7 @@ from benchmarking import ROOT, progress
 from benchmarking.commands import run
 
 from . import PAUSE, WATCHED_KEY
-from .client import Client, Session
+from .client import Client, Trial
 
 PACKAGES = ("golang-go", "golang-etcd-server-dev", "nftables")
 BINARY = ROOT / ".build/test-clients/client"
@@ -31,10 +31,10 @@ def build() -> None:
 
 
 def client(name: str, action: str, *flags: str) -> Client:
-    def act(session: Session) -> None:
-        command = [str(BINARY), f"--action={action}", f"--ttl={session.ttl}", *flags]
+    def act(trial: Trial) -> None:
+        command = [str(BINARY), f"--action={action}", f"--ttl={trial.ttl}", *flags]
         command += [f"--key={WATCHED_KEY}"] if action == "watch" else []
-        session.follow([*command, f"--deadline={session.deadline}s", f"--pause={PAUSE}s"])
+        trial.follow([*command, f"--deadline={trial.deadline}s", f"--pause={PAUSE}s"])
 
     return Client(f"Go {name}", act, action in ("watch", "lease"), is_slow=action == "lease")
 

@@ -30,7 +30,7 @@ def hide_from_clients(ports: tuple[int, ...], is_hidden: bool) -> None:
 
 
 def silence(port: int) -> None:
-    """Drops all packets to and from a member. Unlike a routing rule, this tells no sender."""
+    """Isolates a member, and drops its clients' packets with no error for the sender."""
     isolate(port)
     chain = f"type filter hook input priority 0; tcp dport {port} drop; tcp sport {port} drop;"
     run("nft", "--file", "-", text=f"table inet dead {{\nchain input {{ {chain} }}\n}}\n")

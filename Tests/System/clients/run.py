@@ -12,7 +12,7 @@ from benchmarking.servers import Server
 from benchmarking.waiting import wait
 
 from . import CLIENT_HOSTS, PAUSE, PORTS, TIMEOUT, WATCHED_KEY
-from .client import Client, Session, Tally
+from .client import Client, Tally, Trial
 from .connections import count_connections
 from .kinds import STORM, STUCK
 from .members import Members
@@ -23,24 +23,24 @@ from .situations import Situation
 CONNECTION_RATE = 2
 
 
-def repeat(client: Client, session: Session) -> None:
+def repeat(client: Client, trial: Trial) -> None:
     while True:
-        client.act(session)
+        client.act(trial)
         time.sleep(PAUSE)
 
 
-def await_successes(members: Members, sessions: list[Session]) -> None:
+def await_successes(members: Members, trials: list[Trial]) -> None:
     """Gives the watches events until each client has had a new success, or counts as stuck."""
     begin = time.monotonic()
 
-    def waiting() -> list[Session]:
-        rest = (each for each in sessions if STUCK not in each.tally.failures)
+    def waiting() -> list[Trial]:
+        rest = (each for each in trials if STUCK not in each.tally.failures)
         return [each for each in rest if not each.successes_since(begin)]
 
     with contextlib.suppress(Failed):
         wait("successes", lambda: members.put(WATCHED_KEY) and not waiting(), TIMEOUT, PAUSE)
-    for session in waiting():
-        session.fail(STUCK)
+    for trial in waiting():
+        trial.fail(STUCK)
 
 
 def perform(
@@ -57,28 +57,28 @@ def perform(
     situation.prepare(members)
 
     progress("starting the clients")
-    sessions = {}
+    trials = {}
     for number, client in enumerate(situation.clients, 1):
         host = str(CLIENT_HOSTS[number])
-        session = Session(client.name, host, etcdctl, situation.deadline, situation.ttl)
-        sessions[client] = session
-        threading.Thread(target=count_connections, args=[session], daemon=True).start()
-        threading.Thread(target=repeat, args=[client, session], daemon=True).start()
-    await_successes(members, list(sessions.values()))
+        trial = Trial(client.name, host, etcdctl, situation.deadline, situation.ttl)
+        trials[client] = trial
+        threading.Thread(target=count_connections, args=[trial], daemon=True).start()
+        threading.Thread(target=repeat, args=[client, trial], daemon=True).start()
+    await_successes(members, list(trials.values()))
 
-    before = {client: session.tally.connections for client, session in sessions.items()}
+    before = {client: trial.tally.connections for client, trial in trials.items()}
     situation.lead_up(members)
     progress("the situation begins")
     begin = time.monotonic()
     situation.unfold(members)
     progress("the situation is over")
     allowed = situation.connections or CONNECTION_RATE * (time.monotonic() - begin) + 2 * len(PORTS)
-    for client, session in sessions.items():
-        if client.is_idle and session.tally.connections - before[client] > allowed:
-            session.fail(STORM)
-    await_successes(members, [each for client, each in sessions.items() if not client.is_slow])
+    for client, trial in trials.items():
+        if client.is_idle and trial.tally.connections - before[client] > allowed:
+            trial.fail(STORM)
+    await_successes(members, [each for client, each in trials.items() if not client.is_slow])
     members.check_running()
     if situation.measures_stalls:
-        for session in sessions.values():
-            session.tally.stall = session.longest_stall(begin)
-    return {client.name: copy.deepcopy(each.tally) for client, each in sessions.items()}
+        for trial in trials.values():
+            trial.tally.stall = trial.longest_stall(begin)
+    return {client.name: copy.deepcopy(each.tally) for client, each in trials.items()}
