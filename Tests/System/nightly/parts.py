@@ -168,6 +168,7 @@ PARTS = (
         200, f"{END_TO_END} Manifests/systemd Manifests/kubernetes/samples", WITH_ETCD,
     ),
     system("mistakes", 60, f"{PROGRAMS} {BENCHMARKING} Tests/System/mistakes", WITH_ETCD),
+    system("clients", 30, f"{MEMBER} {BENCHMARKING} Tests/System/clients", WITH_ETCD),
     # Only debug builds check exclusive access at run time.
     Part(
         "debug", 'for target in GRPC Server Conformance; do REQUIRE_ETCD=1 .ci/dev "$target"; done',
