@@ -54,7 +54,8 @@ private func decode<Entry: Decodable>(_ file: String) throws -> [Entry] {
     }
 
     @Test func `a search for a situation that its options rule out fails`() async throws {
-        let run = try await Self.search("kubernetes", 1, "replicas=1", for: "imageLostInRecovery")
+        let options = "duration=1000 replicas=1"
+        let run = try await Self.search("kubernetes", 1, options, for: "imageLostInRecovery")
         #expect(run.status == 1)
         #expect(run.summary.seeds == Self.attempts && run.summary.violations.isEmpty)
         #expect(run.errors.contains("no seed reaches imageLostInRecovery"))

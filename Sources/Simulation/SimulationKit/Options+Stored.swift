@@ -11,15 +11,29 @@ extension Options {
 
         init<Value: LosslessStringConvertible>(
             _ name: String,
-            _ path: WritableKeyPath<Options, Value>
+            _ path: WritableKeyPath<Options, Value>,
+            accepts: @escaping (Value) -> Bool = { _ in true }
         ) {
             self.name = name
             read = { $0[keyPath: path].description }
             write = { options, text in
-                guard !text.hasPrefix("-"), let value = Value(text) else { return false }
+                guard let value = Value(text), accepts(value) else { return false }
                 options[keyPath: path] = value
                 return true
             }
+        }
+
+        /// The default range holds a day in milliseconds.
+        init(
+            _ name: String,
+            _ path: WritableKeyPath<Options, Int>,
+            in range: ClosedRange<Int> = 0...86_400_000
+        ) {
+            self.init(name, path, accepts: range.contains)
+        }
+
+        init(_ name: String, _ path: WritableKeyPath<Options, Double>) {
+            self.init(name, path, accepts: (0..<1.0).contains)
         }
     }
 
@@ -62,33 +76,33 @@ extension Options {
 
     private static var operatorFields: [Field] {
         [
-            Field("replicas", \.operators.replicas),
+            Field("replicas", \.operators.replicas, in: 1...7),
             Field("unhealthyAfter", \.operators.unhealthyAfter),
             Field("replaceAfter", \.operators.replaceAfter),
             Field("learnerTimeout", \.operators.learnerTimeout),
             Field("quorumLossAfter", \.operators.quorumLossAfter),
             Field("hashCheck", \.operators.hashCheck),
             Field("lag", \.operators.lag),
-            Field("slowest", \.operators.slowest),
-            Field("guests", \.operators.guests),
+            Field("slowest", \.operators.slowest, in: 2_000...1_000_000),
+            Field("guests", \.operators.guests, in: 0...7),
             Field("asksForConsent", \.operators.asksForConsent),
         ]
     }
 
     private static var kubernetesFields: [Field] {
         [
-            Field("replicas", \.kubernetes.replicas),
+            Field("replicas", \.kubernetes.replicas, in: 1...7),
             Field("unhealthyAfter", \.kubernetes.unhealthyAfter),
             Field("replaceAfter", \.kubernetes.replaceAfter),
             Field("quorumLossAfter", \.kubernetes.quorumLossAfter),
             Field("lag", \.kubernetes.lag),
-            Field("slowest", \.kubernetes.slowest),
+            Field("slowest", \.kubernetes.slowest, in: 2_000...1_000_000),
             Field("hasLocalVolumes", \.kubernetes.hasLocalVolumes),
             Field("hasSpareNodes", \.kubernetes.hasSpareNodes),
             Field("hasLargeMembers", \.kubernetes.hasLargeMembers),
             Field("isUserFrugal", \.kubernetes.isUserFrugal),
             Field("mayLoseAllData", \.kubernetes.mayLoseAllData),
-            Field("originals", \.kubernetes.originals),
+            Field("originals", \.kubernetes.originals, in: 0...7),
             Field("removesMemberOnStop", \.kubernetes.removesMemberOnStop),
             Field("hasUsers", \.kubernetes.hasUsers),
         ]
@@ -108,7 +122,7 @@ extension Options {
             Field("hasAuthentication", \.sites.hasAuthentication),
             Field("isEncrypted", \.sites.isEncrypted),
             Field("stagesAllMembers", \.sites.stagesAllMembers),
-            Field("minor", \.sites.minor),
+            Field("minor", \.sites.minor, in: 5...7),
         ]
     }
 }

@@ -21,9 +21,10 @@ extension Overrides {
         guard let stored else { return nil }
         guard runsOperator else { return noEffect("--options", outside: .operators) }
         var options = Options.swarm(Seed(1), kind: kind)
-        return options.load(stored).map { word in
-            "'\(word)' is no valid option of \(worlds); --seed N prints examples"
+        if let word = options.load(stored) {
+            return "'\(word)' is no valid option of \(worlds); --seed N prints examples"
         }
+        return options.duration > 0 ? nil : "--options needs a duration, such as duration=90000"
     }
 
     private var countProblem: String? {
