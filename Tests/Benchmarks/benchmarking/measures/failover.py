@@ -4,8 +4,8 @@
     # With the chart installed:
     .ci/kube-lab exec -- Tests/Benchmarks/measure failover --kubernetes
 
-The members have the default timeouts. A client begins a write every 10 ms, each on a connection of
-its own, so no write waits for an earlier one. The pause is the longest time between two responses.
+A client begins a write every 10 ms, each on a connection of its own, so no write waits for an
+earlier one. The pause is the longest time between two responses.
 
 On one machine the client uses a member that survives. On Kubernetes it uses the Service, and only
 the leader's process is killed.
@@ -19,6 +19,7 @@ import time
 from argparse import ArgumentParser, Namespace
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
 from functools import partial
 
 from .. import UPSTREAM, Failed, progress
@@ -65,11 +66,14 @@ def pause_ms(endpoint: Endpoint, fault: Callable[[], None]) -> float:
 
 def on_one_machine(options: Namespace) -> None:
     cases: dict[str, list[Figures]] = {name: [] for name in FAULTS}
+    timeout = options.election_timeout
+    flags = (f"--election-timeout={timeout}", f"--heartbeat-interval={timeout // 10}")
+    timed = [replace(server, flags=server.flags + flags) for server in servers(options)]
     with scratch() as directory:
         for _, name in itertools.product(range(options.runs), FAULTS):
             progress(name)
             (victim, number), figures = FAULTS[name], Figures()
-            for server in servers(options):
+            for server in timed:
                 with running(Setup(directory, options.port), server, 3) as cluster:
                     fault = partial(cluster.members[victim].process.send_signal, number)
                     figures[f"{server.name}, ms"] = pause_ms(cluster.members[2].endpoint, fault)
@@ -109,7 +113,10 @@ def configure(parser: ArgumentParser) -> None:
     add_common(parser, runs=5)
     add_engines(parser, UPSTREAM)
     add_port(parser)
-    parser.add_argument("--kubernetes", action="store_true", help="use kubectl's current cluster")
+    add = parser.add_mutually_exclusive_group().add_argument
+    add("--kubernetes", action="store_true", help="use kubectl's current cluster")
+    add("--election-timeout", type=int, default=1000, metavar="MS",
+        help="on one machine, with heartbeats ten times as frequent (1000)")
 
 
 def measure(options: Namespace) -> None:
