@@ -50,6 +50,8 @@ extension ClusterView {
             guard other.name != member.name, other.health != .healthy,
                 other.record.correctedGeneration ?? .min > own || triesRollout(other)
             else { return false }
+            // It will never serve, whatever its settings.
+            if !other.isRunning, case .refused? = other.observed.exits.last?.cause { return false }
             // It may need this member for a quorum.
             if member.isRunning { return !other.hasAwaitedLeader }
             return !other.awaitsLeader && !hasNotServed(other, for: spec.healing.unhealthyAfter)
