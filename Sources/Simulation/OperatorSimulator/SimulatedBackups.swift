@@ -127,7 +127,8 @@ extension OperatorWorld {
             willRestore: { [checker] in checker.makes($0, with: $1) }
         )
         tools.restoredUsers = { [unowned self] clusterID, snapshot, member throws(OperatorError) in
-            try site?.restore(snapshot, as: clusterID, member)
+            if let site { return try site.restore(snapshot, as: clusterID, member) }
+            return try snapshot.story.auth.restored(for: member, on: disk, alias: aliased)
         }
         tools.keepsLeases = site?.bug == .keepsLeases
         tools.builtOneOfSeveral = { [unowned self] seed throws(OperatorError) in try mayLose(seed) }
