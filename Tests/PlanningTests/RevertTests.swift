@@ -99,6 +99,25 @@ import Testing
         #expect(seen.serving.count == 3)
     }
 
+    @Test func `a corrected member that the cluster has removed holds up no other`() throws {
+        let first = try correcting(reverted(replicas: 5).failing(0, .denies))
+        var seen = first.failing(1, .denies).ended(0, .clean)
+        seen.members[0].stoppedAt = nil
+        func isHeld(_ seen: Observation) -> Bool {
+            ClusterView(seen).flatMap { view in view.member("orders-1").flatMap(view.memberOnTrial)
+            } != nil
+        }
+        #expect(isHeld(seen))
+        #expect(!isHeld(seen.ended(0, .refused("the member has been removed"))))
+    }
+
+    @Test func `a denial rolls nothing back while the only other voter restarts`() {
+        let seen = onProbation(replicas: 2).failing(1, .denies)
+        #expect(rolledBack(seen) == "orders-1")
+        let restarting = seen.ended(0, .stopped).with(0) { $0.stoppedAt = seen.now.monotonic }
+        #expect(rolledBack(restarting) == nil)
+    }
+
     @Test func `a locked-out operator restarts no member without an edit, and one with it`() throws
     {
         func lockedOut(_ seen: Observation) -> Observation {

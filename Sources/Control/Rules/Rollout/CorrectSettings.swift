@@ -1,5 +1,5 @@
 import ClusterAPI
-import ClusterModel
+package import ClusterModel
 
 /// Taking back an edit of `spec.settings` cannot wait for a healthy cluster, because that edit may
 /// be what keeps it unhealthy (safety rule 39, corrections get through).
@@ -44,7 +44,7 @@ extension ClusterView {
     }
 
     /// The member that got the spec's settings before this one, and has yet to serve with them.
-    func memberOnTrial(before member: MemberView) -> MemberView? {
+    package func memberOnTrial(before member: MemberView) -> MemberView? {
         let own = member.record.correctedGeneration ?? .min
         return staying.first { other in
             guard other.name != member.name, other.health != .healthy,

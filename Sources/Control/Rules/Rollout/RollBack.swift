@@ -87,10 +87,11 @@ extension ClusterView {
         // It did not serve with its previous configuration either.
         guard member.record.correctedGeneration == nil else { return nil }
         if member.health == .denied {
-            // If all voters deny it, the fault may be the operator's.
+            // Unless another voter lets it in, the fault may be the operator's.
             let others = members.filter { $0.votes && $0.name != member.name }
             guard isFailingByItself(member),
-                others.isEmpty || others.contains(where: { $0.health != .denied })
+                others.isEmpty
+                    || others.contains(where: { $0.responds && $0.health != .denied })
             else { return nil }
             return "denies the operator access with the new configuration (\(member.probe.message))"
         }
