@@ -195,6 +195,11 @@ package final class LMDBBackend: Backend, @unchecked Sendable {  // LMDB does it
         return try LMDBView(environment)
     }
 
+    package func bytesPinned(by view: any BackendView) throws(BackendError) -> Int64 {
+        guard let view = view as? LMDBView else { return 0 }
+        return try unsafe checkOpen("count freed pages").bytesFreed(reader, after: view.commit)
+    }
+
     package func renewReader() throws(BackendError) {
         let environment = try checkOpen("renew reader")
         recordCursor = nil

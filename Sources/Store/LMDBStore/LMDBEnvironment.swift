@@ -103,6 +103,25 @@ final class LMDBEnvironment: @unchecked Sendable {  // LMDB does its own locking
         try LMDBEnvironment.check(result, "scan \(bucket.rawValue)", path)
     }
 
+    /// The size of the pages that were freed after a commit, and are not reused yet. LMDB lists
+    /// them in table 0, by the commit that freed them. A list begins with its length.
+    func bytesFreed(_ transaction: OpaquePointer, after commit: Int) throws(BackendError) -> Int64 {
+        var cursor: OpaquePointer?
+        try unsafe Self.check(mdb_cursor_open(transaction, 0, &cursor), "count freed pages", path)
+        defer { unsafe mdb_cursor_close(cursor) }
+        var (key, list) = unsafe (MDB_val(), MDB_val())
+        var pages = 0
+        var code = unsafe mdb_cursor_get(cursor, &key, &list, MDB_LAST)
+        while code == 0, unsafe key.mv_data.loadUnaligned(as: Int.self) > commit {
+            pages += unsafe list.mv_data.loadUnaligned(as: Int.self)
+            code = unsafe mdb_cursor_get(cursor, &key, &list, MDB_PREV)
+        }
+        if code != MDB_NOTFOUND { try Self.check(code, "count freed pages", path) }
+        var statistics = MDB_stat()
+        try unsafe Self.check(mdb_env_stat(pointer, &statistics), "count freed pages", path)
+        return Int64(pages) * Int64(statistics.ms_psize)
+    }
+
     // MARK: Opening
 
     private static func create(_ directory: String) throws(BackendError) -> OpaquePointer {

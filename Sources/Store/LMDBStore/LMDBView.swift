@@ -10,11 +10,14 @@ package final class LMDBView: BackendView, @unchecked Sendable {  // one thread 
     private let path: String
     private let transaction: OpaquePointer
     private var recordCursor: RecordCursor?
+    /// The ID of the last transaction that it sees.
+    let commit: Int
 
     init(_ environment: LMDBEnvironment) throws(BackendError) {
         self.environment = environment
         path = environment.path
         unsafe transaction = try environment.begin(MDB_RDONLY, "begin a view")
+        commit = unsafe mdb_txn_id(transaction)
     }
 
     /// Opens a store read-only, even while another process writes to it. The pages are not checked,

@@ -45,11 +45,17 @@ package protocol Backend: RecordSource {
     /// The bytes that hold live data, as of the last commit.
     var sizeInUse: Int64 { get }
 
+    /// The bytes that commits have freed since the view was opened, and that it keeps from reuse.
+    /// Another thread may be reading the view.
+    func bytesPinned(by view: any BackendView) throws(BackendError) -> Int64
+
     /// Frees everything; later calls throw. Repeating it is harmless.
     func close()
 }
 
 extension Backend {
+    package func bytesPinned(by view: any BackendView) throws(BackendError) -> Int64 { 0 }
+
     package func withRecord(
         _ key: RecordKey,
         _ body: (Span<UInt8>) -> Void

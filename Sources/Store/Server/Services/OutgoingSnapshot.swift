@@ -7,6 +7,7 @@ import Member
 import NIOCore
 import Storage
 import SwiftProtobuf
+import Synchronization
 
 /// The responses of one `Maintenance.Snapshot`, made from a view as they are needed. Its methods
 /// block.
@@ -35,6 +36,7 @@ final class OutgoingSnapshot: @unchecked Sendable {  // one thread at a time
     private var unsent: [UInt8] = []
     /// The bytes of the database that are in no response yet.
     private var remaining: Int64
+    private let isCanceled = Atomic(false)
 
     /// Takes over the view, and closes it on failure too.
     init(of view: any BackendView, isDescribed: Bool, spool: SnapshotSpool) throws {
@@ -51,7 +53,8 @@ final class OutgoingSnapshot: @unchecked Sendable {  // one thread at a time
         self.spool = spool
     }
 
-    var holdsView: Bool { if case .view = source { true } else { false } }
+    /// Makes `releaseView` return early. Any thread may call it.
+    func cancel() { isCanceled.store(true, ordering: .relaxed) }
 
     /// The next responses, encoded. Empty after the last.
     func next() throws -> [ByteBuffer] {
@@ -84,6 +87,7 @@ final class OutgoingSnapshot: @unchecked Sendable {  // one thread at a time
         source = .file(file, offset: 0)
         var size: Int64 = 0
         while case let piece = try pages.next(), !piece.isEmpty {
+            if isCanceled.load(ordering: .relaxed) { return }
             try file.writePaced(piece, at: size)
             size += Int64(piece.count)
         }

@@ -9,8 +9,8 @@ import NIOPosix
 /// its checksum.
 ///
 /// Each piece is made from a view once the client has taken most of the previous ones. An open view
-/// makes the database grow with every write. If it grows too much, the remaining pages move to
-/// a file, so that a slow client costs disk space for a while, but neither memory nor quota.
+/// makes the database grow with every write. Beyond a `SnapshotAllowance`, the remaining pages move
+/// to a file, so that a slow client costs disk space for a while, but neither memory nor quota.
 ///
 ///     waiting -> (a free view) -> reading <-> sending -> over
 final class SnapshotStreamCall {
@@ -22,8 +22,8 @@ final class SnapshotStreamCall {
     /// `SnapshotDescription`. Upstream etcd ignores it.
     private let content: String?
     private var snapshot: OutgoingSnapshot?
-    /// The size of the database above which the view must be closed.
-    private var sizeLimit = Int64.max
+    /// The snapshot's view, until that is closed.
+    private var held: (view: any BackendView, allowance: SnapshotAllowance)?
     /// Another thread is using the snapshot.
     private var isBusy = false
     private var isOver = false
@@ -61,16 +61,20 @@ final class SnapshotStreamCall {
     private func open() {
         guard !isOver else { return discard() }
         if let error = denial() { return fail(error) }
-        let view: any BackendView
+        let backend = loop.backend.backend
+        let whole: any BackendView
         do throws(BackendError) {
-            let whole = try loop.backend.backend.openView()
-            view = content == "users" ? UsersView(of: whole) : whole
+            whole = try backend.openView()
         } catch {
-            fail(.snapshot(error))
-            return loop.fail(.backend(error))
+            return fail(backend: error)
         }
-        let size = loop.backend.backend.sizeOnDisk
-        sizeLimit = size + max(size / 32, 1 << 20)
+        let view = content == "users" ? UsersView(of: whole) : whole
+        let allowance = SnapshotAllowance(
+            size: backend.sizeOnDisk,
+            inUse: backend.sizeInUse,
+            quota: loop.member.status.quotaBytes
+        )
+        held = (whole, allowance)
         work { [spool = loop.spool, isDescribed = content == "described"] in
             try OutgoingSnapshot(of: view, isDescribed: isDescribed, spool: spool)
         } then: { snapshot in
@@ -91,9 +95,12 @@ final class SnapshotStreamCall {
     }
 
     private func sendMore() {
-        guard let snapshot, !isBusy, !isOver else { return }
-        if snapshot.holdsView, loop.backend.backend.sizeOnDisk > sizeLimit {
-            return work(snapshot.releaseView) { self.lastRead = .now() }
+        guard let snapshot, !isOver else { return }
+        let verdict = judgeView()
+        if verdict == .abort { return fail(.snapshotNearQuota) }
+        guard !isBusy, !isOver else { return }
+        if verdict == .releaseView {
+            return work(snapshot.releaseView) { (self.held, self.lastRead) = (nil, .now()) }
         }
         guard stream.bufferedBytes < Self.unsentBytes else { return }
         lastRead = .now()
@@ -108,6 +115,24 @@ final class SnapshotStreamCall {
         }
     }
 
+    private func judgeView() -> SnapshotAllowance.Verdict {
+        guard let (view, allowance) = held else { return .keepView }
+        let backend = loop.backend.backend
+        do throws(BackendError) {
+            let pinned = try backend.bytesPinned(by: view)
+            return allowance.verdict(size: backend.sizeOnDisk, pinned: pinned)
+        } catch {
+            fail(backend: error)
+            return .keepView
+        }
+    }
+
+    private func fail(backend error: BackendError) {
+        fail(.snapshot(error))
+        // A stopping member closes its backend before its calls end.
+        if error.kind != .closed { loop.fail(.backend(error)) }
+    }
+
     private func fail(_ error: EtcdError) {
         guard !isOver else { return }
         end()
@@ -116,6 +141,8 @@ final class SnapshotStreamCall {
 
     private func end() {
         isOver = true
+        held = nil
+        snapshot?.cancel()
         timer?.cancel()
         timer = nil
         stream.onCancel = nil
@@ -157,6 +184,12 @@ final class SnapshotStreamCall {
 }
 
 extension EtcdError {
+    fileprivate static let snapshotNearQuota = EtcdError(
+        code: GRPCCode.resourceExhausted.rawValue,
+        message: "snapshot canceled, because writes during it were about to fill the quota; "
+            + "raise the quota, or try again under less load"
+    )
+
     /// Uses gRPC's Unknown code, as etcd does for a plain Go error.
     fileprivate static func snapshot(_ error: any Error) -> EtcdError {
         EtcdError(code: GRPCCode.unknown.rawValue, message: "\(error)")
