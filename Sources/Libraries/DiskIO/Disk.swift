@@ -42,7 +42,8 @@ package protocol Disk: Sendable {
     /// waiting if the lock is taken. The lock is held until it is released or the process exits.
     func lock(_ path: String) throws(DiskError) -> any DiskLock
 
-    /// Bytes that this user may still write on the file system that holds `path`.
+    /// Bytes that this user may still write on the file system that holds `path`. It is `.max` if
+    /// the file system reports no size, so that writes are tried.
     func freeSpace(_ path: String) throws(DiskError) -> Int64
 
     /// The used and the free bytes of that file system together; nil if it has no fixed size.

@@ -125,18 +125,20 @@ package struct FileDisk: Disk {
     }
 
     package func freeSpace(_ path: String) throws(DiskError) -> Int64 {
-        try space(path, includesUsed: false)
+        try space(path, includesUsed: false) ?? .max
     }
 
     package func totalSpace(_ path: String) throws(DiskError) -> Int64? {
         try space(path, includesUsed: true)
     }
 
-    private func space(_ path: String, includesUsed: Bool) throws(DiskError) -> Int64 {
+    /// Nil if the file system reports no size, as ramfs and some FUSE mounts do.
+    private func space(_ path: String, includesUsed: Bool) throws(DiskError) -> Int64? {
         var info = statvfs()
         while unsafe statvfs(path, &info) != 0 {
             guard errno == EINTR else { throw DiskError(errno: errno, "check free space in", path) }
         }
+        guard info.f_blocks > 0 else { return nil }
         var blocks = UInt64(info.f_bavail)
         if includesUsed { blocks &+= UInt64(info.f_blocks) &- UInt64(info.f_bfree) }
         let (bytes, overflow) = blocks.multipliedReportingOverflow(
