@@ -2673,6 +2673,9 @@ spec:
               dbSizeText:
                 type: string
                 description: dbSize with a unit, for `kubectl get`.
+              backupText:
+                type: string
+                description: Reason of BackupHealthy, or BackupFailing from the third failed backup in a row, for `kubectl get`.
               engine:
                 type: string
                 description: spec.engine.type, or external, for `kubectl get`.
@@ -2854,6 +2857,10 @@ spec:
                     type: string
                     format: date-time
                     description: Time of the next scheduled backup.
+                  failures:
+                    type: integer
+                    format: int64
+                    description: Number of backups in a row that have failed, manual ones included.
                   underWay:
                     type: string
                     description: Backup operation in progress, if any.
@@ -3236,7 +3243,7 @@ spec:
       jsonPath: .metadata.creationTimestamp
     - name: Backup
       type: string
-      jsonPath: .status.conditions[?(@.type=="BackupHealthy")].reason
+      jsonPath: .status.backupText
     - name: Backup Age
       type: date
       jsonPath: .status.backup.time

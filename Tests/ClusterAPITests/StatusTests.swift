@@ -132,6 +132,7 @@ import Testing
         var backup = BackupStatus(store: "/b")
         backup.timeline = "u1-1"
         (backup.last, backup.underWay, backup.message) = ("full-1", "storing", "m")
+        backup.failures = 3
         (backup.time, backup.next) = (noon, noon)
         (backup.revision, backup.size) = (1, 1)
         backup.log = BackupStatus.Log(first: 1, revision: 1, time: noon, message: "m")
@@ -172,7 +173,7 @@ import Testing
         status.adoption?.onHold = true
         status.selector = "a=b"
         status.serviceURL = "http://a.b.svc:2379"
-        status.dbSizeText = "1.0 KiB"
+        (status.dbSizeText, status.backupText) = ("1.0 KiB", "BackupTaken")
         status.members[0].revisionTime = noon
         status.lastDataLoss = DataLossStatus(
             incarnation: 2,

@@ -36,6 +36,30 @@ import Testing
         RolloutProgress(seen.known, observed(seen), isCurrent: isCurrent)
     }
 
+    @Test func `the third failed backup in a row is shown, although BackupHealthy is True`() {
+        var seen = Orders.healthy()
+        seen.backups = BackupObservation(store: "/b")
+        let now = seen.now.wall
+        seen.backups?.last = .init(
+            name: "a",
+            time: now,
+            revision: 5,
+            size: 1,
+            incarnation: 1,
+            generation: 1
+        )
+        seen.backups?.failures = 2
+        seen.backups?.failure = "read-only file system"
+        let generation = seen.known.accepted.metadata.generation
+        #expect(observed(seen).backupStanding == "BackupTaken")
+        #expect(progress(seen) == .complete(generation: generation))
+        seen.backups?.failures = 3
+        #expect(observed(seen).backupStanding == "BackupFailing")
+        #expect(observed(seen).condition(.backupHealthy)?.status == .true)
+        let warning = "BackupFailing: the last 3 backups have failed: read-only file system"
+        #expect(progress(seen) == .complete(generation: generation, problems: [warning]))
+    }
+
     @Test func `rollout status waits while a restore's backup is being fetched`() {
         #expect(progress(requested()) == .waiting("fetching the backup"))
     }

@@ -2824,6 +2824,9 @@ spec:
               dbSizeText:
                 type: string
                 description: dbSize with a unit, for `kubectl get`.
+              backupText:
+                type: string
+                description: Reason of BackupHealthy, or BackupFailing from the third failed backup in a row, for `kubectl get`.
               engine:
                 type: string
                 description: spec.engine.type, or external, for `kubectl get`.

@@ -197,6 +197,7 @@ final class StatusPublisher: Sendable {
         published.serviceURL = source.serviceURL
         published.plan?.objects = source.pendingActions.isEmpty ? nil : source.pendingActions
         published.dbSizeText = status.dbSize.map { Quantity(bytes: $0).rounded }
+        published.backupText = status.backupStanding
         // After a restart, the status that was read back has them already.
         let added = source.warnings.filter { status.warnings?.contains($0) != true }
         if !added.isEmpty { published.warnings = (status.warnings ?? []) + added }

@@ -24,7 +24,7 @@ extension EtcdCluster: Printable {
         var basic = [metadata.name, readiness, standing]
         basic += reported.map { $0 ?? "" }
         basic.append(spec.isExternal ? "external" : engine)
-        let backup = status?.condition(.backupHealthy)?.reason ?? ""
+        let backup = status?.backupStanding ?? ""
         guard wide else { return basic + [backup] }
         let endpoints = status?.endpoints.joined(separator: ",") ?? ""
         let age: String? = status?.backup?.time.map { wallNow().since($0).ageText }

@@ -27,6 +27,8 @@ package struct ClusterStatus: Hashable, Sendable, Codable {
     package var serviceURL: String?
     /// `dbSize` with a unit, which `kubectl get` cannot add; nil outside Kubernetes.
     package var dbSizeText: String?
+    /// `backupStanding`, which `kubectl get` cannot compute; nil outside Kubernetes.
+    package var backupText: String?
     /// Client URLs, in the order of the members.
     package var endpoints: [String] = []
     /// Sorted by ordinal.
@@ -100,6 +102,8 @@ package struct BackupStatus: Hashable, Sendable, Codable {
     package var size: Int64?
     /// When the next backup is due.
     package var next: Timestamp?
+    /// How many backups in a row have failed; nil if the last one succeeded.
+    package var failures: Int?
     /// The operation in progress, if any.
     package var underWay: String?
     /// Why there is no backup, or why the last attempt failed.

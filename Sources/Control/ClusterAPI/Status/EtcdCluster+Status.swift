@@ -31,6 +31,11 @@ extension EtcdCluster {
         .text("selector", "Label selector of the member Pods on Kubernetes."),
         .text("serviceURL", "URL of the Service for clients on Kubernetes."),
         .text("dbSizeText", "dbSize with a unit, for `kubectl get`."),
+        .text(
+            "backupText",
+            "Reason of BackupHealthy, or BackupFailing from the third failed backup in a row, for "
+                + "`kubectl get`."
+        ),
         .text("engine", "spec.engine.type, or external, for `kubectl get`."),
         .texts("endpoints", "Client URLs, in member order."),
         .texts(
@@ -153,6 +158,7 @@ extension EtcdCluster {
         .integer("revision", "Last revision included in the latest backup."),
         .integer("size", "Size of the latest backup in the store, in bytes."),
         .time("next", "Time of the next scheduled backup."),
+        .integer("failures", "Number of backups in a row that have failed, manual ones included."),
         .text("underWay", "Backup operation in progress, if any."),
         .text("message", "Why the last backup attempt failed."),
         .object("secondary", secondaryStatus, "Status of the secondary backup store."),
@@ -240,7 +246,7 @@ extension EtcdCluster {
         PrinterColumn("Service", "string", "status.serviceURL", isWide: true),
         PrinterColumn("Age", "date", "metadata.creationTimestamp"),
         // After the age, so that scripts find the other columns in their places.
-        PrinterColumn("Backup", "string", #"status.conditions[?(@.type=="BackupHealthy")].reason"#),
+        PrinterColumn("Backup", "string", "status.backupText"),
         PrinterColumn("Backup Age", "date", "status.backup.time", isWide: true),
     ]
 

@@ -50,6 +50,7 @@ extension Observation {
         status.revision = backups.last?.revision
         status.size = backups.last?.size
         status.next = backups.next
+        status.failures = backups.failures > 0 ? backups.failures : nil
         status.underWay = backups.underWay ?? backups.drilling
         let problem: String? = backups.problems.first ?? backups.unreadable
         status.message = backups.failure ?? problem ?? backups.zoneProblem

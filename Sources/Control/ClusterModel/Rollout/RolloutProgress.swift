@@ -47,8 +47,11 @@ package enum RolloutProgress: Hashable, Sendable {
         } else if !isCurrent || status.incarnation != record.incarnation {
             self = unobserved
         } else if ready?.status == .true {
-            let problems = status.conditions.filter(\.needsAttention).map {
+            var problems = status.conditions.filter(\.needsAttention).map {
                 "\($0.reason): \($0.message)"
+            }
+            if let failing = status.failingBackups {
+                problems.append("\(Reason.backupFailing.rawValue): \(failing)")
             }
             self = .complete(generation: status.observedGeneration, problems: problems + ignored)
         } else if record.rollout != nil || !record.members.allSatisfy(\.isVoter),
