@@ -95,6 +95,8 @@ final class AuthMembers: Members, AuthRequests, PasswordStore {
         -> HashComparison.Answer
     { throw Self.unused }
     func currentRevision(of url: String) async throws(MemberError) -> Int64 { throw Self.unused }
+    func hasRevision(_ revision: Int64, at url: String) async throws(MemberError) -> Bool { true }
+
     func compact(to revision: Int64, through url: String) async throws(MemberError) {
         throw Self.unused
     }

@@ -124,6 +124,8 @@ final class ScriptedMembers: Members {
         return revision
     }
 
+    func hasRevision(_ revision: Int64, at url: String) async throws(MemberError) -> Bool { true }
+
     func compact(to revision: Int64, through url: String) async throws(MemberError) {
         try perform("compact", "\(revision)")
     }

@@ -50,6 +50,8 @@ struct SilentMembers: Members {
 
     func currentRevision(of url: String) async throws(MemberError) -> Int64 { throw Self.silence }
 
+    func hasRevision(_ revision: Int64, at url: String) async throws(MemberError) -> Bool { true }
+
     func compact(to revision: Int64, through url: String) async throws(MemberError) {
         throw Self.silence
     }

@@ -145,6 +145,7 @@ import Testing
         #expect(contents.choice(.name).timeline?.id == stored.record.timeline)
         #expect(stored.record.incarnation == 2)
         #expect(stored.record.expiresTimelines == true)
+        #expect(stored.record.expiresAncestors == nil && stored.record.compactsHistory == nil)
     }
 
     private func keys(in bucket: String, of delta: Delta) -> Set<String> {

@@ -44,6 +44,7 @@ package struct Planner {
         { $0.restartUnresponsiveMembers($1) },
         { $0.awaitCorruptionVerdict($1) },
         { cluster, _ in cluster.purgeTrash() },
+        { cluster, _ in cluster.compactHistory() },
         { cluster, _ in cluster.saveReplacedData() },
         { cluster, _ in cluster.releaseSeed() },
         { cluster, _ in cluster.moveLeaderOffDrainingNode() },

@@ -50,6 +50,10 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
     private var rotten: Set<UInt64> = []
     /// The IDs of the clusters whose recovery a user approved.
     var agreedRecoveries: Set<String> = []
+    /// When the history was last compacted, and by which operator process.
+    var lastCompaction: (run: Int?, at: Int)?
+    /// The cluster ID of each entry in the trash, by its path.
+    var trashOwners: [String: String] = [:]
 
     init(_ world: OperatorWorld) { self.world = world }
 

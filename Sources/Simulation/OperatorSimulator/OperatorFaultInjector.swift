@@ -206,10 +206,11 @@ final class OperatorFaultInjector {
         case .restore: return restore(&generator)
         case .corruptAlarm: return raiseCorrupt(&generator)
         case .longHistory:
-            world.hasLongHistory = true
+            let sizes = [OperatorWorld.sizeWithLongHistory, OperatorWorld.sizeNearQuota]
+            world.longHistory = sizes[world.stage.faultCounts[.longHistory] % 2]
             // It outlasts the other faults, because the warning takes ten minutes.
             world.stage.plan(in: generator.seconds(10...1800)) { [unowned world] in
-                world.hasLongHistory = false
+                world.longHistory = nil
             }
         case .fullStore:
             // A store can only fill up after a write.

@@ -76,7 +76,12 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
     var alarms: [Alarm] = []
     var sizes: [String: Int64] = [:]
     var isCompacted = false
-    var hasLongHistory = false
+    /// The bytes in use while the history is long.
+    var longHistory: Int64?
+    /// The revision of the last compaction, by cluster ID.
+    var compactRevisions: [UInt64: Int64] = [:]
+    /// Free space is just below the members' reserve, until trash is purged.
+    var isShort = false
     /// Every password that a member has been sent.
     let passwords = PasswordAliases()
     static let usualSize: Int64 = 20 << 20

@@ -101,8 +101,7 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
         world.site?.external?.describePosition(of: replica, in: &probe)
         probe.hasUsers = replica.story.auth.isEnabled
         if isDenied { return MemberProbeResult(probe: probe) }
-        let used =
-            world.hasLongHistory ? OperatorWorld.sizeWithLongHistory : OperatorWorld.usualSize
+        let used = world.longHistory ?? OperatorWorld.usualSize
         probe.dbSize = world.sizes[process.data] ?? used
         probe.dbSizeInUse = used
         if probe.verdict == .noLeader {
@@ -177,9 +176,16 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
         }
     }
 
+    func hasRevision(_ revision: Int64, at url: String) async throws(MemberError) -> Bool {
+        revision >= world.compactRevisions[try voter(url).clusterID] ?? 0
+    }
+
     func compact(to revision: Int64, through url: String) async throws(MemberError) {
         // Compaction runs in the background, regardless of what later reconciles decide.
-        try await mutate(url, isAside: true) { _ throws(MemberError) in world.isCompacted = true }
+        try await mutate(url, isAside: true) { leader throws(MemberError) in
+            world.isCompacted = true
+            world.compactRevisions[leader.clusterID] = revision
+        }
     }
 
     /// The member is unresponsive while it defragments, even if the caller stops waiting.

@@ -1,5 +1,6 @@
 package import ClusterModel
 package import Controller
+import Essentials
 package import EtcdClient
 import EtcdProto
 package import NIOCore
@@ -190,6 +191,19 @@ package final class EtcdMembers: Members {
             try await settle(through: url)
         }
         return try await sending { try await client(url).status().header.revision }
+    }
+
+    package func hasRevision(_ revision: Int64, at url: String) async throws(MemberError) -> Bool {
+        var request = RangeRequest()
+        request.key = Data([0])
+        (request.revision, request.countOnly, request.serializable) = (revision, true, true)
+        do throws(MemberError) {
+            try await sending { try await client(url).range(request) }
+            return true
+        } catch {
+            guard error.kind == .alreadyDone else { throw error }
+            return false
+        }
     }
 
     package func compact(to revision: Int64, through url: String) async throws(MemberError) {

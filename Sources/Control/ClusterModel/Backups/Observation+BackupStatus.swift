@@ -126,7 +126,7 @@ extension Observation {
         let isLate = isOverdue || objectives.rpo > .zero && age > objectives.rpo
         let what = "the latest backup is \(last.name), at revision \(last.revision)"
         if isLate { return (.false, .backupOverdue, what + trouble) }
-        if let problem = backups.storeProblem(before: now.wall.advanced(by: .zero - mostAge)) {
+        if let problem = backups.storeProblem(before: now.wall.advanced(by: .zero - maxLogAge)) {
             return (.false, problem.reason, problem.message)
         }
         if objectives.rto > .zero, let (what, took, _) = lastRestore, took > objectives.rto {
@@ -161,22 +161,27 @@ extension Observation {
             + "that one"
     }
 
+    /// The log is far behind, although the cluster has served for long enough.
+    package func hasLogStalled(_ log: LogObservation) -> Bool {
+        isOld(log) && quorumSince.map { now.monotonic - $0 > maxLogAge } == true
+    }
+
     /// The store lags by more than a minute plus three flush intervals.
     private func isOld(_ log: LogObservation) -> Bool {
         guard let time = log.time else { return true }
         let age = now.wall.since(time)
         // After the clock was set back, a failing log's last success stays in the future.
-        return age > mostAge || age < .zero && log.failure != nil
+        return age > maxLogAge || age < .zero && log.failure != nil
     }
 
-    private var mostAge: Duration { spec.backup.continuous.flushInterval * 3 + .seconds(60) }
+    package var maxLogAge: Duration { spec.backup.continuous.flushInterval * 3 + .seconds(60) }
 
     /// The cluster has had a quorum for long enough that its log should have caught up.
     private func hasHadTime(for log: LogObservation) -> Bool {
         guard log.time != nil, let quorumSince, VoterSet(self).hasQuorum,
             backups?.isFollowed == true || ClusterView(self)?.isDeltaLogDue == true
         else { return false }
-        return now.monotonic - quorumSince > mostAge
+        return now.monotonic - quorumSince > maxLogAge
     }
 
     /// The latest timed restore or restore drill.

@@ -40,6 +40,10 @@ package struct Observation: Hashable, Sendable {
     package var comparedAt: Duration
     /// For how long hash comparisons have shown the same compact revision.
     package var uncompactedFor = Duration.zero
+    /// The oldest revision that can be read. Known only while `isHistoryCompactionDue`.
+    package var oldestRevision: Int64?
+    /// When the operator last tried to compact the history, on the monotonic clock.
+    package var historyCompactedAt: Duration?
     /// What has been done about the current NOSPACE alarm.
     package var quotaRemediation = QuotaRemediation()
     package var defragmentDue: Set<String> = []

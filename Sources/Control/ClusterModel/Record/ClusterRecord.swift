@@ -69,6 +69,12 @@ package struct ClusterRecord: Hashable, Sendable {
     /// True if retention may remove all backups of an earlier timeline. Nil if an earlier release
     /// created the cluster, so that an upgrade deletes no backup.
     package var expiresTimelines: Bool?
+    /// True if retention also covers the lost clusters that this one was recovered from. Nil if an
+    /// earlier release created the cluster.
+    package var expiresAncestors: Bool?
+    /// True if the operator compacts the history before it fills the quota. Nil if the cluster was
+    /// adopted, or created by an earlier release.
+    package var compactsHistory: Bool?
     /// What a standby has learned from its source's backups, for its promotion.
     @Shared package var inheritance: InheritedMetadata?
     /// The users that were declared for this cluster, until the ledger lists them as deleted. Nil
@@ -276,7 +282,8 @@ extension ClusterRecord {
                 at: departure.at,
                 successor: nextOrdinal,
                 isRequested: departure.isRequested,
-                slot: member.slot
+                slot: member.slot,
+                incarnation: incarnation
             )
         )
         departed.removeFirst(max(0, departed.count - ClusterRecord.departedKept))
@@ -352,7 +359,7 @@ extension ClusterRecord: Codable {
         case formerRestarts, unusedSeeds, vacatedPorts, defaultLeases, refusedRestores
         case rollout, defaults, objectDefaults, scheduleOffset, accepted, applied, retiringTLS
         case source, sourceFolder, origins, inheritance, ownUsers, ledger, ledgerVersion
-        case movesVolumes, raftPosition, expiresTimelines
+        case movesVolumes, raftPosition, expiresTimelines, expiresAncestors, compactsHistory
         case unmanagedVoters = "strangers"
         case plannedStop
     }
@@ -381,6 +388,8 @@ extension ClusterRecord: Codable {
         spentRestore = try fields.optional(.spentRestore)
         predecessors = try fields.optional(.predecessors)
         expiresTimelines = try fields.optional(.expiresTimelines)
+        expiresAncestors = try fields.optional(.expiresAncestors)
+        compactsHistory = try fields.optional(.compactsHistory)
         origins = try fields.optional(.origins)
         ownUsers = try fields.optional(.ownUsers)
         defaults = try fields.optional(.defaults)
@@ -464,6 +473,8 @@ extension ClusterRecord: Codable {
         try fields.encodeIfPresent(skippedIncarnations, forKey: .skippedIncarnations)
         try fields.encodeIfPresent(predecessors, forKey: .predecessors)
         try fields.encodeIfPresent(expiresTimelines, forKey: .expiresTimelines)
+        try fields.encodeIfPresent(expiresAncestors, forKey: .expiresAncestors)
+        try fields.encodeIfPresent(compactsHistory, forKey: .compactsHistory)
         try fields.encodeIfPresent(origins, forKey: .origins)
         try fields.encodeIfPresent(inheritance, forKey: .inheritance)
         try fields.encodeIfPresent(ownUsers, forKey: .ownUsers)

@@ -74,6 +74,8 @@ extension Step: CustomStringConvertible {
         case .recordVoter(let member): ("RecordVoter", nil, "record \(member) as a voter")
         case .compareHashes: ("CompareHashes", nil, "compare the members' data hashes")
         case .compact: ("Compact", .compacted, "compact the key history")
+        case .compactHistory(let revision):
+            ("CompactHistory", .compacted, "compact the key history before revision \(revision)")
         case .defragment(let member): ("Defragment", .defragmented, "defragment \(member)")
         case .enableAuthentication:
             (

@@ -64,6 +64,8 @@ package enum Step: Hashable, Sendable {
     case compareHashes
     /// Drop all history before the current revision.
     case compact
+    /// Drop the history before this revision, so that it does not fill the quota.
+    case compactHistory(to: Int64)
     case defragment(member: String)
     case disarm([Alarm])
 
@@ -146,7 +148,7 @@ package enum Step: Hashable, Sendable {
             .compareHashes, .compact, .disarm, .beginRollout, .reconfigure, .markUpdated,
             .haltRollout, .finishRollout, .enableAuthentication, .updateRootUsers,
             .disableAuthentication, .enableDowngrade, .cancelDowngrade, .setAdoptionStage, .rebuild,
-            .setPlannedStop, .readLastWrites, .external:
+            .setPlannedStop, .readLastWrites, .external, .compactHistory:
             false
         }
     }

@@ -217,6 +217,8 @@ extension ClusterWorker {
         guard let ended = backgroundStep, let result = ended.result else { return }
         backgroundStep = nil
         let (step, reason) = (ended.step, ended.reason)
+        // Failures count too, so that they leave time for the rules below.
+        if case .compactHistory = step { observer.history.compactedAt = clocks.monotonicNow() }
         fleet.releasePermit(for: step, of: name)
         observer.history.invalidateProbes()
         if case .defragment(let member) = step {
@@ -254,7 +256,7 @@ extension Step {
     /// Reads or rewrites a whole database, during which a member may not respond.
     fileprivate var runsInBackground: Bool {
         switch self {
-        case .defragment, .compact, .compareHashes: true
+        case .defragment, .compact, .compactHistory, .compareHashes: true
         case .rebuild(let step): step.runsInBackground
         default: false
         }

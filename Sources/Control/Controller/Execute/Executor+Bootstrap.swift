@@ -52,6 +52,8 @@ extension Executor {
         record.predecessors = predecessors
         record.ownUsers = []
         record.expiresTimelines = true
+        record.expiresAncestors = planned == nil ? true : planned?.expiresAncestors
+        record.compactsHistory = planned == nil ? true : planned?.compactsHistory
         if cluster.spec.standby != nil {
             record.advance(.standBy(planned?.activity.reservedSeed))
             if let planned, planned.activity.isStandby { record.nextOrdinal = planned.nextOrdinal }

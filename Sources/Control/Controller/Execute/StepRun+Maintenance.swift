@@ -54,6 +54,12 @@ extension StepRun {
         return .found(.compacted)
     }
 
+    func compactHistory(to revision: Int64) async throws(MemberError) -> Outcome {
+        let now = try await confirmed(by: seen.healthyVoters(record))
+        try await members.compact(to: revision, through: now.url)
+        return .done
+    }
+
     func defragment(_ name: String) async throws(MemberError) -> Outcome {
         guard let member = record.member(name) else { return .unchanged }
         _ = try await confirmed(by: seen.healthyVoters(record))

@@ -16,6 +16,7 @@ extension StepRun {
             case .moveLeader(let name): return try await moveLeader(to: name)
             case .compareHashes: return try await compareHashes()
             case .compact: return try await compact()
+            case .compactHistory(let revision): return try await compactHistory(to: revision)
             case .defragment(let name): return try await defragment(name)
             case .disarm(let alarms): return try await disarm(alarms)
             case .enableDowngrade(let version): return try await changeDowngrade(to: version)

@@ -83,7 +83,7 @@ final class StepRun {
         case .finishRollout: return try await finishRollout()
 
         case .addLearner, .promote, .remove, .moveLeader, .compareHashes, .compact, .defragment,
-            .disarm, .enableDowngrade, .cancelDowngrade:
+            .disarm, .enableDowngrade, .cancelDowngrade, .compactHistory:
             return try await request(step)
         case .rebuild(let step): return try await run(step)
         case .external(let step): try await change { $0.apply(step, at: clocks.wallNow()) }

@@ -4,6 +4,10 @@ package import ClusterModel
 /// What this operator has observed of a whole cluster over time. Losing it only delays decisions.
 package struct ClusterHistory {
     var leaders = LeaderHistory()
+    /// See `Observation.historyCompactedAt`.
+    var compactedAt: Duration?
+    /// The last `Observation.oldestRevision`, where the next search begins.
+    var oldestRevision: Int64 = 1
     private var comparisons: [HashComparison] = []
     private var comparedAt: Duration?
     /// The newest compact revision, and the first and last hash comparison that showed it.
@@ -152,6 +156,7 @@ package struct ClusterHistory {
     package func fill(_ seen: inout Observation) {
         seen.defragmentDue = defragmentDue
         seen.alarmedAt = alarmedAt
+        seen.historyCompactedAt = compactedAt
         seen.comparisons = comparisons
         seen.uncompactedFor = compacted.map { $0.last - $0.first } ?? .zero
         seen.comparedAt = comparedAt ?? seen.now.monotonic

@@ -118,11 +118,26 @@ final class ClusterObserver {
             await updateHistories(&seen, record, began: base.now.monotonic)
         }
         history.fill(&seen)
+        if !reuses, seen.runningStep == nil, ClusterView(record, seen).isHistoryCompactionDue {
+            seen.oldestRevision = await findOldestRevision(seen, record)
+        }
         seen.fleet = fleet.observe(seen, record)
         if restoreWithSnapshot(seen) != nil || record.activity.isStandby {
             seen.fetching = await backups?.fetchProgress()
         }
         return Report(seen: seen, exits: exits, reusedProbes: reuses)
+    }
+
+    /// Nil if the member does not respond; the next observation asks again.
+    private func findOldestRevision(_ seen: Observation, _ record: ClusterRecord) async -> Int64? {
+        guard let voter = seen.healthyVoters(record).first,
+            let newest = seen.member(voter.name)?.probe.revision
+        else { return nil }
+        // A rebuild skips many revisions, which are no history.
+        let first = min(max(history.oldestRevision, record.origin?.firstRevision ?? 1), newest)
+        let found = try? await members.oldestRevision(in: first...newest, of: voter.clientURL)
+        history.oldestRevision = found ?? first
+        return found
     }
 
     private func takeExits(_ record: ClusterRecord) async -> [Exit] {

@@ -42,6 +42,9 @@ package protocol Members: Sendable {
     /// The revision of a voter once it has applied all that was committed before this call.
     func currentRevision(of url: String) async throws(MemberError) -> Int64
 
+    /// False if the member has compacted this revision.
+    func hasRevision(_ revision: Int64, at url: String) async throws(MemberError) -> Bool
+
     /// Drops history before a revision, and returns when that is done.
     func compact(to revision: Int64, through url: String) async throws(MemberError)
 
@@ -74,6 +77,20 @@ extension Members {
         of url: String
     ) async throws(MemberError) -> HashComparison.Answer {
         try await hash(at: revision, of: url, isUnmanaged: false)
+    }
+
+    /// The first revision of a range that is not compacted. etcd reports it only with a hash of the
+    /// whole database, or to a watch.
+    package func oldestRevision(in range: ClosedRange<Int64>, of url: String)
+        async throws(MemberError) -> Int64
+    {
+        if try await hasRevision(range.lowerBound, at: url) { return range.lowerBound }
+        var (gone, kept) = (range.lowerBound, range.upperBound)
+        while kept - gone > 1 {
+            let middle = gone + (kept - gone) / 2
+            if try await hasRevision(middle, at: url) { kept = middle } else { gone = middle }
+        }
+        return kept
     }
 
     /// A voter's revision. It is below `expected` only if the voter has skipped writes, and not if

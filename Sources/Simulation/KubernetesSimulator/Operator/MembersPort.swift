@@ -98,6 +98,8 @@ struct MembersPort: Members {
 
     // These members raise no alarm, and their databases never fragment.
 
+    func hasRevision(_ revision: Int64, at url: String) async throws(MemberError) -> Bool { true }
+
     func compact(to revision: Int64, through url: String) async throws(MemberError) {
         throw MemberError(.refused, "compaction is not simulated")
     }

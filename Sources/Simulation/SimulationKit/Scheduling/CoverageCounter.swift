@@ -114,6 +114,8 @@ package enum CoverageCounter: String, CaseIterable, Sendable {
     case passHibernated
     /// Reconciles that warned `CompactionDisabled`.
     case passUncompacted
+    /// The history of a database near its quota was compacted.
+    case historyCompacted
     /// A `down` command was confirmed.
     case keptDown
     /// A write was lost together with every member that had it.
@@ -346,7 +348,7 @@ package enum CoverageCounter: String, CaseIterable, Sendable {
     package static let ofSites: [CoverageCounter] = {
         let shared: [CoverageCounter] = [
             .stepRecoveryBegun, .stepRolledOut, .stepMemberGivenUp, .seedBuiltTogether, .seedLost,
-            .oneSeedKept,
+            .oneSeedKept, .historyCompacted,
         ]
         return shared + Array(CoverageCounter.allCases.drop { $0 != .stepBackupTaken })
     }()

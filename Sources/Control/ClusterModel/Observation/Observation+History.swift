@@ -1,0 +1,25 @@
+import ClusterAPI
+
+extension Observation {
+    /// A member has raised CORRUPT, or the last hash comparison has found a difference.
+    package var suspectsCorruption: Bool {
+        let verdict = comparisons.last?.verdict(voters: members.map(\.name))
+        return alarms.contains { $0.kind == .corrupt } || verdict?.isBad == true
+    }
+}
+
+extension ClusterView {
+    /// The share of the quota in use from which the operator compacts the history.
+    package static let compactionPercent: Int64 = 80
+
+    /// A member is near its quota, and the operator may compact the history now. After NOSPACE,
+    /// the repair of that alarm takes over.
+    package var isHistoryCompactionDue: Bool {
+        guard record.compactsHistory == true, record.activity == .serving, voters.hasQuorum,
+            seen.alarms.isEmpty, !seen.suspectsCorruption,
+            seen.historyCompactedAt.map({ elapsed(since: $0) >= .seconds(60) }) ?? true
+        else { return false }
+        let limit = record.applied.spec.storage.quota.bytes / 100 * Self.compactionPercent
+        return seen.serving.contains { $0.probe.dbSizeInUse ?? 0 >= limit }
+    }
+}

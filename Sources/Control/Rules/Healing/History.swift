@@ -1,0 +1,33 @@
+import ClusterAPI
+import ClusterModel
+
+extension ClusterView {
+    /// Compacts the older half of the history of a database that is near its quota. Later writes
+    /// reuse the freed pages, so no member needs to be defragmented.
+    func compactHistory() -> [Proposal] {
+        guard isHistoryCompactionDue, let oldest = seen.oldestRevision,
+            let newest = seen.serving.filter({ !$0.probe.isLearner }).compactMap(\.probe.revision)
+                .max()
+        else { return [] }
+        var target = oldest + (newest - oldest) / 2
+        if let needed = revisionForDeltaLog(beyond: oldest) { target = min(target, needed) }
+        guard target > oldest else { return [] }
+        let quota = record.applied.spec.storage.quota
+        let why = "the database uses over \(Self.compactionPercent)% of its \(quota) quota"
+        return [.act(.compactHistory(to: target), because: why, .running)]
+    }
+
+    /// The oldest revision that the delta log may still read. Nil without a log, and once a log
+    /// that has stopped working is all that keeps the history.
+    private func revisionForDeltaLog(beyond oldest: Int64) -> Int64? {
+        guard spec.backup.continuous.isEnabled else { return nil }
+        guard let log = seen.backups?.log, log.incarnation == record.incarnation else {
+            // The writer is about to start, or to report.
+            let served = seen.quorumSince.map(elapsed(since:)) ?? .zero
+            return served > seen.maxLogAge ? nil : oldest
+        }
+        // The writer checks its last saved change against the cluster.
+        let needed = max(log.revision, log.saved ?? 0) - 1
+        return needed > oldest || !seen.hasLogStalled(log) ? needed : nil
+    }
+}
