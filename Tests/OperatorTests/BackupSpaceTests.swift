@@ -173,6 +173,35 @@ import Testing
         #expect(fixture.cluster.observedBackups(spec)?.roomWarning != nil)
     }
 
+    @Test func `a refusal for space names what holds it, in readable sizes`() throws {
+        let fixture = try Fixture()
+        let (disk, path) = (fixture.disk, fixture.cluster.path)
+        let sizes = [
+            path + "/members/trash/1-orders-3/data": 3_000_000,
+            path + "/members/orders-0/data": 5000,
+            "/state/trash/1-default-old": 2_000_000,
+        ]
+        for (directory, size) in sizes {
+            try disk.createDirectory(directory)
+            try disk.replace(directory + "/db", with: [UInt8](repeating: 1, count: size))
+        }
+        try fixture.leaveFree(1_234_567)
+        let error = #expect(throws: DiskError.self) {
+            try disk.checkRoom(for: 1 << 20, to: "restore in", path)
+        }
+        let expected =
+            "not enough free space: have 1.1 MiB, need 257.0 MiB with a reserve of 256.0 MiB; the "
+            + "disk holds 2.8 MiB of trash in \(path)/members/trash, 1.9 MiB of deleted clusters "
+            + "in /state/trash, 4.8 KiB of members' data"
+        #expect(error?.reason == expected)
+    }
+
+    /// procfs reports no size, as ramfs does.
+    @Test func `a file system that reports no size is not refused`() throws {
+        #expect(try FileDisk().totalSpace("/proc") == nil)
+        try FileDisk().checkRoom(for: 1 << 30, to: "store backups in", "/proc", leaving: .store)
+    }
+
     /// The fields of `backup/safety/<restore>.json`.
     private struct SafetyManifest: Encodable {
         var restore = "restore-1"

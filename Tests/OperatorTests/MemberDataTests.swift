@@ -31,7 +31,7 @@ import Testing
     }
 
     @Test
-    func `the reported size of removed members' data excludes locked and symlinked directories`()
+    func `locked and symlinked directories in the trash are not offered for purging`()
         async throws
     {
         let stage = try WorkerStage()
@@ -55,8 +55,8 @@ import Testing
         await stage.pass(2)
         let condition = try #require(try stage.cluster.status()?.condition(.degraded))
         #expect(condition.reason == "DiskPressure")
-        // The size of the trash is reported nowhere else.
-        let size = Quantity(bytes: 7_001).description
-        #expect(condition.message.contains(size), "\(condition.message)")
+        // The linked directory is on another disk.
+        #expect(condition.message.contains("13.6 KiB of trash"), "\(condition.message)")
+        #expect(try stage.cluster.trash(onDiskOf: "/state").map(\.path) == [unused])
     }
 }

@@ -23,6 +23,7 @@ package struct Planner {
         { $0.delete(&$1) },
         { cluster, _ in cluster.releaseSeedsForMembers() },
         { cluster, _ in cluster.dropPlannedMember() },
+        { cluster, _ in cluster.makeRoom() },
         { $0.restore(&$1) },
         { $0.recover(&$1) },
         { $0.stop(&$1) },

@@ -1,3 +1,4 @@
+import BackupJobs
 import ClusterAPI
 import ClusterModel
 import Controller
@@ -63,26 +64,38 @@ struct DirectoryReader: VolumeReader, DirectoryPort {
     /// No seed is ever unavailable here, since seeds take the slots of old members.
     func seedAbsences(of record: ClusterRecord) async -> [String: UnavailableReason] { [:] }
 
-    /// Trash is kept until space is short.
+    /// Trash is kept until room is lacking.
     func expiredTrash(of record: ClusterRecord) async -> [DiskSpace.Trash] { [] }
 
     func space(of record: ClusterRecord) async -> (own: DiskSpace?, others: [DiskSpace]) {
-        (ownSpace(), otherDisks(record))
+        // A file may vanish during the walk; the next observation measures again.
+        let sizes = record.members.compactMap {
+            try? directory.disk.size(of: directory.member($0.name).data)
+        }
+        let dataSize = sizes.max() ?? 0
+        return (ownSpace(dataSize), otherDisks(record, dataSize))
     }
 
     /// The lesser of the free space of the cluster's directory and of `members/`, which may be a
     /// separate disk. Nil if it cannot be read.
-    private func ownSpace() -> DiskSpace? {
-        let members = directory.path + "/members"
-        guard let free = try? directory.disk.freeSpace(directory.path) else { return nil }
-        let forMembers = DiskSpace(free: (try? directory.disk.freeSpace(members)) ?? free)
-        var space = DiskSpace(free: min(free, forMembers.free))
-        if forMembers.isShort { space.trash = purgeableTrash(onDiskOf: members) }
+    private func ownSpace(_ dataSize: Int64) -> DiskSpace? {
+        let (disk, members) = (directory.disk, directory.path + "/members")
+        guard let free = try? disk.freeSpace(directory.path) else { return nil }
+        var forMembers = DiskSpace(free: (try? disk.freeSpace(members)) ?? free)
+        forMembers.dataSize = dataSize
+        var space = forMembers
+        space.free = min(free, forMembers.free)
+        // A snapshot may be much larger than the present data.
+        let isRefused =
+            directory.preparedRestore()?.lacksSpace == true
+            && (try? disk.status(members)?.device == disk.status(directory.path)?.device) == true
+        if forMembers.isTight || isRefused { space.trash = purgeableTrash(onDiskOf: members) }
+        if space.isTight { space.holders = holders(of: free < forMembers.free ? nil : members) }
         return space
     }
 
     /// Leaves out a missing disk, which shows in the state of its members' directories.
-    private func otherDisks(_ record: ClusterRecord) -> [DiskSpace] {
+    private func otherDisks(_ record: ClusterRecord, _ dataSize: Int64) -> [DiskSpace] {
         let home = try? directory.disk.status(directory.path)?.device
         let paths = record.members.compactMap(\.disk) + record.accepted.spec.storage.paths
         return Set(paths).sorted().compactMap { path in
@@ -92,9 +105,16 @@ struct DirectoryReader: VolumeReader, DirectoryPort {
             else { return nil }
             let members = record.members.filter { $0.disk == path }.map(\.name)
             var space = DiskSpace(free: free, folder: path, members: members)
-            if space.isShort { space.trash = purgeableTrash(onDiskOf: path) }
+            space.dataSize = dataSize
+            guard space.isTight else { return space }
+            (space.trash, space.holders) = (purgeableTrash(onDiskOf: path), holders(of: path))
             return space
         }
+    }
+
+    /// - Parameter path: Nil for the cluster's directory.
+    private func holders(of path: String?) -> String {
+        SpaceHolders(onDiskOf: path ?? directory.path, directory.disk, cluster: directory).discarded
     }
 
     /// Omits entries whose deletion failed recently, so that others are tried first.

@@ -42,7 +42,8 @@ extension DirectoryReplacedData {
             try clearSavingDirectory()
             let members = try directory.pendingSafetyBackup(of: restore)?.sources.members ?? []
             // An undo then prefers another member's directory to the one that failed.
-            for member in (try? ranked(members)) ?? members {
+            let ends = (try? walEnds(of: members)) ?? [:]
+            for member in DeferredSafetyBackup.rank(members, by: ends) {
                 guard let place = try usableTrash(of: member) else { continue }
                 try markUnreadable(place, because: "the snapshot failed repeatedly")
                 break
@@ -83,7 +84,9 @@ extension DirectoryReplacedData {
         if let launch = pending.sources.launch, !launch.isEmbedded {
             etcd = try programs.path(of: launch, in: record)
         }
-        for member in try ranked(pending.sources.members) {
+        let ends = try walEnds(of: pending.sources.members)
+        let ranked = DeferredSafetyBackup.rank(pending.sources.members, by: ends)
+        for (index, member) in ranked.enumerated() {
             guard let place = try usableTrash(of: member) else { continue }
             let data = place + "/data"
             try clearSavingDirectory()
@@ -97,7 +100,8 @@ extension DirectoryReplacedData {
                 try markUnreadable(place, because: error.what)
                 continue
             }
-            try directory.complete(pending, with: snapshot, of: member)
+            let behind = ranked[(index + 1)...].filter { ends[$0] != nil }
+            try directory.complete(pending, with: snapshot, of: member, covering: behind)
             return (member, snapshot.revision)
         }
         let members = pending.sources.members.joined(separator: ", ")
@@ -108,7 +112,8 @@ extension DirectoryReplacedData {
         )
     }
 
-    private func ranked(_ members: [String]) throws(OperatorError) -> [String] {
+    /// Leaves out the members whose data is damaged or gone.
+    private func walEnds(of members: [String]) throws(OperatorError) -> [String: WALEnd] {
         var ends: [String: WALEnd] = [:]
         for member in members {
             guard let place = try usableTrash(of: member) else { continue }
@@ -118,7 +123,7 @@ extension DirectoryReplacedData {
                 guard error.code == .damaged else { throw error }
             }
         }
-        return DeferredSafetyBackup.rank(members, by: ends)
+        return ends
     }
 
     private func clearSavingDirectory() throws(OperatorError) {

@@ -35,7 +35,8 @@ package struct DirectorySeeds: SeedBuilder, DirectoryPort {
                 let copies = 2 * Int64(members.count { $0.disk == member.disk })
                 let disk = member.disk.map(directory.disk(at:)) ?? directory.disk
                 let place = member.disk ?? directory.path
-                try disk.checkRoom(for: copies * size, to: "build the new members in", place)
+                let action = "build the new members in"
+                try disk.checkRoom(for: copies * size, to: action, place, cluster: directory)
             }
         }
     }

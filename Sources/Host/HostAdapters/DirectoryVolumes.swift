@@ -1,4 +1,5 @@
 import Adapters
+import BackupJobs
 import ClusterAPI
 import ClusterModel
 package import Controller
@@ -92,15 +93,10 @@ extension DirectoryPort {
 
     func checkSpace(forCopies count: Int64, of data: String) throws(OperatorError) {
         try onDisk { () throws(DiskError) in
-            let needed = Quantity(bytes: count * (try directory.disk.size(of: data)))
-            let free = Quantity(bytes: try directory.disk.freeSpace(directory.path))
-            guard free.bytes - DiskSpace.reserve.bytes < needed.bytes else { return }
-            throw DiskError(
-                .noSpace,
-                "copy the surviving member's data to",
-                directory.path,
-                reason: "not enough free space: have \(free), need \(needed) plus a reserve of "
-                    + "\(DiskSpace.reserve)"
+            try directory.disk.checkRoom(
+                for: count * (try directory.disk.size(of: data)),
+                to: "copy the surviving member's data to",
+                directory.path
             )
         }
     }

@@ -9,6 +9,9 @@ extension OperatorChecker {
         if from.hasPrefix(world.membersFolder + "/"), !from.hasSuffix(".tmp") {
             acts("\(from) was moved")
         }
+        if to.hasPrefix(world.trash + "/"), let record = world.record {
+            trashOwners[to] = record.activity.recovery?.clusterID ?? record.clusterID
+        }
         let folder = world.membersFolder + "/"
         guard from.hasPrefix(folder), !from.dropFirst(folder.count).contains("/"),
             to.contains("/trash/"),
@@ -65,12 +68,15 @@ extension OperatorChecker {
         report(Self.deletion, "\(path) was deleted")
     }
 
-    /// Whether a full disk justifies deleting this WAL (rule 9): it is in the trash, the cluster
-    /// was never rebuilt, and the current members' WALs hold every acknowledged write.
+    /// Whether a lack of room justifies deleting this WAL (rule 9). It must be in the trash. Every
+    /// acknowledged write of its cluster must be in a safety backup, or in the current members.
     private func isSpent(_ path: String) -> Bool {
-        guard path.hasPrefix(world.trash + "/"), clusters.count <= 1, given.isEmpty,
+        guard let owner = trashOwners.first(where: { path.hasPrefix($0.key + "/") })?.value,
             let record = world.record
         else { return false }
+        guard owner == record.clusterID else {
+            return world.site?.hasSafetyBackup(of: owner) == true
+        }
         let known = Set(record.members.compactMap(world.log).flatMap(\.story.store.keys))
         return acknowledged.keys.allSatisfy(known.contains)
     }

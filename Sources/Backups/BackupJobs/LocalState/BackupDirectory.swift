@@ -316,8 +316,13 @@ extension ClusterDirectory {
         }
         seen.warnings = memory.warnings
         let staged = 2 * (last?.snapshot.size ?? 0)
+        let staging = disk.roomWarning(for: staged, in: path, leaving: .backups).map { warning in
+            "\(warning); \(SpaceHolders(onDiskOf: path, disk, cluster: self).discarded)"
+        }
         seen.roomWarning =
-            disk.roomWarning(for: staged, in: path, leaving: .backups) ?? memory.roomWarning
+            memory.storeRoomWarning ?? staging.map { "\($0); \(Phrase.freeUpSpace)" }
+        seen.room = memory.room
+        seen.savedMembers = memory.restorableMembers
         let zones: [String] = [spec.schedule, spec.drillSchedule].map {
             $0?.timeZone ?? spec.timeZone
         }

@@ -30,6 +30,14 @@ struct CachedBackupState: Hashable, Codable {
     var lacksSpace: Bool?
     /// Set if the disk of a directory store was nearly full at the last listing.
     var roomWarning: String?
+    /// The stores that had no room for the last backup, by index.
+    var fullStores: [Int]?
+    /// Says what a store that lacks room holds, and when room returns.
+    var storeUsage: String?
+    /// See `BackupObservation.room`.
+    var room: BackupObservation.Room?
+    /// See `BackupObservation.savedMembers`.
+    var savedMembers: [String: String]?
     /// The delta log's pending request for a full backup (`LogObservation.need`) when the last
     /// backup started.
     var answered: UInt32?
@@ -96,10 +104,17 @@ struct CachedBackupState: Hashable, Codable {
             return "archived backups cannot be restored or pruned: \(newest)\(others)"
         }
         findGaps(in: contents, uploaded: last)
-        let known = contents.backups.compactMap { backup in
-            backup.request.map { ($0, BackupObservation.Summary(backup)) }
-        }
-        requested = Dictionary(known) { first, _ in first }.merging(requested ?? [:]) { $1 }
+        noteRequests(in: contents, of: record, isOwn: true)
+        // The trash may be the only intact copy now, even after a user accepts the loss.
+        savedMembers = savedMembers?.filter { problems[$0.value]?.says(.unreadable) != false }
+    }
+
+    /// The part of `savedMembers` that nothing speaks against.
+    var restorableMembers: [String: String]? {
+        guard unusable == nil else { return nil }
+        let locked = backups.filter { $0.keyID.map((missingKeys ?? []).contains) == true }
+        let doubtful = Set(locked.map(\.name)).union(problems.keys)
+        return savedMembers?.filter { !doubtful.contains($0.value) }
     }
 
     /// Lists the cluster's backups and the log after the newest. The older segments are listed

@@ -1,6 +1,7 @@
 import ClusterAPI
 import ClusterModel
 package import DiskIO
+package import ProcessesAndFiles
 
 /// The free space that a write must leave.
 package enum DiskReserve: Sendable {
@@ -28,22 +29,26 @@ extension Disk {
     /// - Parameters:
     ///   - size: The number of bytes still to be written.
     ///   - action: The wording for the error, such as `stage a backup in`.
+    ///   - cluster: The cluster that needs the room, if `folder` is outside its directory.
     package func checkRoom(
         for size: Int64,
         to action: String,
         _ folder: String,
-        leaving reserve: DiskReserve = .members
+        leaving reserve: DiskReserve = .members,
+        cluster: ClusterDirectory? = nil
     ) throws(DiskError) {
-        let needed = size + (try reservedBytes(reserve, in: folder))
+        let kept = try reservedBytes(reserve, in: folder)
         let free = try freeSpace(folder)
-        guard free < needed else { return }
-        throw DiskError(
-            .noSpace,
-            action,
-            folder,
-            reason: "not enough free space: have \(Quantity(bytes: free).rounded), need "
-                + Quantity(bytes: needed).rounded
-        )
+        guard free - kept < size else { return }
+        var reason =
+            "not enough free space: have \(Quantity(bytes: free).rounded), need "
+            + "\(Quantity(bytes: size + kept).rounded) with a reserve of "
+            + Quantity(bytes: kept).rounded
+        // The job knows what a store holds from its listing.
+        if reserve != .store {
+            reason += "; " + SpaceHolders(onDiskOf: folder, self, cluster: cluster).all
+        }
+        throw DiskError(.noSpace, action, folder, reason: reason)
     }
 
     /// Nil unless the reserve is near.
@@ -56,7 +61,7 @@ extension Disk {
         let margin = max(kept / 4, min(kept, DiskSpace.reserve.bytes))
         guard free < kept + margin + size else { return nil }
         return "the disk of \(folder) is nearly full, and backups stop to leave "
-            + "\(Quantity(bytes: kept).rounded) free; add space, or shorten spec.backup.retention"
+            + "\(Quantity(bytes: kept).rounded) free"
     }
 
     private func reservedBytes(_ reserve: DiskReserve, in folder: String) throws(DiskError) -> Int64

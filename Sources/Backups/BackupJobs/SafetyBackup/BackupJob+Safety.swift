@@ -104,6 +104,12 @@ extension BackupJob {
                 try copy.add(manifest, object, ring) { _ in }
             }
         }
+        if let covered = saved.covers {
+            let waiting = try cluster.membersWithTrashedData()
+            memory.savedMembers = (memory.savedMembers ?? [:])
+                .merging(covered.map { ($0, backup) }) { $1 }.filter { waiting.contains($0.key) }
+            try directory.save(memory)
+        }
         try onDisk { () throws(DiskError) in
             try disk.remove(path)
             try disk.remove("\(folder)/\(name)")

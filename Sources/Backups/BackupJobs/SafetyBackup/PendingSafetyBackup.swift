@@ -46,15 +46,19 @@ extension ClusterDirectory {
 
     /// Moves the snapshot of a member's data to where the next backup finds it.
     ///
-    /// - Parameter snapshot: Its path must be absolute.
+    /// - Parameters:
+    ///   - snapshot: Its path must be absolute.
+    ///   - others: The members whose logs are readable, and not ahead of that member's.
     package func complete(
         _ pending: PendingSafetyBackup,
         with snapshot: Recovery.SourceSnapshot,
-        of member: String
+        of member: String,
+        covering others: [String] = []
     ) throws(OperatorError) {
         var facts = pending.facts
         facts.member = member
         facts.hasHash = snapshot.hasHash
+        facts.covers = facts.covers.map { $0 + [member] + others }
         try onDisk { [facts] () throws(DiskError) in try keep(snapshot.snapshot, as: facts) }
     }
 

@@ -17,6 +17,9 @@ struct SafetyBackup: Hashable, Codable {
     var member: String
     /// False for a copied database, which has no trailing checksum. Nil in older files.
     var hasHash: Bool?
+    /// The former members that have no acknowledged write beyond it. Nil unless the restore began
+    /// with a quorum whose data agreed.
+    var covers: [String]?
 }
 
 extension ClusterDirectory {
@@ -28,7 +31,7 @@ extension ClusterDirectory {
         guard let recovery = record.activity.recovery, let restore = recovery.restore,
             let source = recovery.source
         else { return }
-        let facts = SafetyBackup(
+        var facts = SafetyBackup(
             restore: restore.id,
             incarnation: record.previousTimelineNumber,
             clusterID: recovery.clusterID ?? "",
@@ -36,7 +39,10 @@ extension ClusterDirectory {
             member: source.survivor,
             hasHash: recovery.salvaged?.hasHash
         )
-        try onDisk { () throws(DiskError) in
+        if recovery.salvaged == nil, let deferred = recovery.deferred, deferred.hasDiverged == nil {
+            facts.covers = record.redundantMembers(ofTimeline: facts.incarnation)
+        }
+        try onDisk { [facts] () throws(DiskError) in
             if let salvaged = recovery.salvaged {
                 let snapshot = "\(path)/\(salvaged.snapshot)"
                 if try disk.status(snapshot) != nil { try keep(snapshot, as: facts) }

@@ -28,7 +28,7 @@ extension CachedBackupState {
             }
         }
         guard let first = staying.first else { return next }
-        next.answered = answered
+        (next.answered, next.savedMembers) = (answered, savedMembers)
         if places.count > 1 {
             next.fence = fence
         } else if first.fence?.timelineName == fence?.timelineName,

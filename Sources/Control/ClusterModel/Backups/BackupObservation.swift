@@ -87,6 +87,11 @@ package struct BackupObservation: Hashable, Sendable, Codable {
     package var warnings: [String] = []
     /// Set while backups are close to the reserve of disk space, at which they stop.
     package var roomWarning: String?
+    /// Nil unless a store lacks room.
+    package var room: Room?
+    /// The former members whose data is in a safety backup, with that backup's name. It was taken
+    /// with a quorum and read back from the store, and may have expired since.
+    package var savedMembers: [String: String]?
     /// A restore's safety backup has yet to be uploaded.
     package var hasUnsaved = false
     /// The store cannot prevent concurrent writes by two operators.

@@ -8,8 +8,12 @@ package struct DiskSpace: Hashable, Sendable {
     package var folder: String?
     /// The members whose data is in that directory; there may be none yet.
     package var members: [String] = []
-    /// Listed only while space is short; oldest first.
+    /// The size of the largest member's data directory; 0 if unknown.
+    package var dataSize: Int64 = 0
+    /// Listed only while room is lacking; oldest first.
     package var trash: [Trash] = []
+    /// Says what holds the space, while room is lacking.
+    package var holders: String?
 
     /// The data of a removed member.
     package struct Trash: Hashable, Sendable {
@@ -42,6 +46,10 @@ package struct DiskSpace: Hashable, Sendable {
 
     package var isShort: Bool { free < DiskSpace.reserve.bytes }
 
+    /// A restore would not fit: it needs room for its snapshot, a new member, and three copies to
+    /// save the present data. Other disks only take a new member, and its defragmentation.
+    package var isTight: Bool { !hasRoom(for: (folder == nil ? 5 : 2) * dataSize) }
+
     /// Larger than the operator's ballast, so that members do not use up the space that releasing
     /// it frees.
     private static let least = Quantity(bytes: 32 << 20)
@@ -52,13 +60,17 @@ package struct DiskSpace: Hashable, Sendable {
     package static var remedy: String { "it will be restarted when \(least) of disk space is free" }
 
     /// Whether `bytes` more fit without using the reserve.
-    fileprivate func hasRoom(for bytes: Int64) -> Bool {
+    package func hasRoom(for bytes: Int64) -> Bool {
         free - DiskSpace.reserve.bytes >= bytes
     }
 
-    fileprivate var shortage: String {
-        "not enough free space " + (folder.map { "in \($0)" } ?? "on the state directory's volume")
+    /// - Parameter purpose: Such as `to defragment orders-1`.
+    fileprivate func shortage(_ purpose: String) -> String {
+        let text = "not enough free space \(place) \(purpose)"
+        return holders.map { "\(text); \($0)" } ?? text
     }
+
+    package var place: String { folder.map { "in \($0)" } ?? "on the state directory's volume" }
 
     package var summary: String {
         let place =
@@ -74,10 +86,12 @@ extension Observation {
         disks.first { $0.members.contains(member) } ?? space
     }
 
-    /// The disks in use that are nearly full.
-    package var shortDisks: [DiskSpace] {
-        ((space.map { [$0] } ?? []) + disks.filter { !$0.members.isEmpty }).filter(\.isShort)
+    package var disksInUse: [DiskSpace] {
+        (space.map { [$0] } ?? []) + disks.filter { !$0.members.isEmpty }
     }
+
+    /// The disks in use that are nearly full.
+    package var shortDisks: [DiskSpace] { disksInUse.filter(\.isShort) }
 }
 
 extension ClusterView {
@@ -91,7 +105,7 @@ extension ClusterView {
         for member in members {
             let size = member.probe.dbSizeInUse ?? member.probe.dbSize ?? 0
             if let disk = seen.space(of: member.name), !disk.hasRoom(for: size) {
-                shortage = shortage ?? "\(disk.shortage) to defragment \(member.name)"
+                shortage = shortage ?? disk.shortage("to defragment \(member.name)")
             } else {
                 able.append(member)
             }
@@ -108,7 +122,7 @@ extension ClusterView {
         guard let disk = seen.disks.first(where: { $0.folder == folder }) ?? seen.space,
             !disk.hasRoom(for: seen.serving.compactMap(\.probe.dbSize).max() ?? 0)
         else { return nil }
-        return "\(disk.shortage) for another copy of the data"
+        return disk.shortage("for another copy of the data")
     }
 }
 

@@ -57,9 +57,20 @@ package struct RemovedMember: Hashable, Sendable, Codable {
     package var isRequested: Bool?
     /// Its slot; nil in records written before this field existed.
     package var slot: ClusterRecord.Slot?
+    /// The timeline number at its removal; nil if an earlier release removed it.
+    package var incarnation: Int?
 }
 
 extension ClusterRecord {
+    /// The removed members of a timeline that had nothing that its other members lack. One that a
+    /// user removed, as `--force-new-cluster` does, may hold the last copy of an acknowledged
+    /// write. So may one whose data was found wrong.
+    package func redundantMembers(ofTimeline number: Int) -> [String] {
+        let harmless: [MemberRemoval.Cause] = [.scaledDown, .unhealthy, .fellBehind, .dataLost]
+        return departed.filter { $0.incarnation ?? 1 == number && harmless.contains($0.cause) }
+            .map(\.member)
+    }
+
     private static let secondsBetweenReplacements: Int64 = 3600
 
     /// The last voter replaced within the past hour. While there is one, no other voter is replaced

@@ -18,10 +18,12 @@ extension ClusterView {
         let isSaving =
             seen.runningStep?.savesReplacedData == true || steps.contains { $0.savesReplacedData }
         let backup: BackupJobRequest? = isSaving ? nil : dueBackup
+        // The fetch would be refused for the room that is being made.
+        let isPurging = steps.contains { if case .purge = $0 { true } else { false } }
         return [
             backup.map(BackgroundJob.take) ?? (isStoreCheckDue ? .checkStore : nil),
             isDeltaLogDue ? .writeDeltaLog : nil,
-            restoreToFetch.map(BackgroundJob.fetch),
+            isPurging ? nil : restoreToFetch.map(BackgroundJob.fetch),
             isDrillDue ? .drill : nil,
             mayRewind ? seen.dueRewind.map(BackgroundJob.rewind) : nil,
         ].compactMap(\.self)

@@ -2,10 +2,29 @@ import ClusterAPI
 import ClusterModel
 
 extension ClusterView {
-    /// Deletes removed members' data, oldest first, under disk pressure or once it has expired, if
-    /// every member and a newer backup hold all of it (safety rule 9, space before copying).
+    /// Deletes data that a restore replaced, if its lack of room holds up the members, a restore or
+    /// a recovery. That needs no healthy member, because the data is in the store.
+    func makeRoom() -> [Proposal] {
+        purgeSavedTrash { disk in
+            if disk.isShort { return true }
+            guard disk.folder == nil else { return false }
+            if let wanted = restoreWithSnapshot {
+                guard let fetched = seen.fetched(for: wanted) else { return disk.isTight }
+                if fetched.lacksSpace == true { return true }
+            }
+            // A copy of the survivor, its snapshot and the seed.
+            guard let recovery = record.activity.recovery, recovery.deferred == nil,
+                recovery.phase == .salvaging || recovery.phase == .building
+            else { return false }
+            return !disk.hasRoom(for: 3 * disk.dataSize)
+        }
+    }
+
+    /// Deletes trash that is not needed, oldest first, under lack of room or once it has expired
+    /// (safety rule 9, space before copying).
     func purgeTrash() -> [Proposal] {
-        guard let backup = soundBackup else { return [] }
+        let saved = purgeSavedTrash(where: \.isTight)
+        guard let backup = soundBackup else { return saved }
         func purge(_ candidates: [DiskSpace.Trash], because cause: String) -> Proposal? {
             guard let trash = redundantTrash(in: candidates).first(where: { $0.at < backup.time })
             else { return nil }
@@ -15,46 +34,67 @@ extension ClusterView {
                 + "member and in backup \(backup.name)"
             return Proposal.act(.purge(data: trash.path), because: why)
         }
-        let urgent = seen.shortDisks.map { purge($0.trash, because: $0.summary) }
+        let urgent = seen.disksInUse.filter(\.isTight).map { purge($0.trash, because: $0.lack) }
         let expired = purge(seen.expiredTrash, because: "the trash has expired")
-        return (urgent + [expired]).compactMap(\.self)
+        return saved + (urgent + [expired]).compactMap(\.self)
     }
+
+    private func purgeSavedTrash(where lacksRoom: (DiskSpace) -> Bool) -> [Proposal] {
+        guard let saved = seen.backups?.savedMembers else { return [] }
+        // A user may restore from a member's directory.
+        let source = spec.restore?.file?.split(separator: "/") ?? []
+        return seen.disksInUse.filter(lacksRoom).compactMap { disk in
+            for trash in disk.trash where !source.contains(where: trash.hasEntryName) {
+                guard let backup = saved[trash.member] else { continue }
+                let why =
+                    "\(disk.lack), and the data of \(trash.member) was saved as safety backup "
+                    + backup
+                return .act(.purge(data: trash.path), because: why, phaseWhilePurging)
+            }
+            return nil
+        }
+    }
+
+    private var phaseWhilePurging: Plan.Phase { voters.isFullyHealthy ? .running : .recovering }
 
     /// Without a backup, deleting is left to the user: the trash may hold the only copy of a write.
     func noteDiskPressure(_ findings: inout Findings) {
         for disk in seen.shortDisks {
-            let message = "\(disk.summary); members exit when the disk is full. \(advice(disk))"
+            let holders = disk.holders.map { "; \($0)" } ?? ""
+            let message =
+                "\(disk.summary); members exit when the disk is full\(holders). \(advice(disk))"
             findings.note(.degraded, .diskPressure, message, member: disk.members.first ?? "")
         }
     }
 
     private func advice(_ disk: DiskSpace) -> String {
-        func size(_ trash: [DiskSpace.Trash]) -> Quantity {
-            Quantity(bytes: trash.reduce(0) { $0 + $1.bytes })
+        func size(_ trash: [DiskSpace.Trash]) -> String {
+            Quantity(bytes: trash.reduce(0) { $0 + $1.bytes }).rounded
         }
         if record.isOnKubernetes { return "Raise spec.storage.size" }
         if disk.trash.isEmpty { return "Free up space; the cluster's trash has nothing to delete" }
         let redundant = redundantTrash(in: disk.trash)
-        if redundant.isEmpty {
-            return "The cluster's trash holds \(size(disk.trash)); keep it until all members are "
-                + "healthy, their data hashes match, and you have a backup"
+        guard redundant.isEmpty else {
+            let paths = redundant.map { $0.path.shellQuoted }.joined(separator: " ")
+            return "All members are healthy and their data hashes match, so the data of removed "
+                + "members is not needed: `rm -r \(paths)` frees \(size(redundant))"
         }
-        let paths = redundant.map { $0.path.shellQuoted }.joined(separator: " ")
-        return "All members are healthy and their data hashes match, so the data of removed "
-            + "members is not needed: `rm -r \(paths)` frees \(size(redundant))"
+        guard isHealthyAndConsistent || members.count == 1 && voters.isFullyHealthy else {
+            return "Free up space, but keep the trash until all members are healthy and their "
+                + "data hashes match"
+        }
+        return "The trash may have writes that no backup has, so the operator keeps it. Free up "
+            + "space, or delete entries of the trash if the cluster has all the data that you need"
     }
 
-    /// After a recovery, any earlier member may hold the last copy of an acknowledged write. So may
-    /// one that a user removed, as `--force-new-cluster` does, or whose data was found wrong.
+    /// After a rebuild, any earlier member may hold the last copy of an acknowledged write.
     private func redundantTrash(in candidates: [DiskSpace.Trash]) -> [DiskSpace.Trash] {
         if record.isExternal { return candidates.filter(\.isWorkVolume) }
-        guard record.incarnation == 1, isHealthyAndConsistent else { return [] }
-        let harmless: [MemberRemoval.Cause] = [.scaledDown, .unhealthy, .fellBehind, .dataLost]
+        guard isHealthyAndConsistent else { return [] }
+        let redundant = record.redundantMembers(ofTimeline: record.incarnation)
         return candidates.filter { trash in
-            if trash.isWorkVolume { return true }
-            return record.departed.contains {
-                $0.member == trash.member && harmless.contains($0.cause)
-            }
+            guard trash.isWorkVolume else { return redundant.contains(trash.member) }
+            return record.incarnation == 1 || record.origin.map { $0.began < trash.at } == true
         }
     }
 
@@ -76,5 +116,16 @@ extension ClusterView {
         else { return false }
         return last.verdict(voters: members.map(\.name)) == .agreed
             && elapsed(since: last.at) < max(spec.maintenance.hashCheck * 2, .seconds(600))
+    }
+}
+
+extension DiskSpace {
+    fileprivate var lack: String { isShort ? summary : "there is no room \(place) for a restore" }
+}
+
+extension DiskSpace.Trash {
+    /// Whether this is the name of its directory in the trash, `<when>-<member>`.
+    fileprivate func hasEntryName(_ name: Substring) -> Bool {
+        path.split(separator: "/").dropLast().last == name
     }
 }

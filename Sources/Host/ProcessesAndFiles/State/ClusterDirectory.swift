@@ -268,6 +268,14 @@ package struct ClusterDirectory: Sendable {
         try names(trash)
     }
 
+    /// The members whose data is in the trash, or on a disk that does not respond.
+    package func membersWithTrashedData() throws(OperatorError) -> Set<String> {
+        let names = try trashNames().filter { name in
+            (try? disk.status("\(trash)/\(name)/data") == nil) != true
+        }
+        return Set(names.compactMap(ClusterDirectory.member(inTrash:)))
+    }
+
     /// The data of removed members (`<when>-<member>/data` in the trash) that takes up space on the
     /// same device as `directory`. The data of a member with its own disk stays on that disk. Data
     /// that a process has locked, such as for inspection by a user, is left out.

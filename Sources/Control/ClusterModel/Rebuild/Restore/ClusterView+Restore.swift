@@ -105,7 +105,7 @@ extension ClusterView {
         return waited >= .zero && waited < Recovery.backupWait ? dataLossRestore : nil
     }
 
-    var restoreWithSnapshot: ClusterSpec.Restore? { wantedRestore ?? restoreBeyondSurvivor }
+    package var restoreWithSnapshot: ClusterSpec.Restore? { wantedRestore ?? restoreBeyondSurvivor }
 
     /// The restore whose snapshot is to be fetched now.
     package var restoreToFetch: ClusterSpec.Restore? {

@@ -10,6 +10,8 @@ package struct DeferredSafetyBackup: Hashable, Sendable, Codable {
     package var members: [String] = []
     /// The survivor's configuration, whose binary can read the data of all of them.
     package var launch: MemberLaunchConfig?
+    /// True if the members' data may differ, so that one member's snapshot does not stand for all.
+    package var hasDiverged: Bool?
 
     /// An entry adds at most one revision, so `Recovery.leap` covers this many later entries.
     fileprivate static let maxLaterEntries: UInt64 = 500_000_000
@@ -31,6 +33,7 @@ package struct DeferredSafetyBackup: Hashable, Sendable, Codable {
             let index = probe.appliedIndex
         else { return nil }
         self.init(revision: revision, appliedIndex: index)
+        if seen.suspectsCorruption { hasDiverged = true }
     }
 
     /// The members in the order in which Raft would elect them (safety rule 3, newest survivor).
