@@ -143,7 +143,7 @@ package struct RestoreJob: Sendable {
         guard continuous.isEnabled, record.permits(.backups), wanted.timeline == nil,
             !wanted.isAhead(of: clocks.wallNow())
         else { return }
-        for _ in 0..<min(continuous.flushInterval.components.seconds, 30) + 5 {
+        for _ in 0..<continuous.flushInterval.components.seconds + 5 {
             let log = LogDirectory(of: cluster.backups).observation(of: record)
             let lacksTime = wanted.time.map { $0 >= log.time ?? $0 } ?? false
             guard lacksTime || wanted.revision ?? 0 > log.saved ?? log.revision,
