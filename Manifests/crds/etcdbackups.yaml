@@ -56,7 +56,7 @@ spec:
                 description: Phase of the backup. One of Pending, Taken.
               message:
                 type: string
-                description: Why the backup is still pending.
+                description: Why the backup is still pending, or that it has expired.
               backup:
                 type: string
                 description: Name of the backup in the backup store.
@@ -141,3 +141,6 @@ spec:
     - name: Age
       type: date
       jsonPath: .metadata.creationTimestamp
+    - name: Message
+      type: string
+      jsonPath: .status.message

@@ -144,6 +144,13 @@ import Testing
         #expect(all.map(\.name) == ["full-a8", "full-b6", "full-b7", "full-b8"])
     }
 
+    @Test(arguments: [1, 24, 168])
+    func `the default retention always reaches back 14 days`(hours: Int) {
+        for days in 35..<42 {
+            #expect(ages(Policy(), every: hours, for: days).max() ?? 0 >= 14 * 24)
+        }
+    }
+
     @Test
     func `retention deletes the last backup from before a restore only if allowed to expire it`() {
         func remaining(_ policy: Policy, afterDays days: Int, expires: Bool = true) -> Int {

@@ -337,6 +337,19 @@ import Testing
         }
     }
 
+    @Test(arguments: [
+        (403, "QuotaExceeded"), (400, "XMinioAdminBucketQuotaExceeded"), (507, "XMinioStorageFull"),
+    ])
+    func `a bucket at its quota is reported as full`(status: Int, code: String) async throws {
+        try await Self.withServer { _ in
+            Self.problem(code, status)
+        } _: { address in
+            let store = Self.store(address, tokens: ["a"])
+            let error = #expect(throws: StoreError.self) { try store.create("a", [7]) }
+            #expect(error?.kind == .full)
+        }
+    }
+
     @Test(arguments: [(403, "AccessDenied"), (400, "ExpiredToken")])
     func `a rejected session token is renewed once and the request is retried`(
         status: Int,

@@ -17,7 +17,7 @@ import Testing
 /// Backups of mock members: which member's snapshot is taken, and when a backup is refused.
 @Suite(.timeLimit(.minutes(1))) struct BackupJobTests {
     /// A local cluster whose members listen at the given URLs, and its backup store.
-    private final class Desk {
+    final class Desk {
         let store: String
         /// If a FIFO exists at this path, the snapshot check blocks until it reads a line from it.
         let gate: String
@@ -138,7 +138,7 @@ import Testing
     ///   - behind: The member that has stopped applying writes.
     ///   - isSealed: Whether backups are encrypted.
     ///   - urls: The URLs of the members that are already running.
-    private func withMembers(
+    func withMembers(
         _ count: Int,
         suspect: UInt64? = nil,
         other: UInt64? = nil,

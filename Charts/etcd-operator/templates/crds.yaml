@@ -61,7 +61,7 @@ spec:
                 description: Phase of the backup. One of Pending, Taken.
               message:
                 type: string
-                description: Why the backup is still pending.
+                description: Why the backup is still pending, or that it has expired.
               backup:
                 type: string
                 description: Name of the backup in the backup store.
@@ -146,6 +146,9 @@ spec:
     - name: Age
       type: date
       jsonPath: .metadata.creationTimestamp
+    - name: Message
+      type: string
+      jsonPath: .status.message
 ---
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
@@ -3008,6 +3011,10 @@ spec:
                     type: string
                     format: date-time
                     description: Time of the next scheduled backup.
+                  failures:
+                    type: integer
+                    format: int64
+                    description: Number of backups in a row that have failed, manual ones included.
                   underWay:
                     type: string
                     description: Backup operation in progress, if any.
@@ -3390,7 +3397,7 @@ spec:
       jsonPath: .metadata.creationTimestamp
     - name: Backup
       type: string
-      jsonPath: .status.conditions[?(@.type=="BackupHealthy")].reason
+      jsonPath: .status.backupText
     - name: Backup Age
       type: date
       jsonPath: .status.backup.time

@@ -69,6 +69,8 @@ package struct Backup: Hashable, Sendable, Codable {
     package var generation: Int64?
     /// The name of the `EtcdBackup` that asked for it.
     package var request: String?
+    /// The last `EtcdBackup`s that were fulfilled before, by name; nil if there are none.
+    package var requests: [String: FulfilledRequest]?
     /// True if the cluster had diverged from its delta log by reverting to an earlier state, so
     /// that the log cannot be replayed onto this backup. Nil otherwise.
     package var isAstray: Bool?

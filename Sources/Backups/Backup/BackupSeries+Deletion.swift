@@ -25,6 +25,26 @@ extension BackupSeries {
         return true
     }
 
+    /// The store's own time, from an empty object that even a full store takes. Nil if the listing
+    /// does not show that object yet.
+    ///
+    /// - Parameter name: Sorts after the names of earlier calls.
+    package func readClock(name: String) throws(StoreError) -> Timestamp? {
+        let own = "\(folder)/clock-\(name)"
+        _ = try store.create(own, [])
+        let all = try store.list(folder, startingWith: "clock-")
+        for object in all {
+            do throws(StoreError) {
+                try store.remove(object.name)
+            } catch {
+                // A lock protects the newer ones too. Pruning reports a missing permission.
+                if error.kind == .unavailable { throw error }
+                break
+            }
+        }
+        return all.first { $0.name == own }?.stored
+    }
+
     /// Removes backups whose grace period has expired, and the remains of old interrupted uploads.
     /// The manifest is removed first, because without it the rest does not count as a backup.
     ///

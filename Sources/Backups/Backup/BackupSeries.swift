@@ -16,6 +16,7 @@ import FoundationEssentials
 ///     <namespace>/<cluster>/timelines/<uid>-<incarnation>     how that timeline began
 ///     <namespace>/<cluster>/users/<uid>/                      `StoredLedger`
 ///     <namespace>/<cluster>/stores/<random>                   tells two stores apart
+///     <namespace>/<cluster>/clock-<time>-<random>             shows the store's time, briefly
 ///
 /// All information about backups can be read from the store (safety rule 29).
 ///
@@ -93,6 +94,8 @@ package struct BackupSeries {
         package var unsealedDeltas: [DeltaObject] = []
         /// The time of the last write, by the store's clock.
         package var newest: Timestamp?
+        /// The store's time, if `readClock` was needed.
+        package var clock: Timestamp?
         /// When the store was listed, by this machine's clock.
         package var found: Timestamp?
 

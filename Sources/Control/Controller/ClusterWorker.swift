@@ -209,7 +209,9 @@ package actor ClusterWorker {
         seen.missing = spec.missing
         seen.rejected = spec.rejection ?? refusal
         seen.outOfReach = spec.readError
-        seen.backupRequests = spec.backupRequests.map(\.metadata.name)
+        // A new work PVC may not know of a request that was fulfilled, and would repeat it.
+        seen.backupRequests = spec.backupRequests.filter { $0.status?.phase != .taken }
+            .map(\.metadata.name)
         seen.users = spec.users
         seen.users.claimed = userState?.claimed ?? []
         seen.serviceAbsence = executor.storage.serviceAbsence

@@ -82,8 +82,7 @@ package struct ResourceSpecs: SpecProvider {
         if !cluster.spec.isExternal {
             records.publisher.setServiceURL(cluster.spec.serviceURL(of: cluster.name))
         }
-        // A new work PVC may not know of a request that was fulfilled, and would repeat it.
-        spec.backupRequests = backupRequests().filter { $0.status?.phase != .taken }
+        spec.backupRequests = backupRequests()
         spec.users = users()
         spec.replacementRequest = resource()?.annotations[ReplacementStatus.annotation]
         return spec

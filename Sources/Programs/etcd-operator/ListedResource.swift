@@ -135,7 +135,8 @@ extension EtcdBackup: ListedResource {
     }
 
     func cells(wide: Bool) -> [String] {
-        var cells = [metadata.name, spec.cluster, status?.phase.rawValue ?? ""]
+        let note = status?.message == Status.expiredMessage ? ",Expired" : ""
+        var cells = [metadata.name, spec.cluster, (status?.phase.rawValue ?? "") + note]
         cells.append(status?.revision.map { "\($0)" } ?? "")
         cells.append(status?.size.map(sizeCell) ?? "")
         cells.append(status?.time.map { "\(Timestamp(seconds: $0.seconds))" } ?? "")

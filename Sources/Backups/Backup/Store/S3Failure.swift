@@ -25,10 +25,14 @@ struct S3Failure: ServiceFailure {
         bucketRegion = response.headers["x-amz-bucket-region"]
     }
 
+    /// The bucket's quota or the server's disks are used up. Amazon has neither limit, but Ceph and
+    /// MinIO do.
+    private var isFull: Bool { code.hasSuffix("QuotaExceeded") || status == 507 }
+
     /// Some of these codes come with status 400 or 200.
     var isTransient: Bool {
         if S3Failure.transientCodes.contains(code) { return true }
-        return status == 429 || (status >= 500 && status != 501)
+        return status == 429 || (status >= 500 && status != 501 && !isFull)
     }
 
     /// Expired credentials give 400, without a code in response to HEAD.
@@ -52,6 +56,7 @@ struct S3Failure: ServiceFailure {
     func error(in place: String, object name: String?) -> StoreError {
         let location = name.map { "\(place)/\($0)" } ?? place
         let what = "\(location): \(summary)"
+        if isFull { return StoreError(.full, what) }
         if isTransient { return StoreError(.unavailable, what) }
         if concernsKMSKey {
             return StoreError(

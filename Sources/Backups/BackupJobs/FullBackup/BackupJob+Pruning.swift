@@ -22,8 +22,17 @@ extension BackupJob {
             return
         }
         contents = withoutDuplicateStore(contents, series, &memory)
-        let needed = neededBackups(in: contents, record)
         memory.pruneFailure = nil
+        var all: BackupSeries.Contents?
+        do throws(StoreError) {
+            all = try listAllClusters(series, besides: contents, of: record)
+        } catch {
+            memory.pruneFailure = error.description
+        }
+        let needed = neededBackups(in: contents, record)
+        // A pending restore may name any point of an earlier cluster.
+        if !pendingRestores(of: record).isEmpty { all = nil }
+        let neededByAny = all.map { neededBackups(in: $0, record) } ?? [:]
         var listings = contents.listings
         for var store in series.reachable(in: contents) where targets.indices.contains(store.index)
         {
@@ -38,10 +47,31 @@ extension BackupJob {
             {
                 continue
             }
-            do throws(StoreError) {
-                try store.series.prune(record, store: store.index, keeping: needed, &store.contents)
-            } catch {
-                memory.pruneFailure = error.naming(store.series.store.place).description
+            func attempt(_ work: () throws(StoreError) -> Void) {
+                do throws(StoreError) {
+                    try work()
+                } catch {
+                    memory.pruneFailure = error.naming(store.series.store.place).description
+                }
+            }
+            let (copy, index, isFull) = (store.series, store.index, memory.isFull(store.index))
+            attempt { () throws(StoreError) in try store.contents.readClock(of: copy) }
+            // While backups fail for another reason, no history is given up.
+            if isFull { store.contents.newest = store.contents.storeTime }
+            let expires = mayExpire(record, memory, isFull: isFull, at: store.contents.now)
+            attempt { () throws(StoreError) in
+                if expires {
+                    try copy.prune(record, store: index, keeping: needed, &store.contents)
+                } else {
+                    try copy.purgeDeleted(of: record, &store.contents)
+                }
+                try copy.pruneEarlierClusters(
+                    in: all,
+                    record,
+                    store: index,
+                    keeping: neededByAny,
+                    store.contents
+                )
             }
             if listings.isEmpty {
                 contents = store.contents
@@ -52,6 +82,25 @@ extension BackupJob {
         if !listings.isEmpty { contents = series.merge(listings, lost: contents.lost) }
         memory.take(contents, end, of: record)
         memory.survey(contents, of: record)
+        noteRoom(of: record, series, contents, &memory)
+    }
+
+    /// Until this timeline has a backup, retention takes an earlier one for the current, and so
+    /// does not keep its backups for an undo. That must not keep a store full after the first day.
+    private func mayExpire(
+        _ record: ClusterRecord,
+        _ memory: CachedBackupState,
+        isFull: Bool,
+        at now: Timestamp
+    ) -> Bool {
+        if memory.hasBackedUp(record.timelineName) { return true }
+        guard isFull, let began = record.origin?.began else { return false }
+        return now.since(began) >= Retention.recoveryWindow
+    }
+
+    private func pendingRestores(of record: ClusterRecord) -> [ClusterSpec.Restore] {
+        let declared = record.accepted.spec.restore.flatMap { record.hasRestored($0.id) ? nil : $0 }
+        return [declared].compactMap(\.self) + directory.pendingRewinds()
     }
 
     /// The backups that a pending restore needs, with the reason, by name.
@@ -61,14 +110,15 @@ extension BackupJob {
         var needed: [String: String] = [:]
         // Such a timeline may never get a backup, and the log after the base would grow forever.
         for origin in contents.originsInUse
-        where contents.now.since(origin.began) < .seconds(7 * 86_400) {
+        where origin.timeline == record.timeline
+            || contents.now.since(origin.began) < .seconds(7 * 86_400)
+        {
             guard case .backup(let base, _, _) = contents.route(from: origin).start else {
                 continue
             }
             needed[base.name] = "timeline \(origin.timeline) began with it, and has no backup yet"
         }
-        let declared = record.accepted.spec.restore.flatMap { record.hasRestored($0.id) ? nil : $0 }
-        for wanted in [declared].compactMap(\.self) + directory.pendingRewinds() {
+        for wanted in pendingRestores(of: record) {
             for name in contents.bases(of: wanted) {
                 needed[name] = "needed by restore \(wanted.id)"
             }

@@ -48,6 +48,7 @@ extension BackupJob {
             memory.tried = host.clocks.wallNow()
             if memory.failures == 0 { memory.failure = error.description }
         }
+        makeRoom(for: record, &memory)
         // The status must show a backlog while it is being copied.
         try directory.save(memory)
         // The first backup must not wait for a source's store that is lost.
@@ -76,7 +77,9 @@ extension BackupJob {
         guard let origin = record.origin, origin.isRebuild,
             !memory.hasBackedUp(record.timelineName)
         else {
-            memory.succession = try succession(of: record, series, contents, memory).seen
+            let (all, seen) = try succession(of: record, series, contents, memory)
+            memory.succession = seen
+            memory.noteRequests(in: all, of: record)
             return
         }
         let fence = try acquireFence(
@@ -131,13 +134,7 @@ extension BackupJob {
             memory.take(contents, log, of: record)
             memory.survey(contents, of: record)
             memory.checkKeys(of: spec, LogDirectory(of: directory).observation())
-            let size = memory.backups.last?.object.size ?? 0
-            // A store that could not be listed may hang.
-            let folders = series.reachable(in: contents).compactMap { spec.stores[$0.index].folder }
-            memory.roomWarning =
-                folders.compactMap {
-                    host.disk.roomWarning(for: size, in: $0, leaving: .store)
-                }.first
+            noteRoom(of: record, series, contents, &memory)
             return (series, contents)
         } catch {
             for index in (memory.stores ?? []).indices {

@@ -19,6 +19,7 @@ extension BackupJob {
     ) throws(OperatorError) {
         var (all, seen) = try succession(of: record, series, contents, memory)
         memory.succession = seen
+        memory.noteRequests(in: all, of: record)
         var replaced: [TimelineEnd] = []
         if takesOver {
             replaced = all.ends(besides: record.timeline)
@@ -44,7 +45,7 @@ extension BackupJob {
         try cluster.announceMoveOfBackups(record)
         if !replaced.isEmpty {
             all.notes.takeovers.insert(takeover)
-            seen.judge(all)
+            seen.judge(all, record)
             memory.succession = seen
         }
         if let ledger = current.ledger {
@@ -77,6 +78,21 @@ extension BackupJob {
         }
     }
 
+    /// Nil if the stores have no other cluster with this name, and no forgotten timeline.
+    ///
+    /// - Parameter own: The listing of this cluster only.
+    func listAllClusters(
+        _ series: BackupSeries,
+        besides own: BackupSeries.Contents,
+        of record: ClusterRecord
+    ) throws(StoreError) -> BackupSeries.Contents? {
+        let hasOthers = own.notes.listed.contains { $0.uid != record.uid || $0 > record.timeline }
+        guard hasOthers || record.skippedIncarnations != nil else { return nil }
+        var all = try series.recentContents(known: own.backups)
+        all.add(timelinesOf: record)
+        return all
+    }
+
     /// Lists the other clusters with this name, if the store has any.
     func succession(
         of record: ClusterRecord,
@@ -85,28 +101,31 @@ extension BackupJob {
         _ memory: CachedBackupState
     ) throws(OperatorError) -> (all: BackupSeries.Contents, seen: SuccessionObservation) {
         let listed = contents.notes.listed
-        var all = contents
-        if record.skippedIncarnations != nil
-            || listed.contains(where: { $0.uid != record.uid || $0 > record.timeline })
-        {
-            all = try storing { () throws(StoreError) in
-                try series.recentContents(known: contents.backups)
-            }
+        var all = try storing { () throws(StoreError) in
+            try listAllClusters(series, besides: contents, of: record) ?? contents
         }
         all.add(timelinesOf: record)
         var seen = memory.succession ?? SuccessionObservation()
         seen.lastIncarnation = listed.filter { $0.uid == record.uid }.max()?.incarnation ?? 0
         // The unreachable store may be the one with the successor.
-        if all.outage == nil || seen.replacement == nil { seen.judge(all) }
+        if all.outage == nil || seen.replacement == nil { seen.judge(all, record) }
         return (all, seen)
     }
 }
 
 extension SuccessionObservation {
-    fileprivate mutating func judge(_ contents: BackupSeries.Contents) {
+    fileprivate mutating func judge(_ contents: BackupSeries.Contents, _ record: ClusterRecord) {
         let found = contents.replacement
         (replacement, isReverted) = (found?.text, found?.isForgotten ?? false)
         conflict = replacement == nil ? contents.choice(.name).conflict : nil
+        let earlier = contents.earlierClusters(of: record, at: contents.now)
+        let staying: [Leftover] = earlier.compactMap { cluster in
+            let kept = contents.kept.filter { $0.uid == cluster.uid }
+            guard case .stays(let why) = cluster.fate, !kept.isEmpty else { return nil }
+            let bytes = kept.reduce(0) { $0 + $1.object.size }
+            return Leftover(uid: cluster.uid, count: kept.count, bytes: bytes, why: why)
+        }
+        leftovers = staying.isEmpty ? nil : staying
     }
 }
 

@@ -65,7 +65,8 @@ package struct BackupJob: Sendable {
             }
             memory.failures = 0
             memory.failure = nil
-            memory.lacksSpace = nil
+            // The backup has pruned the stores that took it.
+            makeRoom(for: record, prunes: memory.fullStores != nil, &memory)
             try directory.save(memory)
             return backup
         } catch {
@@ -75,7 +76,12 @@ package struct BackupJob: Sendable {
             try directory.save(memory)
             // After a store error, keep a packed backup for the next attempt to upload.
             if error.code != .store { try? clean() } else { try? cleanUnlessPacked() }
-            throw error
+            guard memory.fullStores != nil || error.lacksSpace == true else { throw error }
+            makeRoom(for: record, &memory)
+            let explained = memory.explain(error)
+            memory.failure = explained.description
+            try directory.save(memory)
+            throw explained
         }
     }
 
@@ -94,10 +100,11 @@ package struct BackupJob: Sendable {
     }
 
     private func take(
-        _ order: BackupOptions,
+        _ asked: BackupOptions,
         of record: ClusterRecord,
         _ memory: inout CachedBackupState
     ) async throws(OperatorError) -> Backup {
+        var order = asked
         let spec = record.accepted.spec.backup
         let ring = try spec.keyRing()
         tell("listing backups in \(spec.stores.compactMap(\.place).joined(separator: " and "))")
@@ -123,6 +130,10 @@ package struct BackupJob: Sendable {
         if order.seizes { memory.forgetLost() }
         try announce(record, series, contents, takesOver: order.seizes, in: &targets, &memory)
         try directory.save(memory)
+        // The cluster that this one was recovered from has fulfilled the request.
+        if let request = order.request, memory.requested?[request] != nil {
+            (order.request, order.cause, order.isAutomatic) = (nil, .scheduled, true)
+        }
         let number = try await historyNumber(
             of: record,
             series,
@@ -135,6 +146,9 @@ package struct BackupJob: Sendable {
         {
             do throws(StoreError) {
                 // The store may need this space for the new backup.
+                if !store.contents.deleted.isEmpty {
+                    try store.contents.readClock(of: store.series)
+                }
                 try store.series.purgeDeleted(of: record, &store.contents)
             } catch {
                 memory.pruneFailure = error.naming(store.series.store.place).description
@@ -142,12 +156,12 @@ package struct BackupJob: Sendable {
         }
         // Free memory for compressing the snapshot.
         (contents.deltas, contents.listings) = ([], [])
-        // Expired backups may be what fills the disk. Until this timeline has a backup, retention
-        // would take an earlier one for the current.
-        if memory.failures > 0, memory.hasBackedUp(record.timelineName), !precedesRestore {
+        // Expired backups may be what fills the store, whatever its error says.
+        if memory.failures > 0, !precedesRestore {
             let mayPrune = try storing { () throws(StoreError) in try targets.admits(fence) }
             if mayPrune { prune(series, targets, record, &memory) }
         }
+        (memory.fullStores, memory.lacksSpace) = (nil, nil)
         let unsaved = try await storeSafety(record, fence, ring, contents, &targets, &memory)
 
         let resumed = try resumableBackup(order, fence, ring)
@@ -303,6 +317,7 @@ package struct BackupJob: Sendable {
         memory.number(&backup, after: contents)
         if order.isAutomatic { backup.isAutomatic = true }
         backup.origin = record.origin
+        backup.requests = memory.fulfilledRequests(ownUID: record.uid)
         backup.historyNumber = historyNumber
         backup.leases = facts.leases
         backup.users = users.flatMap { $0.isEmpty ? nil : $0.sorted() }

@@ -2,6 +2,7 @@ import Backup
 import ClusterAPI
 import ClusterModel
 import Controller
+import ProcessesAndFiles
 
 extension BackupSeries {
     /// How many of the newest backups that stay are test-read before any other expires.
@@ -38,16 +39,63 @@ extension BackupSeries {
         }
         for verdict in verdicts where !verdict.isKept {
             try delete(verdict.backup)
-            contents.deleted[verdict.backup.name] = now
+            contents.deleted[verdict.backup.name] = contents.storeTime
         }
         try purgeDeleted(of: record, &contents)
-        for uid in record.predecessors ?? [] {
-            try purgeDeleted(of: uid, for: record, at: now)
-        }
         guard record.isExternal, record.expiresTimelines == true else { return }
         for uid in Set(contents.notes.listed.map(\.uid)).sorted() where uid != record.uid {
             try prune(formerOperator: uid, record, store: store, contents)
         }
+    }
+
+    /// Removes the deleted backups of earlier clusters with this name, and applies the retention to
+    /// the lost ones among them.
+    ///
+    /// - Parameters:
+    ///   - all: The listing of all clusters in all stores; nil if there is no other cluster.
+    ///   - contents: This cluster's listing of this store.
+    func pruneEarlierClusters(
+        in all: Contents?,
+        _ record: ClusterRecord,
+        store: Int,
+        keeping needed: [String: String],
+        _ contents: Contents
+    ) throws(StoreError) {
+        var uids = Set(record.predecessors ?? [])
+        var lost: Set<String> = []
+        for earlier in all?.earlierClusters(of: record, at: contents.storeTime) ?? [] {
+            let marks = all?.backups.filter { all?.deleted[$0.name] != nil } ?? []
+            if marks.contains(where: { $0.uid == earlier.uid }) { uids.insert(earlier.uid) }
+            if earlier.fate == .expires { lost.insert(earlier.uid) }
+        }
+        let hasOwn = contents.present.contains { $0.timeline == record.timeline }
+        for uid in uids.union(lost).sorted() {
+            var former = try recentContents(of: uid)
+            if let all, hasOwn, lost.contains(uid) {
+                let verdicts = contents.verdicts(
+                    on: former.kept + contents.kept,
+                    for: record,
+                    store: store,
+                    keeping: needed,
+                    at: contents.now
+                )
+                try expire(
+                    verdicts.filter { !$0.isKept && $0.backup.uid == uid }.map(\.backup),
+                    all
+                )
+                // No restore has to repeat the origins of its timelines.
+                former.origins = [:]
+            }
+            try purgeDeleted(in: former, for: record, at: contents.storeTime)
+        }
+    }
+
+    /// Marks an ancestor's backups, unless their absence would change what `latest` means.
+    private func expire(_ backups: [Backup], _ all: Contents) throws(StoreError) {
+        var after = all
+        for backup in backups { after.deleted[backup.name] = backup.time }
+        guard !backups.isEmpty, after.isCurrentLatest else { return }
+        for backup in backups { try delete(backup) }
     }
 
     /// Applies the retention to another operator's backups of the same external etcd, if it has
@@ -70,25 +118,29 @@ extension BackupSeries {
         where !verdict.isKept && verdict.backup.uid == uid {
             try delete(verdict.backup)
         }
-        try purgeDeleted(of: uid, for: record, at: contents.now)
+        try purgeDeleted(in: former, for: record, at: contents.storeTime)
     }
 
     /// Removes the cluster's backups that were marked as deleted a day ago.
     func purgeDeleted(of record: ClusterRecord, _ contents: inout Contents) throws(StoreError) {
         try keepRestored(by: record, in: &contents)
-        let gone = try purge(contents.upTo(record.timeline), at: contents.now)
+        let gone = try purge(contents.upTo(record.timeline), at: contents.storeTime)
         contents.backups.removeAll { gone.contains($0.name) }
         contents.unreadable.removeAll { gone.contains($0.name) }
         for name in gone { contents.problems[name] = nil }
     }
 
-    /// For an earlier cluster of the same name, purges only explicitly deleted backups.
+    /// Removes the marked backups of an earlier cluster with this name.
     private func purgeDeleted(
-        of uid: String,
+        in listed: Contents,
         for record: ClusterRecord,
         at now: Timestamp
     ) throws(StoreError) {
-        var former = try recentContents(of: uid)
+        var former = listed
+        // A timeline that has had a backup does not need its log for its origin.
+        if let last = former.backups.filter({ $0.cause != .safety }).map(\.timeline).max() {
+            former.origins = former.origins.filter { $0.key.uid != last.uid || $0.key > last }
+        }
         // A user may still put a missing manifest back.
         if !former.unfinished.isEmpty {
             (former.deltas, former.damagedDeltas, former.omitted) = ([], [], [:])
@@ -122,6 +174,27 @@ extension BackupSeries {
 extension BackupSeries.Contents {
     /// Capped at the newest timestamp: a fast clock would expire all backups (safety rule 30).
     var now: Timestamp { min(host.clocks.wallNow(), newest ?? host.clocks.wallNow()) }
+
+    /// Like `now`, but it also advances while the store gets no backups. The day of grace is
+    /// measured by it.
+    var storeTime: Timestamp { min(host.clocks.wallNow(), max(now, clock ?? now)) }
+
+    /// Asks the store for its time, unless its newest object is from the last minute.
+    mutating func readClock(of series: BackupSeries) throws(StoreError) {
+        let wall = host.clocks.wallNow()
+        guard wall.since(now) > .seconds(60) else { return }
+        clock = try series.readClock(name: "\(wall.fileName)-\(String(host.random(), radix: 16))")
+    }
+
+    /// The other clusters in a listing of all, with the limits of this cluster's record.
+    func earlierClusters(of record: ClusterRecord, at now: Timestamp) -> [EarlierCluster] {
+        // Several operators may back up one external etcd.
+        if record.isExternal { return [] }
+        let all = earlierClusters(named: record.cluster, at: now)
+        if record.expiresAncestors == true { return all }
+        let fate = EarlierCluster.Fate.stays(why: "an earlier release created this cluster")
+        return all.map { EarlierCluster(uid: $0.uid, fate: fate) }
+    }
 
     func verdicts(
         on backups: [Backup],

@@ -123,6 +123,18 @@ package struct BackupDirectory: Sendable {
         return true
     }
 
+    /// Stops warning of an earlier cluster's backups, which a user has deleted.
+    package func forgetLeftovers(of uid: String) throws(OperatorError) {
+        guard memory().succession?.leftovers?.contains(where: { $0.uid == uid }) == true else {
+            return
+        }
+        let lock = try lock()
+        defer { lock.release() }
+        var memory = memory()
+        memory.succession?.leftovers?.removeAll { $0.uid == uid }
+        try save(memory)
+    }
+
     private var place: JobDirectory { JobDirectory(path: path, disk: disk) }
 
     /// Takes the lock that keeps two jobs from writing to the store at once.

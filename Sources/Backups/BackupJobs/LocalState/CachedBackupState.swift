@@ -242,7 +242,7 @@ extension Backup {
     /// Without the fields that only a restore needs.
     fileprivate var brief: Backup {
         var brief = self
-        (brief.resource, brief.origin, brief.users) = (nil, nil, nil)
+        (brief.resource, brief.origin, brief.users, brief.requests) = (nil, nil, nil, nil)
         return brief
     }
 }

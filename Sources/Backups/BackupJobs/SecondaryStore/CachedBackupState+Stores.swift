@@ -71,6 +71,7 @@ extension CachedBackupState {
     mutating func note(_ targets: WriteSet) {
         for (index, failure) in targets.failures {
             stores?[index].seen.failure = failure.description
+            if failure.kind == .full { noteFull(index) }
         }
     }
 

@@ -232,6 +232,9 @@ struct BackupDelete<Source: BackupSource>: AsyncParsableCommand {
             and cannot be recovered. Deleting a backup that is missing from the backup store stops \
             the operator from reporting it.
 
+            The UID of an earlier cluster with this name stands for all of its backups. The status \
+            names those that never expire.
+
             EXAMPLES
               # Delete a backup
               etcd-operator backup delete quickstart full-20261122-101500-1f2e3d4c
@@ -244,7 +247,7 @@ struct BackupDelete<Source: BackupSource>: AsyncParsableCommand {
 
     @OptionGroup var source: Source
 
-    @Argument(help: "A backup name from `backup list`, or latest.")
+    @Argument(help: "A backup name from `backup list`, latest, or an earlier cluster's UID.")
     var backup: String
 
     @Flag(help: "Recover a backup that was deleted within the last 24 hours.")

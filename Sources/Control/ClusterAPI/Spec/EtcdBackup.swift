@@ -31,6 +31,9 @@ package struct EtcdBackup: Resource {
         package var observedGeneration: Int64?
         package var conditions: [Condition]?
 
+        /// The phase stays `Taken`, so that the backup is not taken again.
+        package static let expiredMessage = "the backup has expired or was deleted"
+
         package init(_ phase: Phase, message: String? = nil) {
             self.phase = phase
             self.message = message
@@ -79,6 +82,7 @@ extension EtcdBackup {
             PrinterColumn("Size", "integer", "status.size"),
             PrinterColumn("Backup", "string", "status.backup"),
             PrinterColumn("Age", "date", "metadata.creationTimestamp"),
+            PrinterColumn("Message", "string", "status.message"),
         ]
     )
 
@@ -88,7 +92,7 @@ extension EtcdBackup {
             "Phase of the backup. One of "
                 + "\(Status.Phase.allCases.map(\.rawValue).joined(separator: ", "))."
         ),
-        .text("message", "Why the backup is still pending."),
+        .text("message", "Why the backup is still pending, or that it has expired."),
         .text("backup", "Name of the backup in the backup store."),
         .time("time", "Time at which the backup started."),
         .integer("revision", "Last revision included in the backup."),

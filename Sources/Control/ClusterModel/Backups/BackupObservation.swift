@@ -12,6 +12,10 @@ package struct BackupObservation: Hashable, Sendable, Codable {
         package var incarnation: Int
         /// The generation of the accepted spec when the backup was taken.
         package var generation: Int64
+        /// For a requested backup: the UID of the cluster that took it, if that is an earlier one.
+        package var uid: String?
+        /// For a requested backup: true if it has expired or was deleted.
+        package var isGone: Bool?
 
         package init(
             name: String,
@@ -27,6 +31,18 @@ package struct BackupObservation: Hashable, Sendable, Codable {
             self.size = size
             self.incarnation = incarnation
             self.generation = generation
+        }
+    }
+
+    /// The last pruning of a store that lacks room.
+    package struct Room: Hashable, Sendable, Codable {
+        /// The generation of the spec whose retention it applied.
+        package let generation: Int64
+        /// When there is more to prune; nil if there is nothing.
+        package let next: Timestamp?
+
+        package init(generation: Int64, next: Timestamp?) {
+            (self.generation, self.next) = (generation, next)
         }
     }
 

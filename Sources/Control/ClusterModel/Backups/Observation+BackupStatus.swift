@@ -21,6 +21,7 @@ extension Observation {
         status.time = backup.time
         status.revision = backup.revision
         status.size = backup.size
+        if backup.isGone == true { status.message = EtcdBackup.Status.expiredMessage }
         return status
     }
 

@@ -12,13 +12,32 @@ package struct SuccessionObservation: Hashable, Sendable, Codable {
     package var lastIncarnation = 0
     /// The `LogObservation.timelinesChange` that the check began with.
     package var change: UInt32?
+    /// The backups of earlier clusters that no retention removes; nil if there are none.
+    package var leftovers: [Leftover]?
+
+    package struct Leftover: Hashable, Sendable, Codable {
+        package let uid: String
+        package let count: Int
+        package let bytes: Int64
+        /// Why they do not expire.
+        package let why: String
+
+        package init(uid: String, count: Int, bytes: Int64, why: String) {
+            (self.uid, self.count, self.bytes, self.why) = (uid, count, bytes, why)
+        }
+    }
 
     package init() {}
 }
 
 extension Observation {
+    private var program: String {
+        if case .read(let record) = record, record.isOnKubernetes { return "kubectl etcd-operator" }
+        return "etcd-operator"
+    }
+
     private var takeOverCommand: String {
-        "`etcd-operator backup create \(name.argument) --take-over`"
+        "`\(program) backup create \(name.argument) --take-over`"
     }
 
     /// A replaced cluster keeps serving and backing up: the promotion may have been a drill.
@@ -26,6 +45,16 @@ extension Observation {
         backups?.succession?.replacement.map { what in
             "\(what); standbys and new clusters do not take this cluster's data; if it is the "
                 + "right data, run \(takeOverCommand), and otherwise delete this cluster"
+        }
+    }
+
+    var leftoverWarnings: [String] {
+        (backups?.succession?.leftovers ?? []).map { earlier in
+            let size = Quantity(bytes: earlier.bytes).rounded
+            return "the store keeps \(counted(earlier.count, "backup")) (\(size)) of the earlier "
+                + "cluster \(earlier.uid) for good, because \(earlier.why); if that cluster is "
+                + "gone and you do not need them, run `\(program) backup delete "
+                + "\(name.argument) \(earlier.uid)`"
         }
     }
 

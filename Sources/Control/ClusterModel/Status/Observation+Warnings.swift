@@ -23,6 +23,7 @@ extension Observation {
         }
         if let storageClassWarning { warnings.append(storageClassWarning) }
         if let room = backups?.roomWarning { warnings.append(room) }
+        warnings += leftoverWarnings
         if let keys = backups?.keyWarning { warnings.append(keys) }
         if let stopNote { warnings.append(stopNote.message) }
         if !usersInDoubt.isEmpty {

@@ -35,10 +35,14 @@ extension Reporter {
     }
 
     func updateBackupRequests(_ requests: [EtcdBackup], _ seen: Observation) async {
-        let updated = requests.map { request in
-            var request = request
+        let updated: [EtcdBackup] = requests.compactMap { declared in
+            var request = declared
             request.status = seen.backupRequestStatus(request.metadata.name)
-            return request
+            // The API server remembers a taken backup, of which only the expiry is news.
+            guard let known = declared.status, known.phase == .taken else { return request }
+            let isNews =
+                request.status?.backup == known.backup && request.status?.message != known.message
+            return isNews && request.status?.phase == .taken ? request : nil
         }
         // A cluster that was never created must leave no trace (safety rule 11).
         guard case .read = seen.record, updated != savedBackupRequests else { return }

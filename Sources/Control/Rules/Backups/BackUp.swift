@@ -127,6 +127,11 @@ extension ClusterView {
         {
             return true
         }
+        if let room = backups.room, backups.unusable == nil, permits(.backups) {
+            // The check prunes a store that lacks room.
+            if room.generation != record.accepted.metadata.generation { return age >= .seconds(5) }
+            if let time = room.next, time <= seen.now.wall, age >= .seconds(60) { return true }
+        }
         if backups.unusable != nil || backups.unreadable != nil { return age >= .seconds(60) }
         // BackupHealthy depends on this check, and a lost segment makes all later ones useless.
         if record.desired == .up { return age >= .seconds(900) }

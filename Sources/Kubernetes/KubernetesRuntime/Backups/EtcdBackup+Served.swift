@@ -9,14 +9,16 @@ extension APIResource {
 }
 
 extension EtcdBackup {
-    /// The API server has validated the object. Of its status, only the phase `Taken` is read.
+    /// The API server has validated the object. Its status is read only in the phase `Taken`.
     init(served object: Object) {
         self.init(
             metadata: Metadata(name: object.name, namespace: object.namespace, uid: object.uid)
         )
         metadata.generation = object.generation
         spec.cluster = object["spec", "cluster"].stringValue ?? ""
-        if object.backupPhase == Status.Phase.taken.rawValue { status = Status(.taken) }
+        guard object.backupPhase == Status.Phase.taken.rawValue else { return }
+        status = Status(.taken, message: object["status", "message"].stringValue)
+        status?.backup = object["status", "backup"].stringValue
     }
 
     /// Writes the status with the conditions that Helm, Flux and Argo CD wait for.

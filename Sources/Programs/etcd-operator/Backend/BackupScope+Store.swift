@@ -2,6 +2,7 @@ import ArgumentParser
 import Backup
 import BackupJobs
 import ClusterAPI
+import ClusterModel
 import ProcessesAndFiles
 import Verbs
 
@@ -53,7 +54,15 @@ extension BackupScope: BackupSource {
         let all = contents.timelines
         guard all.count > 1 || all.first?.origin?.isRepeatable == true else { return }
         let choice = TimelineChoice(try uid.map { .cluster($0) } ?? .name, among: all)
-        let lines = all.map { "  \($0)\($0 == choice.timeline ? ": latest" : "")\n" }
+        let lines: [String] = all.map { timeline in
+            if timeline == choice.timeline { return "  \(timeline): latest\n" }
+            let isEmpty =
+                timeline.backups.isEmpty && contents.segments(of: "\(timeline.id)").isEmpty
+            guard isEmpty, timeline != all.last, let origin = timeline.origin else {
+                return "  \(timeline)\n"
+            }
+            return "  \(timeline.id) (\(origin.summary)): expired\n"
+        }
         let problem = choice.problem ?? TimelineChoice(.name, among: all).problem
         let label = Terminal.standardError.paint("warning:", .yellow)
         let warning = problem.map { "\(label) \($0)\n" } ?? ""
@@ -126,6 +135,12 @@ extension BackupScope: BackupSource {
         let series = try series()
         let contents = try storing { () throws(StoreError) in try series.contents() }
         let what = undo ? "recovered" : "deleted; use --undo within 24 hours to recover it"
+        if contents.backups.contains(where: { $0.uid == name }) {
+            let count = try setDeleted(!undo, earlierCluster: name, in: series, contents)
+            let done = undo ? "recovered" : "deleted; use --undo within 24 hours to recover them"
+            Terminal.standardOutput.write("\(counted(count, "backup")) of \(name) \(done)\n")
+            return
+        }
         if try setDeleted(!undo, unreadable: name, in: series, contents) {
             refreshStatus()
             Terminal.standardOutput.write("\(name) \(what)\n")
@@ -154,6 +169,44 @@ extension BackupScope: BackupSource {
             }
         }
         Terminal.standardOutput.write("\(backup.name) \(what)\n")
+    }
+
+    /// Marks or unmarks all backups of a cluster that another has replaced, and counts them.
+    private func setDeleted(
+        _ isDeleted: Bool,
+        earlierCluster uid: String,
+        in series: BackupSeries,
+        _ contents: BackupSeries.Contents
+    ) throws -> Int {
+        // A timeline without a backup needs the data that it began with.
+        let isNeeded = contents.choice(.name).candidates.contains { timeline in
+            let ancestors = timeline.backups.isEmpty ? timeline.origin?.ancestors ?? [] : []
+            return (ancestors + [timeline.id]).contains { $0.uid == uid }
+        }
+        if isDeleted, try isNeeded || uid == self.uid {
+            throw CommandFailure(
+                .unsafe,
+                "cluster \(uid) may have the newest data of \(series.cluster)",
+                remedy: "delete its backups by name, from `backup list`"
+            )
+        }
+        let backups = contents.backups.filter { backup in
+            backup.uid == uid && (contents.deleted[backup.name] == nil) == isDeleted
+        }
+        try storing { () throws(StoreError) in
+            for backup in backups {
+                for (copy, _) in try series.holders(of: backup.name, in: contents) {
+                    if isDeleted {
+                        try copy.delete(backup)
+                    } else {
+                        try copy.restoreDeleted(backup)
+                    }
+                }
+            }
+        }
+        // A running backup holds the lock, and then updates the warning itself.
+        if isDeleted { try? directory()?.backups.forgetLeftovers(of: uid) }
+        return backups.count
     }
 
     /// Returns false unless the backup is unusable, and a store has a copy that may be intact.
