@@ -43,7 +43,7 @@ import Testing
             ("freezesStandby", "true lag"), ("hidesSuccessor", "chosen source"),
             ("hidesSuccessor", "known successor"), ("hidesForgotten", "one history"),
             ("dropsLastWrites", "clean stop"), ("dropsLastHeartbeat", "clean stop"),
-            ("ignoresDivergence", "convergence"),
+            ("ignoresDivergence", "convergence"), ("dropsClock", "space returns"),
             ("writesToExternal", "an external etcd is only read"),
         ] as [(String, String)]
     )

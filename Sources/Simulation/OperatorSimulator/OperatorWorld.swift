@@ -86,6 +86,7 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
     let passwords = PasswordAliases()
     static let usualSize: Int64 = 20 << 20
     static let sizeWithLongHistory: Int64 = 5 << 30
+    static let sizeNearQuota: Int64 = 7 << 30
 
     // Declared resources.
     private(set) var spec: [UInt8]?

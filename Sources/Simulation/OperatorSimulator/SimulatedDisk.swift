@@ -1,3 +1,4 @@
+import ClusterAPI
 import ClusterModel
 import DiskIO
 import SeededRandom
@@ -123,7 +124,7 @@ final class SimulatedDisk: Disk, @unchecked Sendable {  // because one thread dr
             world.checker.removes(path)
             try world.disk.remove(path)
             // Purging the trash frees enough space.
-            if path.hasPrefix(world.trash + "/") { world.isFull = false }
+            if path.hasPrefix(world.trash + "/") { (world.isFull, world.isShort) = (false, false) }
         }
     }
 
@@ -163,7 +164,8 @@ final class SimulatedDisk: Disk, @unchecked Sendable {  // because one thread dr
 
     func freeSpace(_ path: String) throws(DiskError) -> Int64 {
         try reach("look at", path) { () throws(DiskError) in
-            world.isFull ? 0 : try world.disk.freeSpace(path)
+            if world.isShort { return DiskSpace.reserve.bytes - 1 }
+            return world.isFull ? 0 : try world.disk.freeSpace(path)
         }
     }
 }

@@ -122,6 +122,7 @@ extension Options {
             Field("hasAuthentication", \.sites.hasAuthentication),
             Field("isEncrypted", \.sites.isEncrypted),
             Field("stagesAllMembers", \.sites.stagesAllMembers),
+            Field("ages", \.sites.ages),
             Field("minor", \.sites.minor, in: 5...7),
         ]
     }

@@ -18,6 +18,8 @@ package struct SiteOptions: Hashable, Sendable, CustomStringConvertible {
     package var hasAuthentication = false
     package var isEncrypted = false
     package var stagesAllMembers = false
+    /// Whether days pass after the faults, with a full store and a small disk.
+    package var ages = false
     /// The members' minor version of etcd 3.
     package var minor = 5
     package var bug: SiteBug?
@@ -33,6 +35,7 @@ package struct SiteOptions: Hashable, Sendable, CustomStringConvertible {
         if isQuiet { parts.append("few writes") }
         if hasAuthentication { parts.append("authentication") }
         if isEncrypted { parts.append("encryption") }
+        if ages { parts.append("days that pass") }
         if let bug { parts.append("injected bug \(bug.rawValue)") }
         return parts.joined(separator: ", ")
     }
@@ -68,6 +71,8 @@ package enum SiteBug: String, Sendable, CaseIterable {
     case ignoresDivergence
     /// The jobs treat an external etcd like a managed one, and commit an entry before they read.
     case writesToExternal
+    /// The stores drop the objects that show their time.
+    case dropsClock
 
     fileprivate var needsExternal: Bool { self == .ignoresDivergence || self == .writesToExternal }
 
@@ -81,7 +86,7 @@ package enum SiteBug: String, Sendable, CaseIterable {
         case .keepsPermissions: [.users, .userDrift]
         case .restoresOldUsers, .restoresDeletedUsers: [.users, .restore, .totalLoss]
         case .freezesStatus: [.storeOutage]
-        case .freezesStandby, .writesToExternal: []
+        case .freezesStandby, .writesToExternal, .dropsClock: []
         case .ignoresDivergence: [.externalForeignRestore]
         case .hidesSuccessor: [.splitBrain]
         case .hidesForgotten: [.revert, .totalLoss]
@@ -126,6 +131,8 @@ extension Options {
             sites.replicaDelay = sites.hasSecondStandby ? standbys.pick([0, 0, 50, 200]) : 0
             sites.isQuiet = standbys.chance(0.2)
         }
+        var ageing = seed.generator(for: 13)
+        sites.ages = ageing.chance(0.25)
         // Whole thousands, such as 5000 to 5999, so that a batch can consist of them.
         if seed.value / 1_000 % 6 == 5 { drawExternal(seed) }
     }
@@ -159,6 +166,7 @@ extension Options {
     mutating func inject(_ bug: SiteBug) {
         sites = SiteOptions(hasAuthentication: !bug.needsExternal, bug: bug)
         sites.isExternal = bug.needsExternal
+        sites.ages = bug == .dropsClock
         (sites.hasStandby, sites.sharesStore) = (bug.needsStandby, bug.needsStandby)
         // A standby may be minutes behind before its status is untrue.
         if bug.needsStandby { duration = 600_000 }

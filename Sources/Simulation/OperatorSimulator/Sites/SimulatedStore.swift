@@ -13,6 +13,8 @@ final class Bucket {
         let storedAt: Int
         /// The upload time by the store's clock.
         let stamp: Timestamp
+        /// `SiteWorld.day` at the upload.
+        let day: Int
         unowned let writer: Site
     }
 
@@ -30,6 +32,8 @@ final class Bucket {
     private var logs: [String: [(name: String, segment: DeltaObject, storedAt: Int)]] = [:]
     /// The ownership decisions that have reached this store.
     var decisions: [OwnershipDecision] = []
+    /// The bytes that fit; nil for no limit.
+    var capacity: Int?
 
     init(_ path: String, in world: SiteWorld) {
         self.path = path
@@ -39,6 +43,13 @@ final class Bucket {
 
     var isDown: Bool { world.stage.now < downUntil }
 
+    var usedBytes: Int { objects.values.reduce(0) { $0 + $1.bytes.count } }
+
+    fileprivate func checkRoom(for bytes: [UInt8]) throws(StoreError) {
+        guard let capacity, !bytes.isEmpty, usedBytes + bytes.count > capacity else { return }
+        throw StoreError(.full, "\(path) is full")
+    }
+
     func add(_ bytes: [UInt8], as name: String, from site: Site) {
         let now = world.stage.now
         let folder = name.split(separator: "/").dropFirst(2).first
@@ -46,11 +57,19 @@ final class Bucket {
         if folder == "heartbeats", site.spec.isStopped, world.primary.predecessor === site {
             site.count(.stopAnnouncedAfterSwitchover, if: world.standby?.followed === site)
         }
+        if folder?.hasPrefix("clock-") == true, site.bug == .dropsClock { return }
+        if name.hasSuffix(".deleted") { site.checkExpiry(of: name, in: self) }
         remove(name)
         let stamp = Timestamp.simulationStart.advanced(by: .microseconds(now)).advanced(
             by: wallOffset
         )
-        objects[name] = Object(bytes: bytes, storedAt: now, stamp: stamp, writer: site)
+        objects[name] = Object(
+            bytes: bytes,
+            storedAt: now,
+            stamp: stamp,
+            day: world.day,
+            writer: site
+        )
         world.stage.note(folder == "timelines" ? .answer : .write, -1) {
             let shown = folder == "heartbeats" || folder == "timelines" ? bytes : []
             let content = String(decoding: shown.filter { $0 > 32 }, as: UTF8.self)
@@ -71,6 +90,7 @@ final class Bucket {
             let backup = try? JSON.decode(Backup.self, from: bytes)
         {
             manifests[name] = backup
+            if backup.cause == .safety { site.safetyRevisions[backup.clusterID] = backup.revision }
             learn(of: site)
             site.checkHistory(of: backup, in: self)
             if path == SiteSpec.secondStore { world.stage.count(.secondStoreWritten) }
@@ -196,6 +216,7 @@ struct SimulatedStore: ObjectStore {
         let bytes = try onDisk { () throws(DiskError) in
             try file.read(at: 0, count: Int(try file.size()))
         }
+        try bucket.checkRoom(for: bytes)
         bucket.add(bytes, as: name, from: site)
     }
 
@@ -203,6 +224,7 @@ struct SimulatedStore: ObjectStore {
         try connect()
         if isReplica { throw StoreError(.denied, "\(place) is a read-only replica") }
         guard bucket.objects[name] == nil else { return .refused }
+        try bucket.checkRoom(for: bytes)
         bucket.add(bytes, as: name, from: site)
         return .made
     }
@@ -217,6 +239,7 @@ struct SimulatedStore: ObjectStore {
 
     func remove(_ name: String) throws(StoreError) {
         try connect()
+        site.checkRemoval(of: name, from: bucket)
         bucket.remove(name)
     }
 

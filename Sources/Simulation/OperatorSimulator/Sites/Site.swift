@@ -110,6 +110,8 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
     private(set) var declaredAt: [String: Int] = [:]
     /// Saving credentials fails until this time.
     var credentialsFailUntil = 0
+    /// The revision of each stored safety backup, by the ID of the cluster that was replaced.
+    var safetyRevisions: [String: Int64] = [:]
     var lastUsers = DecodedFileCache<[UserResource]>()
 
     init(

@@ -11,7 +11,7 @@ package final class SiteSimulation {
             SiteChecker.data, SiteChecker.access, SiteChecker.status, SiteChecker.versions,
             SiteChecker.leases, SiteChecker.lag, SiteChecker.source, SiteChecker.superseded,
             SiteChecker.stop, SiteChecker.history, SiteChecker.points, SiteChecker.onlyReads,
-            SiteChecker.timelines,
+            SiteChecker.timelines, SiteChecker.retention, SiteChecker.space,
         ]
         + OperatorChecker.allNames.filter { !replacedCheckers.contains($0) }
 
@@ -27,6 +27,7 @@ package final class SiteSimulation {
     private let options: Options
     private let world: SiteWorld
     private var clients: Generator
+    private var addsStandbys = true
 
     package init(_ seed: Seed, _ options: Options, _ trace: Trace) {
         self.options = options
@@ -68,6 +69,10 @@ package final class SiteSimulation {
         for site in world.living where !stage.isViolated && site.unsettled == nil {
             site.checkPoints { seconds, condition in world.run(for: seconds, until: condition) }
         }
+        if options.sites.ages, !stage.isViolated, world.primary.unsettled == nil {
+            addsStandbys = false
+            Ageing(world).run()
+        }
         let report = Report(stage, operations: world.writes)
         world.close()
         withExtendedLifetime(schedule) {}
@@ -105,7 +110,9 @@ package final class SiteSimulation {
             }
             world.continueStop()
             let wanted = [options.sites.hasStandby, options.sites.hasSecondStandby].count { $0 }
-            if world.living.count(where: \.isStandby) < wanted, world.primary.timeline != nil {
+            if addsStandbys, world.living.count(where: \.isStandby) < wanted,
+                world.primary.timeline != nil
+            {
                 world.addStandby()
             }
         }

@@ -19,6 +19,8 @@ final class SiteWorld: @unchecked Sendable {  // because one thread drives the w
     /// For each new second standby, in microseconds.
     var replicaDelay: Int
     private(set) var writes = 0
+    /// How often `passDay` was called.
+    private(set) var day = 0
     /// Generates clock skews; nil if all clocks start at the true time.
     private var skews: Generator?
 
@@ -45,6 +47,15 @@ final class SiteWorld: @unchecked Sendable {  // because one thread drives the w
 
     /// A random clock skew for a new site or store.
     func drawSkew() -> Duration { .seconds(skews?.within(-14_400...14_400) ?? 0) }
+
+    /// Advances every wall clock by a day, and by more than two clocks can differ.
+    func passDay() {
+        day += 1
+        stage.note(.phase, -1) { "--- day \(day)" }
+        let step = Duration.seconds(33 * 3600)
+        for site in sites { site.stepClock(by: step) }
+        for bucket in buckets.values { bucket.wallOffset += step }
+    }
 
     /// Writes or deletes a key under a user's prefix. No value is written twice.
     func write(to site: Site, _ client: inout Generator) {

@@ -302,6 +302,16 @@ package enum CoverageCounter: String, CaseIterable, Sendable {
     case rangeBeganAtClockStep
     case clockSetBackInOutage
 
+    // Counters of the sites world while days pass.
+
+    case fullStoreFreed
+    case restoreTrashPurged
+    case lostSiteExpired
+    /// The status warned of an earlier cluster's backups.
+    case leftoversReported
+    /// A standby was promoted under its source's name and store, and both kept running.
+    case practiceAged
+
     // Counters of the sites world with an external etcd.
 
     /// A timeline began because the etcd was restored or recreated.

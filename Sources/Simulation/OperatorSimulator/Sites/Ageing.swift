@@ -1,0 +1,122 @@
+import Backup
+import BackupJobs
+import ClusterAPI
+import ClusterModel
+import SeededRandom
+import SimulationKit
+
+/// Lets days pass in a world that has settled, and checks that space comes back.
+struct Ageing {
+    private let world: SiteWorld
+
+    init(_ world: SiteWorld) { self.world = world }
+
+    private var stage: SimulationScheduler { world.stage }
+    private var site: Site { world.primary }
+
+    func run() {
+        stage.note(.phase, -1) { "--- days pass" }
+        let steps = [promoteStandby, restoreOnSmallDisk, fillQuota, fillStore, passWeek]
+        for step in steps where !stage.isViolated { step() }
+    }
+
+    /// The primary is lost, or stays beside a practice that nobody ends.
+    private func promoteStandby() {
+        let chosen = world.promotable
+        for other in world.living where other.isStandby && other !== chosen { other.destroy() }
+        guard let chosen else { return }
+        let isPractice = stage.generator.chance(0.3)
+        if isPractice {
+            chosen.isRival = true
+            let isBeside = chosen.spec.name == site.spec.name && world.options.sharesStore
+            site.count(.practiceAged, if: isBeside)
+        } else {
+            site.destroy()
+        }
+        chosen.promote(crashingAfter: nil, losingPowerIn: nil)
+        settle()
+    }
+
+    private func restoreOnSmallDisk() {
+        guard let request = site.request("ageing", &stage.generator),
+            let old = site.machine.record?.clusterID
+        else { return }
+        site.spec.restore = request
+        settle()
+        wait(300, "the restore has no safety backup") { site.hasSafetyBackup(of: old) }
+        site.machine.isShort = true
+        wait(60, "the restore's trash has not made way") { !site.machine.isShort }
+        site.count(.restoreTrashPurged, if: !stage.isViolated)
+    }
+
+    private func fillQuota() {
+        site.machine.longHistory = OperatorWorld.sizeNearQuota
+        world.run(for: 150)
+        site.machine.longHistory = nil
+    }
+
+    /// The store takes no more data, and only its expired backups can make room.
+    private func fillStore() {
+        let bucket = site.buckets[0]
+        let own = "/\(site.uid)-"
+        var marks: [String] {
+            bucket.objects.keys.filter { $0.hasSuffix(".deleted") && $0.contains(own) }
+        }
+        // The delta log keeps the backups of the last day.
+        world.passDay()
+        wait(2_400, "no backup has expired") {
+            marks.contains { bucket.objects[$0]?.day == world.day }
+        }
+        bucket.capacity = bucket.usedBytes
+        wait(600, "it is unknown when room returns") {
+            guard let spec = site.machine.record?.accepted.spec.backup else { return false }
+            return site.machine.directory?.observedBackups(spec)?.room?.next != nil
+        }
+        // New marks would show the store's time.
+        world.run(for: 600)
+        let expired = marks
+        world.passDay()
+        wait(300, "the full store has not freed itself") {
+            expired.allSatisfy { bucket.objects[$0] == nil }
+        }
+        site.count(.fullStoreFreed, if: !stage.isViolated)
+        bucket.capacity = nil
+        settle()
+    }
+
+    private func passWeek() {
+        for _ in 0..<12 where !stage.isViolated {
+            world.passDay()
+            world.run(for: 60)
+        }
+        settle()
+        guard !stage.isViolated else { return }
+        let (bucket, warnings) = (site.buckets[0], site.machine.status?.warnings ?? [])
+        let all = bucket.manifests.filter { $0.key.hasPrefix("\(site.machine.name)/") }.values
+        let own = all.count { $0.uid == site.uid }
+        if own > 10 { site.report(SiteChecker.space, "the store still has \(own) of its backups") }
+        // A conflict between two living clusters has a warning of its own.
+        for earlier in world.sites where earlier.isDestroyed && world.rival == nil {
+            let wrote = bucket.decisions.contains { $0.site === earlier }
+            guard wrote, earlier.spec.name == site.spec.name else { continue }
+            if !all.contains(where: { $0.uid == earlier.uid }) {
+                stage.count(.lostSiteExpired)
+            } else if warnings.contains(where: { $0.contains(earlier.uid) }) {
+                stage.count(.leftoversReported)
+            } else {
+                site.report(SiteChecker.space, "the backups of site \(earlier.name) stay unnoticed")
+            }
+        }
+        site.checkPoints { seconds, condition in world.run(for: seconds, until: condition) }
+    }
+
+    private func settle() {
+        world.run(for: SiteSimulation.timeToConverge) { site.unsettled == nil }
+        if let why = site.unsettled, !stage.isViolated { site.report(SiteChecker.space, why) }
+    }
+
+    private func wait(_ seconds: Int, _ failure: String, until condition: () -> Bool) {
+        world.run(for: seconds, until: condition)
+        if !stage.isViolated, !condition() { site.report(SiteChecker.space, failure) }
+    }
+}
