@@ -1,0 +1,36 @@
+"""Collects failed checks, so that the year continues after one."""
+
+import contextlib
+from collections.abc import Iterator
+
+from benchmarking import Failed, progress
+
+# Seconds for anything that must happen by itself. Once a check has failed, so has the run, and
+# waiting that long for it again would only delay the other checks.
+TIMEOUT, TIMEOUT_AFTER_FAILURE = 180, 10
+
+
+class Checks:
+    def __init__(self) -> None:
+        self.day = 0
+        # The messages, by the name of the check.
+        self.failures: dict[str, list[str]] = {}
+
+    def fail(self, name: str, message: str) -> None:
+        self.failures.setdefault(name, []).append(f"day {self.day}: {message}")
+        progress(f"FAILED {name}, day {self.day}: {message.splitlines()[0]}")
+
+    @contextlib.contextmanager
+    def check(self, name: str) -> Iterator[float]:
+        """Yields the timeout. A failure ends only the block."""
+        try:
+            yield TIMEOUT_AFTER_FAILURE if name in self.failures else TIMEOUT
+        except Failed as failure:
+            self.fail(name, str(failure))
+
+    def summary(self) -> str:
+        """The first failure of each check."""
+        return "\n".join(
+            f"FAILED {name} ({len(messages)} in all), first on {messages[0]}"
+            for name, messages in self.failures.items()
+        )
