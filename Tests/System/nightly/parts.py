@@ -168,6 +168,10 @@ PARTS = (
         200, f"{END_TO_END} Manifests/systemd Manifests/kubernetes/samples", WITH_ETCD,
     ),
     system("mistakes", 60, f"{PROGRAMS} {BENCHMARKING} Tests/System/mistakes", WITH_ETCD),
+    system(
+        "ageing", 60,
+        f"{PROGRAMS} {BENCHMARKING} Tests/System/ageing Tests/System/mistakes/cluster.py",
+    ),
     system("clients", 30, f"{MEMBER} {BENCHMARKING} Tests/System/clients", WITH_ETCD),
     # Only debug builds check exclusive access at run time.
     Part(
