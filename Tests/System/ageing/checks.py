@@ -5,9 +5,9 @@ from collections.abc import Iterator
 
 from benchmarking import Failed, progress
 
-# Seconds for anything that must happen by itself. Once a check has failed, so has the run, and
-# waiting that long for it again would only delay the other checks.
-TIMEOUT, TIMEOUT_AFTER_FAILURE = 180, 10
+# Seconds for anything that must happen by itself. Long waits only delay a run that has failed, so
+# they are shorter after any failure, and shortest for a check that has failed itself.
+TIMEOUT, TIMEOUT_AFTER_ANY_FAILURE, TIMEOUT_AFTER_OWN_FAILURE = 180, 75, 10
 
 
 class Checks:
@@ -23,8 +23,9 @@ class Checks:
     @contextlib.contextmanager
     def check(self, name: str) -> Iterator[float]:
         """Yields the timeout. A failure ends only the block."""
+        timeout = TIMEOUT_AFTER_ANY_FAILURE if self.failures else TIMEOUT
         try:
-            yield TIMEOUT_AFTER_FAILURE if name in self.failures else TIMEOUT
+            yield TIMEOUT_AFTER_OWN_FAILURE if name in self.failures else timeout
         except Failed as failure:
             self.fail(name, str(failure))
 

@@ -25,6 +25,9 @@ MONTHS_TO_EXPIRE = 2
 MONTHS_TO_LEVEL_OFF = 12
 
 COMPACTS = "history is compacted before it fills the quota"
+SCHEDULED, CONTINUOUS = "scheduled backups keep working", "continuous backup keeps working"
+# The run ends after this many failures of either, because each further step would only time out.
+MAX_BACKUP_FAILURES = 5
 
 
 class Year:
@@ -82,11 +85,14 @@ class Year:
             with self.checks.check("a member is replaced") as limit:
                 operations.finish_replacement(self.machine, replaced, limit)
         self.wait_for_log(begin)
-        with self.checks.check("scheduled backups keep working") as limit:
+        with self.checks.check(SCHEDULED) as limit:
             self.machine.expect("a backup is taken", lambda: self.has_backup(begin), limit)
+        for name in (SCHEDULED, CONTINUOUS):
+            if len(self.checks.failures.get(name, [])) >= MAX_BACKUP_FAILURES:
+                raise Failed("backups keep failing; pass a larger --disk or --store to get further")
 
     def wait_for_log(self, since: datetime) -> None:
-        with self.checks.check("continuous backup keeps working") as limit:
+        with self.checks.check(CONTINUOUS) as limit:
             has_logged = partial(self.machine.has_logged, self.writer.revision, since)
             self.machine.expect("the delta log is current", has_logged, limit, refreshes=False)
 
