@@ -12,9 +12,9 @@ from .machine import Machine
 # Bytes, by column.
 Sizes = dict[str, int]
 COLUMNS = ("disk", "trash", "store", "database")
-# How far the peak of the second half of the run may exceed that of the first. The peaks vary with
-# the moments at which history is compacted and trash is purged.
-TOLERANCE = 1.15
+# How far the peak of the second half of the run may exceed that of the first. A month's peak varies
+# by about a fifth with the timing of compactions and backups. Trash that is never purged adds half.
+TOLERANCE = 1.25
 
 
 def allocated(directory: Path) -> int:
