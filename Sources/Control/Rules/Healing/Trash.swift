@@ -47,8 +47,8 @@ extension ClusterView {
             for trash in disk.trash where !source.contains(where: trash.hasEntryName) {
                 guard let backup = saved[trash.member] else { continue }
                 let why =
-                    "\(disk.lack), and the data of \(trash.member) was saved as safety backup "
-                    + backup
+                    "\(disk.lack), and safety backup \(backup) has saved every write that "
+                    + "\(trash.member) had"
                 return .act(.purge(data: trash.path), because: why, phaseWhilePurging)
             }
             return nil
