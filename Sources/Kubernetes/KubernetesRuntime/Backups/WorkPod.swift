@@ -138,7 +138,7 @@ final class WorkPod: Sendable {
         async
     {
         let rejection = outcome.rejections[record.workPodName]
-        work.withLock { ($0.upkeepFailure, $0.rejection) = (failure?.description, rejection) }
+        work.withLock { $0.noteUpkeep(failure: failure?.description, rejection) }
         for action in outcome.applied where action.owner == record.workPodName {
             switch action.change {
             // The time for which the previous PVC was unreachable does not count against this one.

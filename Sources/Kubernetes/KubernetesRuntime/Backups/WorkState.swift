@@ -55,6 +55,16 @@ struct WorkState: Sendable {
             + "\(record.workPodName) within 15 minutes, or delete it yourself"
     }
 
+    /// A refused Pod gets the other settings next: either may be the one that admission accepts.
+    mutating func noteUpkeep(failure: String?, _ new: Rejection?) {
+        let isRefused = new == .refusedPod || new == .podQuota
+        // If both are refused, the status keeps to the settings that the user can correct.
+        if !isRefused || triesLatestSettings || rejection == nil {
+            (upkeepFailure, rejection) = (failure, new)
+        }
+        if isRefused { triesLatestSettings.toggle() }
+    }
+
     mutating func update(
         _ new: WorkReport?,
         _ found: MemberEvidence,
