@@ -21,6 +21,19 @@ import Testing
         #expect(late.steps.map(\.kind) == ["MarkForRemoval"])
     }
 
+    @Test func `a member's clock restarts when an excused wait ends, or a rollback begins`() {
+        func isReplaced(_ change: (inout MemberObservation) -> Void) -> Bool {
+            let seen = Orders.healthy().unreachable(2, for: .seconds(3000)).with(2, change)
+            return plan(seen.verified).steps.map(\.kind) == ["MarkForRemoval"]
+        }
+        let (now, healing) = (Orders.now.monotonic, ClusterSpec().healing)
+        #expect(!isReplaced { $0.excusedUntil = now - .seconds(299) })
+        #expect(isReplaced { $0.excusedUntil = now - .seconds(300) })
+        let allowed = healing.nodeTimeout + healing.replaceAfter
+        #expect(!isReplaced { $0.rolledBackAt = now - allowed + .seconds(1) })
+        #expect(isReplaced { $0.rolledBackAt = now - allowed })
+    }
+
     @Test func `an OOM-killed member is reported, and never replaced`() {
         let seen = Orders.healthy().unreachable(2, for: .seconds(900), cause: .outOfMemory)
         let plan = plan(seen.verified)

@@ -25,6 +25,10 @@ package struct MemberObservation: Hashable, Sendable {
     /// When it last served, or else was first observed, on the monotonic clock; nil while it
     /// serves.
     package var unservedSince: Duration?
+    /// When an excused absence last ended, on the monotonic clock; nil if it has served since.
+    package var excusedUntil: Duration?
+    /// When its rollback began, on the monotonic clock; nil if it has served since.
+    package var rolledBackAt: Duration?
     /// Since when it has served continuously, on the monotonic clock.
     package var servingSince: Duration?
     /// Like `servingSince`, but a period without observations does not move it.
@@ -165,8 +169,15 @@ package struct UnavailableReason: Hashable, Sendable, Codable {
     package var needsUser: Bool?
     /// True if its Pod fits a node on which its volume cannot be used.
     package var isTiedToVolume: Bool?
+    /// True if its Pod fits a node that is only cordoned.
+    package var awaitsUncordon: Bool?
     /// Nil if the runtime knows of none.
     package var remedy: Remedy?
+
+    /// The wait is no reason to replace the member: a successor would fare no better.
+    package var isExcused: Bool {
+        cause == .outOfMemory || awaitsUncordon == true && isTiedToVolume != true
+    }
 
     package init(_ message: String, isTransient: Bool, cause: Cause? = nil) {
         self.cause = cause

@@ -147,6 +147,7 @@ extension ClusterWorker {
             if !isFirstStart { observer[member].restarts += 1 }
             unstartedSeeds.remove(member)
         case .restart(let member): observer[member].recordRestart()
+        case .rollBack(let member, _): observer[member].recordRollback(at: clocks.monotonicNow())
         // The new configuration gets its own time before the member is replaced.
         case .reconfigure(let member, _): observer[member].resetTimers(at: clocks.monotonicNow())
         case .correctSettings(let member):

@@ -14,6 +14,9 @@ package struct MemberHistory {
     private var failures = 0
     private var silentSince: Duration?
     private var unservedSince: Duration?
+    private var isExcused = false
+    private var excusedUntil: Duration?
+    private var rolledBackAt: Duration?
     private var servingSince: Duration?
     private var firstServingAt: Duration?
     private var withoutFilesSince: Duration?
@@ -72,7 +75,7 @@ package struct MemberHistory {
             failedLaunches = []
             failingSince = nil
             failures = 0
-            unservedSince = nil
+            (unservedSince, excusedUntil, rolledBackAt) = (nil, nil, nil)
             isRestarting = false
             failedRestarts = 0
             stoppedAt = nil
@@ -87,6 +90,7 @@ package struct MemberHistory {
                 failures += 1
             }
         }
+        updateExcuse(member, at: now)
         updateLoading(member, at: now)
         if !member.receivesClients { withoutClientsAt = now }
         withoutFilesSince = member.runsWithoutFiles ? withoutFilesSince ?? now : nil
@@ -97,6 +101,16 @@ package struct MemberHistory {
             progress = (reached.0, reached.1, now)
         }
     }
+
+    private mutating func updateExcuse(_ member: MemberObservation, at now: Duration) {
+        let wasExcused = isExcused
+        isExcused =
+            if case .unreachable(let why) = member.directory { why.isExcused } else { false }
+        if wasExcused, !isExcused, unservedSince != nil { excusedUntil = now }
+    }
+
+    /// Later steps of the same rollback change nothing.
+    package mutating func recordRollback(at now: Duration) { rolledBackAt = rolledBackAt ?? now }
 
     /// Only a start counts: a member that hangs later may still append to its WAL.
     private mutating func updateLoading(_ member: MemberObservation, at now: Duration) {
@@ -142,6 +156,7 @@ package struct MemberHistory {
         member.failures = failures
         member.silentSince = silentSince
         member.unservedSince = unservedSince
+        (member.excusedUntil, member.rolledBackAt) = (excusedUntil, rolledBackAt)
         member.servingSince = servingSince
         member.firstServingAt = firstServingAt
         member.loadingAt = loadingAt

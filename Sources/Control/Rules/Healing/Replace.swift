@@ -83,12 +83,12 @@ extension ClusterView {
         if member.absence?.cause == .outOfMemory { return nil }
         // The replacement of a planned or drained member is no easier to place, unless a node is
         // spare that only its volume or its old placement rules out.
-        let isDrained = if case .uncordon = member.absence?.remedy { true } else { false }
+        let isDrained = member.absence?.awaitsUncordon == true
         let isMoving = seen.strandedMembers.contains(name) && record.rollout?.hasUnusablePod != true
         let mayReplace =
             member.lifecycle != .planned && !isDrained || isMoving
             || member.absence?.isTiedToVolume == true
-        if mayReplace, isUnreachable(member, for: absenceLimit(of: member)) {
+        if mayReplace, isAwayTooLong(member) {
             let duration = seconds(since: member.observed.unservedSince)
             let why =
                 "\(name) has been unreachable for \(duration): \(member.absence?.message ?? "")"
@@ -106,12 +106,24 @@ extension ClusterView {
         return MemberRemoval(.unhealthy, why, at: now)
     }
 
+    /// The clock restarts when an excused wait ends, and when a rollback begins: the member gets a
+    /// new Pod then.
+    private func isAwayTooLong(_ member: MemberView) -> Bool {
+        let (limit, observed) = (absenceLimit(of: member), member.observed)
+        return isUnreachable(member, for: limit)
+            && [observed.excusedUntil, observed.rolledBackAt].allSatisfy { restart in
+                restart.map { elapsed(since: $0) >= limit } ?? true
+            }
+    }
+
     /// How long a member may be out of reach before it is replaced.
     private func absenceLimit(of member: MemberView) -> Duration {
         let (usual, timeout) = (spec.healing.replaceAfter, spec.healing.nodeTimeout)
         // A Pod that starts after a rollback gets as long as the one that failed.
-        if record.rollout != nil, member.absence?.isTransient == true {
-            return (timeout + usual) * 2
+        if member.observed.rolledBackAt != nil
+            || record.rollout != nil && member.absence?.isTransient == true
+        {
+            return timeout + usual
         }
         guard let awaited = member.absence?.awaits else { return usual }
         // The rollout's wait and its rollback come first.

@@ -215,6 +215,7 @@ package struct MemberEvidence: Sendable {
             var absence = schedulingAbsence(of: pod, age: now.since(pod.creationTime ?? now))
             absence.awaits = .node
             if obstacle?.isTiedToVolume == true { absence.isTiedToVolume = true }
+            if obstacle?.awaitsUncordon == true { absence.awaitsUncordon = true }
             absence.remedy = (obstacle?.hasLostNode == true ? lossRemedy : nil) ?? obstacle?.remedy
             // Once the cluster has started, the operator replaces such a member itself.
             if isUnused, absence.isTiedToVolume == true, let claim {

@@ -125,6 +125,8 @@ package struct SchedulingObstacle: Hashable, Sendable {
     package var remedy = Remedy.addCapacity
     /// Only other Pods are in the way.
     package var lacksRoom = false
+    /// A node fits, apart from its cordon.
+    package var awaitsUncordon = false
     /// A node fits, apart from the Pod's volumes.
     package var isTiedToVolume = false
     /// Every node that has its volumes is deleted or not ready.
@@ -146,7 +148,7 @@ extension NodeFit {
             node["spec", "unschedulable"] == true && NodeView(node).isReady && !isOpen(node)
         }
         if let node = cordoned.map(\.name).min() {
-            obstacle.remedy = .uncordon(node)
+            (obstacle.awaitsUncordon, obstacle.remedy) = (true, .uncordon(node))
         } else if let predecessor, foreignRules.isEmpty, fitsInPlace(of: predecessor) {
             obstacle.remedy = .makeRoom(predecessor)
         } else if obstacle.lacksRoom, fittingNodes.isEmpty, PodView(pod).needsOwnNode {
