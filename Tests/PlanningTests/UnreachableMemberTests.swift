@@ -34,6 +34,34 @@ import Testing
         #expect(isReplaced { $0.rolledBackAt = now - allowed })
     }
 
+    @Test func `a wiped volume is replaced within the hour, unless it is a successor's`() {
+        var record = ClusterRecord(
+            cluster: EtcdCluster(metadata: Metadata(name: "orders")),
+            uid: "u1",
+            token: "t",
+            slots: (0..<3).map { .init(member: "orders-\($0)", domain: "d.svc") },
+            source: "test"
+        )
+        record.activity = .serving
+        record.update("orders-0") {
+            $0.departure = MemberRemoval(.dataLost, "", at: Orders.now.wall)
+        }
+        record.forget("orders-0")
+        record.allocateMember(in: .init(member: "orders-3", domain: "d.svc"))
+        record.update("orders-3") { ($0.id, $0.isVoter) = ("f3", true) }
+        for index in 0..<3 {
+            (record.members[index].launched, record.members[index].hasLog) = (true, true)
+        }
+        func isReplaced(_ index: Int, _ cause: UnavailableReason.Cause?) -> Bool {
+            let seen = Orders.cluster(record).unreachable(index, for: .seconds(300), cause: cause)
+            return plan(seen.verified).steps.map(\.kind) == ["MarkForRemoval"]
+        }
+        #expect(isReplaced(1, .blank))
+        #expect(!isReplaced(2, .blank))
+        // Its volume cannot be mounted.
+        #expect(!isReplaced(1, .podCannotRun))
+    }
+
     @Test func `an OOM-killed member is reported, and never replaced`() {
         let seen = Orders.healthy().unreachable(2, for: .seconds(900), cause: .outOfMemory)
         let plan = plan(seen.verified)

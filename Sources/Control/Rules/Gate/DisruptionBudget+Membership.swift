@@ -154,10 +154,9 @@ extension DisruptionBudget {
         if cause == .unhealthy, let suspicion = fleet.suspicion {
             return (.observerSuspect, "not replacing it: \(suspicion)")
         }
-        // With ephemeral storage, deleting a Pod deletes its data, so that is not a sign of a
-        // fault.
-        let isRoutine = cluster.spec.storage.isEphemeral && member.directory == .gone
-        if !isRoutine, let last = cluster.record.recentVoterReplacement(at: cluster.seen.now.wall) {
+        if !isRoutineLoss(of: member),
+            let last = cluster.record.recentVoterReplacement(at: cluster.seen.now.wall)
+        {
             let name = cluster.record.cluster
             let program = cluster.record.isOnKubernetes ? "kubectl etcd-operator" : "etcd-operator"
             let target = ClusterName(namespace: name.namespace, name: member.name).argument
@@ -169,6 +168,20 @@ extension DisruptionBudget {
         }
         guard fleet.replacing >= FleetObservation.mostReplacing else { return nil }
         return held("not replacing it yet: \(fleet.replacing) other clusters are replacing members")
+    }
+
+    /// Whether the loss of the member's volume is no sign of a fault. With ephemeral storage, it
+    /// goes with the Pod. A node upgrade may wipe each node's disk in turn, but not a successor's.
+    private func isRoutineLoss(of member: MemberView) -> Bool {
+        if cluster.spec.storage.isEphemeral, member.directory == .gone { return true }
+        guard cluster.record.isOnKubernetes,
+            member.directory.isBlank || member.absence?.cause == .blank
+        else { return false }
+        let recent = cluster.record.recentReplacements(at: cluster.seen.now.wall)
+        let others = cluster.members.filter { $0.name != member.name }
+        return recent.allSatisfy { member.record.ordinal < $0.successor ?? 0 }
+            && others.count >= cluster.spec.replicas - 1
+            && others.allSatisfy { $0.lifecycle == .voter && $0.health == .healthy }
     }
 
     private func held(_ text: String) -> (reason: Reason, text: String) { (.replacementHeld, text) }
