@@ -109,7 +109,10 @@ package final class PodRuntime: Runtime {
         records.publisher.setPendingActions(outcome.pending + expansions)
         let placement = zones.survey(record)
         records.publisher.setZones(placement.zones)
-        let warnings = [placement.warning, routes.warning, work.state.identityWarning(of: record)]
+        let warnings = [
+            placement.warning, routes.warning, work.state.identityWarning(of: record),
+            work.state.deletedStoreWarning(of: record),
+        ]
         records.publisher.setWarnings(growth.warnings + warnings.compactMap(\.self))
         // An agent that was unreachable may have missed changes to the record.
         for error in await volumes.storage.updateCopies(of: record) {

@@ -78,6 +78,8 @@ package struct BackupObservation: Hashable, Sendable, Codable {
     package var tried: Timestamp?
     /// When the whole store was last checked.
     package var looked: Timestamp?
+    /// True if the store was replaced by another since then.
+    package var isUnchecked: Bool?
     /// The number of consecutive failed attempts.
     package var failures = 0
     /// Why the last backup attempt or store check failed.

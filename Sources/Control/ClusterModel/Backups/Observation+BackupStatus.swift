@@ -77,6 +77,9 @@ extension Observation {
         if let absence = backupsAbsence, !absence.isTransient || backups.last == nil {
             return (absence.isTransient ? .unknown : .false, .backupUnavailable, absence.message)
         }
+        if backups.isUnchecked == true {
+            return (.unknown, .backupUnavailable, "the store's PVC is new, and not checked yet")
+        }
         if spec.backup.continuous.isEnabled, let note = stopNote {
             return (.false, note.reason, note.message)
         }

@@ -60,6 +60,7 @@ final class WorkPod: Sendable {
             if found.pod?.nodeName == nil {
                 found.followsStore = await isStoreElsewhere(proven, in: record)
             }
+            try await readStoreClaims(of: proven.mounts, isUrgent: !isSettled)
             if !isSettled { missing = try await missingMount(of: proven.mounts) }
         } catch {
             return (nil, error)
@@ -71,10 +72,25 @@ final class WorkPod: Sendable {
         }
         found.renewalAge = known.renewalAge(of: record, at: context.clocks.monotonicNow())
         found.lacksMount = missing != nil
+        found.holdsDeletedStore = known.deletedStoreWarning(of: record) != nil
         found.isReachable = known.isReachable
         found.mayHoldSafetyBackup = known.mayHoldSafetyBackup
         found.triesLatestSettings = known.triesLatestSettings
         return (found, missing)
+    }
+
+    /// The stores' PVCs have no labels of ours, so no informer has them.
+    ///
+    /// - Parameter isUrgent: The Pod may be replaced next.
+    private func readStoreClaims(of mounts: WorkMounts, isUrgent: Bool) async throws(OperatorError)
+    {
+        let (now, known) = (context.clocks.monotonicNow(), state)
+        if !isUrgent, let last = known.storeClaimsReadAt, now - last < .seconds(5) { return }
+        var claims: [Object] = []
+        for claim in mounts.claims where !claim.isReadOnly {
+            if let found = try await reader.read(.claims, claim.name) { claims.append(found) }
+        }
+        work.withLock { [claims] in ($0.storeClaims, $0.storeClaimsReadAt) = (claims, now) }
     }
 
     /// Whether a store's PVC rules out every node that the Pod inherits from the members.
@@ -139,6 +155,11 @@ final class WorkPod: Sendable {
     {
         let rejection = outcome.rejections[record.workPodName]
         work.withLock { $0.noteUpkeep(failure: failure?.description, rejection) }
+        let warning = state.deletedStoreWarning(of: record)
+        let reported = work.withLock { exchange(&$0.reportedStoreWarning, with: warning) }
+        if let warning, warning != reported {
+            await records.publisher.warn(.storeFailing, warning)
+        }
         for action in outcome.applied where action.owner == record.workPodName {
             switch action.change {
             // The time for which the previous PVC was unreachable does not count against this one.

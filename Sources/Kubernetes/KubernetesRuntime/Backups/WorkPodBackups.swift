@@ -38,7 +38,10 @@ package struct WorkPodBackups: BackupWork, BackupReader {
     package func observe(_ spec: ClusterSpec.Backup) async -> BackupObservation? {
         guard spec.store.isThere else { return nil }
         let known = state
-        if known.stores == [spec.store, spec.secondary.store], let backups = known.report?.backups {
+        if known.stores == [spec.store, spec.secondary.store], var backups = known.report?.backups {
+            if known.hasUncheckedStore(backups) {
+                (backups.looked, backups.tried, backups.isUnchecked) = (nil, nil, true)
+            }
             return backups
         }
         return BackupObservation(store: runtime.records.publisher.latest?.backup?.store ?? "")

@@ -2,6 +2,7 @@ import AgentProtocol
 import ClusterAPI
 import ClusterModel
 import Controller
+import KubernetesAPI
 
 struct WorkState: Sendable {
     /// The UID of the cluster for which the Pod was last observed.
@@ -34,6 +35,12 @@ struct WorkState: Sendable {
     /// The optional PVCs that did not exist when they were last read.
     var missingClaims: Set<String> = []
 
+    /// The PVCs of the stores that the cluster writes, and when they were read.
+    var storeClaims: [Object] = []
+    var storeClaimsReadAt: Duration?
+    /// The last `deletedStoreWarning` that an Event has reported.
+    var reportedStoreWarning: String?
+
     /// Since when the store has refused the Pod's cloud identity, on the monotonic clock.
     var deniedSince: Duration?
 
@@ -47,6 +54,25 @@ struct WorkState: Sendable {
             !mayHoldSafetyBackup
         else { return nil }
         return min(max((now - deniedSince) / 2, .seconds(60)), .seconds(900))
+    }
+
+    /// Nil unless a store's PVC is being deleted. Only the work Pod keeps it until then.
+    func deletedStoreWarning(of record: ClusterRecord) -> String? {
+        guard let claim = storeClaims.first(where: \.isTerminating),
+            let volume = claim["spec", "volumeName"].stringValue
+        else { return nil }
+        let patch = #"{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}"#
+        return "PVC \(claim.name) is being deleted, and its backups will be erased when Pod "
+            + "\(record.workPodName) ends; to keep them, run `kubectl patch pv \(volume) -p "
+            + "'\(patch)'` now, and then bind a new PVC to that volume"
+    }
+
+    /// Whether a store's PVC was created after the last check, which then says nothing about it.
+    func hasUncheckedStore(_ backups: BackupObservation) -> Bool {
+        guard let checked = [backups.looked, backups.tried].compactMap(\.self).max() else {
+            return false
+        }
+        return storeClaims.contains { $0.creationTime.map { $0 > checked } == true }
     }
 
     func identityWarning(of record: ClusterRecord) -> String? {

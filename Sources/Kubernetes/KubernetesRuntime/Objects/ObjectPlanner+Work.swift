@@ -13,6 +13,8 @@ extension ObjectState {
         }
         guard mayCreate else { return [] }
         guard let pod = work.pod else { return work.lacksMount ? [] : createWorkPod(work) }
+        // Only a Pod that has a node keeps a PVC in existence.
+        if work.holdsDeletedStore, pod.nodeName != nil { return [] }
         let wanted = WorkObjects(
             record,
             defaults: defaults,

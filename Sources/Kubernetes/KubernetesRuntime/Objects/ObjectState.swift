@@ -37,6 +37,8 @@ package struct ObjectState: Sendable {
         var missingClaims: Set<String> = []
         /// The next Pod runs where its store's PVC is, and not on the members' nodes.
         var followsStore = false
+        /// A store's PVC is being deleted, and would go with the Pod.
+        var holdsDeletedStore = false
         var isNodeDown = false
         var isReachable = false
         /// Why the agent is unreachable, once that has lasted for `spec.healing.replaceAfter`.
