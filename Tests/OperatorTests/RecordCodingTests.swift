@@ -40,6 +40,7 @@ import Testing
             "strangers": "[]", "users": "{}", "replaced": "[]", "unusedSeeds": #"["a"]"#,
             "raftPosition": #"{"term":1,"index":2,"revision":3}"#, "restores": "[]",
             "refusedRestores": "[]", "predecessors": #"["a"]"#, "expiresTimelines": "true",
+            "restoreBeforeStart": #""back""#,
             "expiresAncestors": "true", "compactsHistory": "true",
             "ownUsers": #"["a"]"#, "ledgerVersion": "1", "movesVolumes": "true",
             "objectDefaults": "2", "formerRestarts": #"["a"]"#, "scheduleOffset": "3",

@@ -26,6 +26,7 @@ package struct Planner {
         { cluster, _ in cluster.makeRoom() },
         { $0.restore(&$1) },
         { $0.recover(&$1) },
+        { $0.awaitRestoreBeforeStart($1) },
         { $0.stop(&$1) },
         // Get members running.
         { cluster, _ in cluster.returnMisplacedDirectories() },

@@ -65,6 +65,9 @@ private struct RestoreRun {
         if !options.prefixes.isEmpty {
             return try shell.run(["restore"], options.forwarded, showsProgress: true)
         }
+        if served.object["spec", "replicas"].intValue == 0 {
+            Terminal.standardError.write("note: \(ClusterRecord.stoppedRestoreAdvice)\n")
+        }
         // For a plan, the work Pod warns.
         if !options.plan, served.object["spec", "backup", "continuous", "enabled"].boolValue == true
         {

@@ -58,6 +58,8 @@ package struct ClusterRecord: Hashable, Sendable {
     package var refusedRestores: [RefusedRestore]?
     /// The ID in `spec.restore`, if an edit requested it after it had been used.
     var spentRestore: String?
+    /// The ID of a restore that was pending while `spec.replicas` was 0, until a rebuild begins.
+    var restoreBeforeStart: String?
     /// The data lost by the last recovery, or restore after a total loss; nil if there was none.
     @Shared package var lastDataLoss: DataLossStatus?
     /// The UIDs of earlier clusters with this name that were deleted here, or that this one was
@@ -355,7 +357,7 @@ extension ClusterRecord: Codable {
         case phase, isStandby, recovery, reservedSeed
         case namespace, name, uid, incarnation, desired, desiredBefore, token, clusterID, members
         case nextOrdinal, departed, users, adoption, replaced, restores, lastDataLoss, predecessors
-        case skippedIncarnations, spentRestore
+        case skippedIncarnations, spentRestore, restoreBeforeStart
         case formerRestarts, unusedSeeds, vacatedPorts, defaultLeases, refusedRestores
         case rollout, defaults, objectDefaults, scheduleOffset, accepted, applied, retiringTLS
         case source, sourceFolder, origins, inheritance, ownUsers, ledger, ledgerVersion
@@ -386,6 +388,7 @@ extension ClusterRecord: Codable {
         skippedIncarnations = try fields.optional(.skippedIncarnations)
         refusedRestores = try fields.optional(.refusedRestores)
         spentRestore = try fields.optional(.spentRestore)
+        restoreBeforeStart = try fields.optional(.restoreBeforeStart)
         predecessors = try fields.optional(.predecessors)
         expiresTimelines = try fields.optional(.expiresTimelines)
         expiresAncestors = try fields.optional(.expiresAncestors)
@@ -469,6 +472,7 @@ extension ClusterRecord: Codable {
         try fields.encodeIfPresent(restores, forKey: .restores)
         try fields.encodeIfPresent(refusedRestores, forKey: .refusedRestores)
         try fields.encodeIfPresent(spentRestore, forKey: .spentRestore)
+        try fields.encodeIfPresent(restoreBeforeStart, forKey: .restoreBeforeStart)
         try fields.encodeIfPresent(lastDataLoss, forKey: .lastDataLoss)
         try fields.encodeIfPresent(skippedIncarnations, forKey: .skippedIncarnations)
         try fields.encodeIfPresent(predecessors, forKey: .predecessors)

@@ -36,7 +36,7 @@ package enum RolloutProgress: Hashable, Sendable {
             self = .waiting("the cluster is paused; set spec.paused to false to continue")
         } else if let restore, (ready?.status ?? .true) == .true || status.isAtRest {
             // A restore also runs on a cluster that is down or hibernated.
-            self = .waiting("waiting for restore \(restore)")
+            self = .waiting(record.waitOfStoppedRestore ?? "waiting for restore \(restore)")
         } else if status.phase == Plan.Phase.stopped.rawValue, record.desired != .up {
             let command = "etcd-operator up \(record.cluster.argument)"
             self = .failed("the cluster is down; start it with `\(command)`")

@@ -165,6 +165,10 @@ extension ClusterRecord {
     /// Remembers an edit that requests a restore under a used ID. Only the edit distinguishes that
     /// from a restore that has stayed in the spec since it ran.
     mutating func noteRequest(for wanted: ClusterSpec.Restore?) {
+        let pending = wanted.flatMap { hasRestored($0.id) ? nil : $0.id }
+        if accepted.spec.replicas == 0 || pending != restoreBeforeStart {
+            restoreBeforeStart = accepted.spec.replicas == 0 ? pending : nil
+        }
         guard let wanted, let known = restores?.last(where: { $0.id == wanted.id }) else {
             spentRestore = nil
             return
@@ -216,7 +220,8 @@ extension Observation {
             let known = prepared?.answers(wanted) == true ? prepared : nil
             let failure = known?.failure ?? known.flatMap(seedBuildFailure(from:))
             let isFetched = known != nil && wanted.origin == .requested
-            let step = isFetched ? ClusterView.seedProgress : wanted.origin.preparation
+            var step = isFetched ? ClusterView.seedProgress : wanted.origin.preparation
+            if isFetched, let wait = cluster?.record.waitOfStoppedRestore { step = wait }
             return RestoreStatus(
                 id: wanted.id,
                 phase: failure == nil || fetching != nil ? .preparing : .failed,

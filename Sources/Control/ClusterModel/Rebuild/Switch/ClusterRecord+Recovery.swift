@@ -5,6 +5,7 @@ extension ClusterRecord {
     /// - Parameter voters: The presumed voters. Stopped members cannot reveal them any more.
     package mutating func beginRecovery(_ recovery: Recovery, voters: [String]) {
         advance(.beginSwitch(recovery))
+        restoreBeforeStart = nil
         reserveSeed(at: recovery.at)
         keepVotes(of: voters)
     }

@@ -10,6 +10,13 @@ extension ClusterView {
             findings.note(.unmet, .restoreFailed, message)
         }
         guard record.activity.hasBootstrapped, let wanted = wantedRestore else { return [] }
+        if let wait = record.waitOfStoppedRestore {
+            // A backup that cannot be fetched is reported already.
+            if !beginRestore(wanted, &findings).isEmpty {
+                findings.note(.underway, .restorePreparing, wait)
+            }
+            return []
+        }
         // A restore that sets or disables the passwords lets a locked-out operator in again.
         let auth = RestoredAuth(spec.auth, isEmbeddedRestore: false)
         let denial = seen.lockout != nil && auth != .kept ? nil : seen.refusal
@@ -37,6 +44,15 @@ extension ClusterView {
             return []
         }
         return prepareSeed(from: prepared, &findings) ?? begin
+    }
+
+    /// Keeps a stopped cluster from serving the data that a restore is about to replace. The members
+    /// start if that restore fails.
+    func awaitRestoreBeforeStart(_ findings: Findings) -> [Proposal] {
+        guard let id = restoreBeforeStart, isRestoreInEarnest, !findings.has(.restoreFailed)
+        else { return [] }
+        let why = "it was requested while the cluster was stopped"
+        return [.wait(for: "restore \(id)", because: why, recheckAfter: .milliseconds(500))]
     }
 
     /// No member is added in the place of one that a restore has dropped.
