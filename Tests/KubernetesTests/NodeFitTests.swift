@@ -152,6 +152,28 @@ private func parsed(_ text: String) throws -> Object { try Object(json: Array(te
         #expect(!fit.obstacle().lacksRoom)
     }
 
+    @Test func `an edit is advised only if the Pod would find a node with it`() {
+        var fit = joining(replacing: nil, spreads: true)
+        // The only node of zone 2 is dead, and its member was removed.
+        fit.neighbors.remove(at: 1)
+        fit.nodes[1] = Nodes.all[1].keeping("metadata")
+        fit.nodes.removeLast()
+        #expect(fit.obstacle().remedy == .addNodeOrShareZone)
+    }
+
+    @Test func `a rule about another EtcdCluster's Pods is left to the scheduler`() {
+        var fit = joining(replacing: nil, spreads: true)
+        #expect(fit.foreignRules.isEmpty)
+        for labels: Object in [
+            ["etcd-operator.dev/cluster": "other"], ["app.kubernetes.io/name": "etcd"],
+        ] {
+            fit.pod["spec", "affinity", "podAntiAffinity", requiredKey] = [
+                ["topologyKey": .string(Nodes.host), "labelSelector": ["matchLabels": labels]]
+            ]
+            #expect(fit.foreignRules.count == 1)
+        }
+    }
+
     @Test func `a local volume's cordoned node is distinguished from a lost one`() {
         var fit = joining(replacing: nil)
         fit.volumes = [Nodes.selector(Nodes.host, "In", ["d"])]
@@ -169,6 +191,17 @@ private func parsed(_ text: String) throws -> Object { try Object(json: Array(te
 }
 
 @Suite struct ResourceQuotaTests {
+    @Test func `a quota for one PriorityClass does not count a Pod of another`() {
+        var quota: Object = [:]
+        #expect(quota.counts([:]))
+        quota["spec", "scopeSelector", "matchExpressions"] = [
+            ["scopeName": "PriorityClass", "operator": "In", "values": ["high"]]
+        ]
+        #expect(quota.counts(["spec": ["priorityClassName": "high"]]))
+        #expect(!quota.counts(["spec": ["priorityClassName": "low"]]))
+        #expect(!quota.counts([:]))
+    }
+
     @Test(arguments: [
         ("{}", true),
         (#"{"requests": {"memory": "512Mi"}}"#, true),

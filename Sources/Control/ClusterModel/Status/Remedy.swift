@@ -13,6 +13,8 @@ package enum Remedy: Hashable, Sendable, Codable {
     case addCapacity
     /// The Pod would fit a node that runs another member.
     case addNodeOrShare
+    /// The Pod would fit such a node, but only in a zone that has a member already.
+    case addNodeOrShareZone
     /// The Pod would fit this cordoned node.
     case uncordon(String)
     case provideVolume(storageClass: String?)
@@ -61,6 +63,9 @@ package enum Remedy: Hashable, Sendable, Codable {
             "add a node or a volume that fits the Pod, or correct spec.pod or spec.storage"
         case .addNodeOrShare:
             "each member needs its own node: add one, or set spec.pod.antiAffinity: Preferred"
+        case .addNodeOrShareZone:
+            "each member needs its own node and zone: add a node in its zone, or set both "
+                + "spec.pod.antiAffinity and spec.zoneSpread to Preferred"
         case .uncordon(let node): "run `kubectl uncordon \(node)`, or add a node"
         case .provideVolume(let name?):
             "check that storage class \"\(name)\" exists and has a volume for it, or correct "

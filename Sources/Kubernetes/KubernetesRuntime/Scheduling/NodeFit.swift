@@ -28,11 +28,15 @@ package struct NodeFit: Sendable {
     var selectsNodeWithVolumes: Bool { nodes.contains { hasVolumes($0) && isSelected($0) } }
 
     /// The required rules that depend on other workloads' Pods.
-    var foreignRules: Set<Object> {
+    package var foreignRules: Set<Object> {
         let attracting = pod["spec", "affinity", "podAffinity", ClusterObjects.required].items
+        // Other EtcdClusters share most labels with this one, and other namespaces its name.
         let others = (antiAffinity + spreadRules).filter { rule in
-            rule["labelSelector", "matchLabels", MetadataKey.cluster].isNull
-                && !rule["labelSelector"].selects(labels: pod.labels)
+            let isOwn = [MetadataKey.cluster, MetadataKey.uid].contains { key in
+                let value = rule["labelSelector", "matchLabels", key].stringValue
+                return value != nil && value == pod.labels[key]
+            }
+            return !isOwn || !rule["namespaces"].isNull || !rule["namespaceSelector"].isNull
         }
         return Set(attracting + others)
     }
@@ -152,9 +156,23 @@ extension NodeFit {
         } else if let predecessor, foreignRules.isEmpty, fitsInPlace(of: predecessor) {
             obstacle.remedy = .makeRoom(predecessor)
         } else if obstacle.lacksRoom, fittingNodes.isEmpty, PodView(pod).needsOwnNode {
-            obstacle.remedy = .addNodeOrShare
+            obstacle.remedy = relaxation ?? .addCapacity
         }
         return obstacle
+    }
+
+    /// The edit of the spec with which the Pod would find a node; nil if there is none.
+    private var relaxation: Remedy? {
+        var relaxed = self
+        relaxed.pod["spec", "affinity", "podAntiAffinity"] = .null
+        // The other members' rules select the Pod by this label.
+        relaxed.pod["metadata", "labels", MetadataKey.incarnation] = .null
+        if !relaxed.fittingNodes.isEmpty { return .addNodeOrShare }
+        guard PodView(pod).isSpreadOverZones else { return nil }
+        relaxed.pod["spec", "topologySpreadConstraints"] = .list(
+            spreadRules.filter { $0["topologyKey"].stringValue != NodeView.zoneLabel }
+        )
+        return relaxed.fittingNodes.isEmpty ? nil : .addNodeOrShareZone
     }
 
     private func fitsInPlace(of member: String) -> Bool {

@@ -23,6 +23,30 @@ extension Object {
         self["resources", "limits", resource].amount
     }
 
+    /// Whether this ResourceQuota's scopes select a Pod. An edit can change only its PriorityClass
+    /// and whether it is best-effort, so other scopes are taken to match.
+    package func counts(_ pod: Object) -> Bool {
+        let plain: [Object] = self["spec", "scopes"].items.map {
+            ["scopeName": $0, "operator": "Exists"]
+        }
+        let name = pod["spec", "priorityClassName"]
+        let hasResources = pod["spec", "containers"].items.contains { container in
+            ["cpu", "memory"].contains { container.request(of: $0) != nil }
+        }
+        return (plain + self["spec", "scopeSelector", "matchExpressions"].items).allSatisfy {
+            scope in
+            switch (scope["scopeName"].stringValue, scope["operator"].stringValue) {
+            case ("BestEffort", _): !hasResources
+            case ("NotBestEffort", _): hasResources
+            case ("PriorityClass", "In"): scope["values"].items.contains(name)
+            case ("PriorityClass", "NotIn"): !scope["values"].items.contains(name)
+            case ("PriorityClass", "Exists"): !name.isNull
+            case ("PriorityClass", "DoesNotExist"): name.isNull
+            default: true
+            }
+        }
+    }
+
     /// Whether this ResourceQuota admits the Pod `new` once `old` is gone.
     ///
     /// What `new` leaves unset is expected to be filled in by admission as it was for `old`.

@@ -119,7 +119,7 @@ extension PodRuntime {
             // A quota with scopes may be for other Pods.
             let isScoped = !quota["spec", "scopes"].isNull || !quota["spec", "scopeSelector"].isNull
             return isScoped && !refusal.message.contains(quota.name)
-                || quota.admits(pod, insteadOf: old)
+                || quota.counts(old) && quota.admits(pod, insteadOf: old)
         }
     }
 }

@@ -25,7 +25,7 @@ extension SimulatedUser {
         case .inspectPod:
             world.stage.count(.podInspected)
             correctSpec()
-        case .addCapacity, .placeWorkPod: addNode(for: wait)
+        case .addCapacity, .placeWorkPod, .addNodeOrShareZone: addNode(for: wait)
         case .uncordon(let name):
             for node in world.nodes where node.name == name && node.isCordoned {
                 world.stage.count(.nodeUncordoned)
