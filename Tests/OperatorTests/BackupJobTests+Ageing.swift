@@ -104,6 +104,26 @@ extension BackupJobTests {
         }
     }
 
+    @Test func `a store that a lost machine has filled frees itself, and keeps the restored data`()
+        async throws
+    {
+        try await withMembers(1) { desk in
+            try desk.keepLast(8)
+            let daily = try Schedule(parsing: "@daily")
+            try desk.change { $0.accepted.spec.backup.schedule = daily }
+            let old = try await take(8, desk)
+            try desk.recover(daysAgo: 8, expiresAncestors: true)
+            try desk.keepLast(3)
+            try await refusing(.noSpace) {
+                for _ in 0..<5 { _ = try await fail(desk) }
+                try desk.pass(hours: 25)
+                _ = try await fail(desk)
+            }
+            #expect(try desk.stored() == Array(old.suffix(3)))
+            #expect(try desk.contents().choice(.name).timeline?.id.uid == "next")
+        }
+    }
+
     @Test
     func `an EtcdBackup stays fulfilled after its backup has expired and its machine is lost`()
         async throws

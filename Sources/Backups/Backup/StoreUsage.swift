@@ -39,8 +39,14 @@ package struct StoreUsage: Hashable, Sendable, CustomStringConvertible {
         let held = parts.filter { $0.1 > 0 }.map { "\(Quantity(bytes: $1).rounded) of \($0)" }
         if held.isEmpty { return "other files or clusters hold the space; add space" }
         let text = "the store holds \(held.joined(separator: ", "))"
-        guard let freedAt else { return "\(text); \(Self.advice)" }
+        // The retention does not apply to every earlier cluster.
+        let advice =
+            backups > 0 || earlierClusters == 0
+            ? Self.advice
+            : "add space, or delete older backups by name (`backup delete`), which frees room a "
+                + "day later"
+        guard let freedAt else { return "\(text); \(advice)" }
         return "\(text); \(Quantity(bytes: expired).rounded) have expired, and room returns from "
-            + "\(freedAt); if that is too little, \(Self.advice)"
+            + "\(freedAt); if that is too little, \(advice)"
     }
 }

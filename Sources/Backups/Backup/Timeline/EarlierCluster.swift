@@ -21,12 +21,13 @@ package struct EarlierCluster: Hashable, Sendable {
 }
 
 extension BackupSeries.Contents {
-    /// The other clusters in a listing of all. Empty unless the `current` timeline is `latest`, and
-    /// has a backup of its own.
+    /// The other clusters in a listing of all. Empty unless `isCurrentLatest`.
     ///
     /// - Parameter name: The name of all these clusters.
-    package func earlierClusters(named name: ClusterName, at now: Timestamp) -> [EarlierCluster] {
-        guard isCurrentLatest, let current else { return [] }
+    package func earlierClusters(named name: ClusterName, at now: Timestamp, isFull: Bool = false)
+        -> [EarlierCluster]
+    {
+        guard isCurrentLatest(isFull: isFull), let current else { return [] }
         let line = Set((origins[current]?.ancestors ?? []).map(\.uid) + [current.uid])
         let recoveries = origins.values.filter { origin in
             line.contains(origin.timeline.uid) && origin.cause != .clone
@@ -39,9 +40,11 @@ extension BackupSeries.Contents {
     }
 
     /// Whether a new cluster would restore a backup of the `current` timeline, without asking.
-    package var isCurrentLatest: Bool {
+    ///
+    /// - Parameter isFull: The store has no room for that backup, so the timeline's origin will do.
+    package func isCurrentLatest(isFull: Bool = false) -> Bool {
         guard outage == nil, let latest = choice(.name).timeline else { return false }
-        return latest.id == current && !latest.backups.isEmpty
+        return latest.id == current && (isFull || !latest.backups.isEmpty)
     }
 
     private func fate(of uid: String, recoveredBy origins: [TimelineOrigin], at now: Timestamp)

@@ -69,6 +69,7 @@ extension BackupJob {
                     in: all,
                     record,
                     store: index,
+                    isFull: isFull,
                     keeping: neededByAny,
                     store.contents
                 )

@@ -53,17 +53,21 @@ extension BackupSeries {
     ///
     /// - Parameters:
     ///   - all: The listing of all clusters in all stores; nil if there is no other cluster.
+    ///   - isFull: This cluster may never get a backup of its own unless some of theirs expire.
     ///   - contents: This cluster's listing of this store.
     func pruneEarlierClusters(
         in all: Contents?,
         _ record: ClusterRecord,
         store: Int,
+        isFull: Bool,
         keeping needed: [String: String],
         _ contents: Contents
     ) throws(StoreError) {
         var uids = Set(record.predecessors ?? [])
         var lost: Set<String> = []
-        for earlier in all?.earlierClusters(of: record, at: contents.storeTime) ?? [] {
+        for earlier in all?.earlierClusters(of: record, at: contents.storeTime, isFull: isFull)
+            ?? []
+        {
             let marks = all?.backups.filter { all?.deleted[$0.name] != nil } ?? []
             if marks.contains(where: { $0.uid == earlier.uid }) { uids.insert(earlier.uid) }
             if earlier.fate == .expires { lost.insert(earlier.uid) }
@@ -71,7 +75,7 @@ extension BackupSeries {
         let hasOwn = contents.present.contains { $0.timeline == record.timeline }
         for uid in uids.union(lost).sorted() {
             var former = try recentContents(of: uid)
-            if let all, hasOwn, lost.contains(uid) {
+            if let all, hasOwn || isFull, lost.contains(uid) {
                 let verdicts = contents.verdicts(
                     on: former.kept + contents.kept,
                     for: record,
@@ -81,20 +85,21 @@ extension BackupSeries {
                 )
                 try expire(
                     verdicts.filter { !$0.isKept && $0.backup.uid == uid }.map(\.backup),
-                    all
+                    all,
+                    isFull: isFull
                 )
                 // No restore has to repeat the origins of its timelines.
-                former.origins = [:]
+                if hasOwn { former.origins = [:] }
             }
             try purgeDeleted(in: former, for: record, at: contents.storeTime)
         }
     }
 
     /// Marks an ancestor's backups, unless their absence would change what `latest` means.
-    private func expire(_ backups: [Backup], _ all: Contents) throws(StoreError) {
+    private func expire(_ backups: [Backup], _ all: Contents, isFull: Bool) throws(StoreError) {
         var after = all
         for backup in backups { after.deleted[backup.name] = backup.time }
-        guard !backups.isEmpty, after.isCurrentLatest else { return }
+        guard !backups.isEmpty, after.isCurrentLatest(isFull: isFull) else { return }
         for backup in backups { try delete(backup) }
     }
 
@@ -187,10 +192,12 @@ extension BackupSeries.Contents {
     }
 
     /// The other clusters in a listing of all, with the limits of this cluster's record.
-    func earlierClusters(of record: ClusterRecord, at now: Timestamp) -> [EarlierCluster] {
+    func earlierClusters(of record: ClusterRecord, at now: Timestamp, isFull: Bool = false)
+        -> [EarlierCluster]
+    {
         // Several operators may back up one external etcd.
         if record.isExternal { return [] }
-        let all = earlierClusters(named: record.cluster, at: now)
+        let all = earlierClusters(named: record.cluster, at: now, isFull: isFull)
         if record.expiresAncestors == true { return all }
         let fate = EarlierCluster.Fate.stays(why: "an earlier release created this cluster")
         return all.map { EarlierCluster(uid: $0.uid, fate: fate) }
