@@ -72,7 +72,8 @@ extension BackupJob {
         var targets = WriteSet(series, listed: contents)
         defer { memory.note(targets) }
         if memory.fence?.timelineName == record.timelineName {
-            return try announce(record, series, contents, in: &targets, &memory)
+            try announce(record, series, contents, in: &targets, &memory)
+            return try showLife(of: record, in: &targets, memory)
         }
         guard let origin = record.origin, origin.isRebuild,
             !memory.hasBackedUp(record.timelineName)

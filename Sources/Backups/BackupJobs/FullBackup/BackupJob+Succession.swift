@@ -78,6 +78,20 @@ extension BackupJob {
         }
     }
 
+    /// A replaced cluster whose backups fail would look lost, and a practice would expire them.
+    func showLife(of record: ClusterRecord, in targets: inout WriteSet, _ memory: CachedBackupState)
+        throws(OperatorError)
+    {
+        guard let seen = memory.succession, seen.replacement != nil, !seen.isReverted,
+            memory.failures > 0, record.desired == .up, record.accepted.spec.replicas > 0
+        else { return }
+        try storing { () throws(StoreError) in
+            try targets.write { copy, _ throws(StoreError) in
+                try copy.add(Heartbeat(.saved, of: record, saved: 0))
+            }
+        }
+    }
+
     /// Nil if the stores have no other cluster with this name, and no forgotten timeline.
     ///
     /// - Parameter own: The listing of this cluster only.
