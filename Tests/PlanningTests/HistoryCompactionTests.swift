@@ -14,7 +14,7 @@ import Testing
         for index in 0..<3 { seen = seen.with(index) { $0.probe.revision = 300 } }
         seen.oldestRevision = 100
         seen.quorumSince = .zero
-        return seen.with(1) { ($0.probe.dbSize, $0.probe.dbSizeInUse) = (950, bytes) }
+        return seen.with(1) { ($0.probe.dbSize, $0.probe.dbSizeInUse) = (800, bytes) }
     }
 
     private func logged(upTo revision: Int64, secondsAgo age: Int = 5) -> Observation {
@@ -38,6 +38,12 @@ import Testing
         var current = cluster()
         current.oldestRevision = 299
         #expect(plan(current).steps.isEmpty)
+    }
+
+    @Test(arguments: [(850, 699, false), (850, 700, true), (950, 500, true), (2000, 399, false)])
+    func `a file that has outgrown 80% is compacted sooner`(size: Int64, used: Int64, isDue: Bool) {
+        let seen = cluster(using: used).with(1) { $0.probe.dbSize = size }
+        #expect((target(seen) != nil) == isDue)
     }
 
     @Test func `the history is compacted at most once a minute`() {

@@ -20,6 +20,12 @@ extension ClusterView {
             seen.historyCompactedAt.map({ elapsed(since: $0) >= .seconds(60) }) ?? true
         else { return false }
         let limit = record.applied.spec.storage.quota.bytes / 100 * Self.compactionPercent
-        return seen.serving.contains { $0.probe.dbSizeInUse ?? 0 >= limit }
+        return seen.serving.contains { member in
+            // LMDB needs adjacent pages for a large value, so its file grows although pages are
+            // free. The further it has grown past the limit, the more of them it needs.
+            let isEmbedded = record.member(member.name)?.launch?.isEmbedded ?? true
+            let excess = isEmbedded ? max(0, (member.probe.dbSize ?? 0) - limit) : 0
+            return member.probe.dbSizeInUse ?? 0 >= limit - 2 * min(excess, limit / 4)
+        }
     }
 }

@@ -13,7 +13,7 @@ extension ClusterView {
         if let needed = revisionForDeltaLog(beyond: oldest) { target = min(target, needed) }
         guard target > oldest else { return [] }
         let quota = record.applied.spec.storage.quota
-        let why = "the database uses over \(Self.compactionPercent)% of its \(quota) quota"
+        let why = "the database has reached \(Self.compactionPercent)% of its \(quota) quota"
         return [.act(.compactHistory(to: target), because: why, .running)]
     }
 
