@@ -15,7 +15,7 @@ extension BackupJob {
         _ memory: inout CachedBackupState
     ) {
         let (stores, last) = (record.accepted.spec.backup.stores, memory.backups.last)
-        memory.roomWarning = nil
+        (memory.roomWarning, memory.tightStore) = (nil, nil)
         // A store that could not be listed may hang.
         for store in series.reachable(in: contents) {
             guard let folder = stores[store.index].folder else { continue }
@@ -23,8 +23,11 @@ extension BackupJob {
             if isShared, memory.lacksSpace == true { memory.noteFull(store.index) }
             let size = (last?.object.size ?? 0) + (isShared ? 2 * (last?.snapshot.size ?? 0) : 0)
             let reserve: DiskReserve = isShared ? .backups : .store
-            memory.roomWarning =
-                memory.roomWarning ?? host.disk.roomWarning(for: size, in: folder, leaving: reserve)
+            if memory.roomWarning == nil,
+                let warning = host.disk.roomWarning(for: size, in: folder, leaving: reserve)
+            {
+                (memory.roomWarning, memory.tightStore) = (warning, store.index)
+            }
         }
         if !memory.lacksRoom { (memory.storeUsage, memory.room) = (nil, nil) }
     }
@@ -55,7 +58,8 @@ extension BackupJob {
                 try series.contents(known: known)
             }
             let stores = series.reachable(in: all)
-            let store = stores.first { memory.isFull($0.index) } ?? stores[0]
+            let index = memory.tightStore ?? memory.fullStores?.first
+            let store = stores.first { $0.index == index } ?? stores[0]
             let usage = StoreUsage(store.contents, of: record.uid)
             memory.storeUsage = usage.description
             // Each pruning marks only a part of what has expired.

@@ -30,6 +30,8 @@ struct CachedBackupState: Hashable, Codable {
     var lacksSpace: Bool?
     /// Set if the disk of a directory store was nearly full at the last listing.
     var roomWarning: String?
+    /// The index of that store.
+    var tightStore: Int?
     /// The stores that had no room for the last backup, by index.
     var fullStores: [Int]?
     /// Says what a store that lacks room holds, and when room returns.

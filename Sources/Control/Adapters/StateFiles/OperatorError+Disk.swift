@@ -19,9 +19,11 @@ extension OperatorError {
             case .ioFailure: "check the disk"
             default: ""
             }
+        // The path comes first here, but an operation such as `restore in` expects it last.
+        let needsObject = [" in", " into", " to"].contains(where: error.operation.hasSuffix)
         self.init(
             .state,
-            "cannot \(error.operation): \(error.reason)",
+            "cannot \(error.operation)\(needsObject ? " it" : ""): \(error.reason)",
             at: error.path,
             remedy: remedy
         )

@@ -79,6 +79,9 @@ extension ClusterView {
             return "All members are healthy and their data hashes match, so the data of removed "
                 + "members is not needed: `rm -r \(paths)` frees \(size(redundant))"
         }
+        if !disk.hasRoom(for: -disk.trash.reduce(0) { $0 + $1.bytes }) {
+            return "Free up space elsewhere; deleting the trash would not be enough"
+        }
         guard isHealthyAndConsistent || members.count == 1 && voters.isFullyHealthy else {
             return "Free up space, but keep the trash until all members are healthy and their "
                 + "data hashes match"

@@ -20,8 +20,12 @@ package struct SpaceHolders {
     /// Has no size that changes with each write, since each new message is a new event.
     package var discarded: String {
         let found = discardedData
-        if found.isEmpty { return "live data and other files hold the space, and no trash" }
-        return "the disk holds \(Self.list(found))"
+        let stores = storeFolders.filter { folder in
+            (try? cluster?.disk(at: folder).status(folder)?.device) == device
+        }
+        let rest = (["live data"] + stores.map { "the backups in \($0)" }).joined(separator: ", ")
+        if found.isEmpty { return "\(rest) and other files hold the space, and no trash" }
+        return "the disk holds \(Self.list(found)); \(rest) and other files hold the rest"
     }
 
     /// Also measures the live data and the store, which takes longer.
@@ -59,12 +63,16 @@ package struct SpaceHolders {
             ("members' data", size(of: members, on: cluster.disk)),
             ("working files of backups and restores", size(of: work, on: disk)),
         ]
-        let spec = (try? cluster.record())?.accepted.spec.backup
-        for case let folder? in [spec?.store.folder, spec?.secondary.store.folder] {
+        for folder in storeFolders {
             // A share may hang.
             found.append(("backups in \(folder)", size(of: [folder], on: cluster.disk(at: folder))))
         }
         return found.filter { $0.bytes > 0 }
+    }
+
+    private var storeFolders: [String] {
+        let spec = (try? cluster?.record())?.accepted.spec.backup
+        return [spec?.store.folder, spec?.secondary.store.folder].compactMap(\.self)
     }
 
     /// Follows these paths if they are links, but no link below them.

@@ -137,7 +137,8 @@ extension BackupScope: BackupSource {
         let what = undo ? "recovered" : "deleted; use --undo within 24 hours to recover it"
         if contents.backups.contains(where: { $0.uid == name }) {
             let count = try setDeleted(!undo, earlierCluster: name, in: series, contents)
-            let done = undo ? "recovered" : "deleted; use --undo within 24 hours to recover them"
+            let hint = count > 0 ? "; use --undo within 24 hours to recover them" : ""
+            let done = undo ? "recovered" : "deleted\(hint)"
             Terminal.standardOutput.write("\(counted(count, "backup")) of \(name) \(done)\n")
             return
         }
