@@ -42,6 +42,13 @@ extension LifecycleTests {
         #expect(runtime.volumes.storage.strandedMembers.sorted().joined(separator: " ") == names)
     }
 
+    @Test func `a rollout judges the node selector that admission adds to the new Pod`() async {
+        let runtime = makeRuntime(makeRecords())
+        server.state.withLock { $0.addedSelector = ["pool": "typo"] }
+        await runtime.maintain(moving(to: "old"))
+        #expect(runtime.volumes.storage.strandedMembers == ["db-0", "db-1", "db-2"])
+    }
+
     @Test func `a Pod dry run that the API server refused is retried`() async {
         let (runtime, record) = (makeRuntime(makeRecords()), moving(to: "old"))
         server.state.withLock { $0.dryRunError = APIError(status: 403, message: "no account") }

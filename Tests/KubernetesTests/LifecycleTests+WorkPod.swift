@@ -3,6 +3,7 @@ import ClusterModel
 import Controller
 import KubernetesAPI
 import KubernetesRuntime
+import Synchronization
 import Testing
 
 extension LifecycleTests {
@@ -127,5 +128,40 @@ extension LifecycleTests {
         // A later edit has not been shown to work yet.
         record.accepted.spec.pod.labels = ["edit": "2"]
         #expect(try await workEdit(runtime, record) == "none")
+    }
+
+    @Test(arguments: [("old", "new"), ("new", "old")])
+    func `a refused backup work Pod gets the other settings`(missing: String, expected: String)
+        async
+    {
+        var record = recordWithStore()
+        record.applied.spec.pod.serviceAccountName = "old"
+        record.accepted.spec.pod.serviceAccountName = "new"
+        server.state.withLock { $0.missingAccount = missing }
+        let runtime = makeRuntime(makeRecords())
+        for _ in 0..<3 { await runtime.maintain(record) }
+        #expect(pod("db-work")?["spec", "serviceAccountName"].stringValue == expected)
+    }
+
+    @Test func `the backup work Pod is not replaced while it holds a deleted store PVC`()
+        async throws
+    {
+        var record = try record(#""backup": {"store": {"pvc": {"claimName": "backups"}}}"#)
+        var store: Object = ["metadata": ["name": "backups"], "spec": ["volumeName": "pv-1"]]
+        server.put(.claims, store)
+        let runtime = makeRuntime(makeRecords())
+        await runtime.maintain(record)
+        var running = try #require(pod("db-work"))
+        running["spec", "nodeName"] = "a"
+        server.put(.pods, running)
+        store["metadata", "deletionTimestamp"] = "2027-01-01T00:00:00Z"
+        server.put(.claims, store)
+        record.accepted.spec.workPod.priorityClassName = "high"
+        for _ in 0..<3 { await runtime.maintain(record) }
+        #expect(pod("db-work") == running)
+        let events = server.all(.events).compactMap {
+            $0["note"].stringValue ?? $0["message"].stringValue
+        }
+        #expect(events.count { $0.contains("kubectl patch pv pv-1") } == 1, "\(events)")
     }
 }

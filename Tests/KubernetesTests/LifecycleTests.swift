@@ -20,6 +20,10 @@ final class LifecycleServer: APIServer {
         var refusesPatches = false
         var refusesNewClaims = false
         var dryRunError: APIError?
+        /// Admission refuses the Pods that name this ServiceAccount.
+        var missingAccount: String?
+        /// Admission gives a dry run's Pod this node selector, as for a RuntimeClass.
+        var addedSelector: Object?
         var isDown = false
         var seconds: Int64 = 0
     }
@@ -50,7 +54,19 @@ final class LifecycleServer: APIServer {
         }
         if request.query["dryRun"] != nil {
             if let error = state.withLock({ $0.dryRunError }) { throw error }
-            return request.body
+            var admitted = request.body
+            if let selector = state.withLock({ $0.addedSelector }) {
+                admitted["spec", "nodeSelector"] = selector
+            }
+            if all(.pods).contains(where: { $0.name == admitted.name }) {
+                throw APIError(status: 409, reason: "AlreadyExists", message: "already exists")
+            }
+            return admitted
+        }
+        if let account = state.withLock({ $0.missingAccount }), request.verb == .create,
+            request.body["spec", "serviceAccountName"].stringValue == account
+        {
+            throw APIError(status: 403, message: "serviceaccount \"\(account)\" not found")
         }
         if request.verb == .list {
             let selector = request.query["labelSelector"] ?? ""

@@ -85,6 +85,7 @@ extension Orders {
             .unreachable(2, for: limit, isTransient: true, awaits: .volume)
         #expect(plan(stuck).steps.map(\.kind) == ["RollBackMember"])
         let returning = stuck.with(record: { $0.rollBack($0.members[2], why: "it did not start") })
+            .with(2) { $0.rolledBackAt = Orders.now.monotonic }
         #expect(plan(returning).steps.isEmpty)
     }
 

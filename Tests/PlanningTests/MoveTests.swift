@@ -209,6 +209,7 @@ extension Observation {
         var absence = UnavailableReason("no node", isTransient: false, cause: .podCannotRun)
         (absence.awaits, absence.remedy) = (.node, remedy)
         absence.isTiedToVolume = isTiedToVolume
+        if case .uncordon = remedy { absence.awaitsUncordon = true }
         return unreachable(index, for: .seconds(86_400))
             .with(index) { $0.directory = .unreachable(absence) }
     }

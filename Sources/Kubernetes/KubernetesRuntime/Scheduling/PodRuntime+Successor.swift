@@ -10,6 +10,8 @@ struct SuccessorCheck: Sendable {
     var refusal: UnavailableReason?
     var suitsNoNode = false
     var stranded: Set<String> = []
+    /// The Pod that the last dry run returned, and the generation of the rollout that it was for.
+    var admitted: (pod: Object, generation: Int64)?
 }
 
 /// A rollout deletes a Pod only if a node could take its successor, and the API server has accepted
@@ -21,17 +23,25 @@ extension PodRuntime {
         let isBetweenMembers = record.members.allSatisfy { member in
             member.next == nil && (member.lastGood == nil || record.hasOutdatedConfig(member))
         }
+        let generation = record.rollout?.target.metadata.generation
+        check.admitted = successors.withLock { $0.admitted }
+        if check.admitted?.generation != generation { check.admitted = nil }
         do throws(OperatorError) {
-            for (old, new) in pods where try await !canSchedule(new, insteadOf: old, in: record) {
+            // All get the same template.
+            if let first = pods.first, let generation, isBetweenMembers || check.admitted == nil {
+                let (pod, refusal) = try await dryRun(first.new)
+                if let pod { check.admitted = (pod, generation) }
+                if isBetweenMembers { check.refusal = refusal }
+            }
+            let judged = pods.map { ($0.old, $0.new.placed(like: check.admitted?.pod)) }
+            for (old, new) in judged where try await !canSchedule(new, insteadOf: old, in: record) {
                 check.stranded.insert(new.name)
             }
-            // All get the same template.
-            if let (old, new) = pods.first {
+            if let (old, new) = judged.first {
                 check.suitsNoNode =
                     check.stranded.contains(new.name)
                     && !reader.fit(of: new, beside: []).suitsAnyNode
                     && reader.fit(of: old, beside: []).suitsAnyNode
-                if isBetweenMembers { check.refusal = try await refusal(of: new) }
             }
         } catch {
             // A failed read must not end a move.
@@ -74,7 +84,7 @@ extension PodRuntime {
         }
         let current = voters.first { $0.name == new.name }
         var fit = reader.fit(of: new, beside: voters)
-        // Admission will add these again.
+        // Admission will add these again, although a full quota hides that from the dry run.
         let added = (current?.tolerations ?? []).filter { toleration in
             !old["spec", "tolerations"].items.contains { $0["key"] == toleration["key"] }
         }
@@ -88,23 +98,27 @@ extension PodRuntime {
         return !fit.fittingNodes.isEmpty
     }
 
-    private func refusal(of pod: Object) async throws(OperatorError) -> UnavailableReason? {
-        var request = APIRequest(.create, .pods, namespace: namespace, name: pod.name)
-        (request.body, request.query) = (pod, ["dryRun": "All"])
+    /// Returns the Pod as admission leaves it, or why it is refused. There is neither if only
+    /// the old Pod's share of a quota is in the way.
+    private func dryRun(_ pod: Object) async throws(OperatorError) -> (Object?, UnavailableReason?)
+    {
+        // Under the old Pod's name, the response would be a conflict.
+        var renamed = pod
+        renamed["metadata", "name"] = .string("\(pod.name)-next")
+        var request = APIRequest(.create, .pods, namespace: namespace, name: renamed.name)
+        (request.body, request.query) = (renamed, ["dryRun": "All"])
         do throws(APIError) {
-            _ = try await context.api.send(request)
-            return nil
+            return (try await context.api.send(request), nil)
         } catch {
-            // The old Pod can cause both errors, which come after all other checks have passed.
-            if error.isConflict { return nil }
-            if error.exceedsQuota, try await fitsQuotas(pod, despite: error) { return nil }
+            // Both errors come after all other checks have passed.
+            if error.isConflict { return (nil, nil) }
+            if error.exceedsQuota, try await fitsQuotas(pod, despite: error) { return (nil, nil) }
             if let amended = ClusterObjects.amend(pod, after: error) {
-                return try await refusal(of: amended)
+                return try await dryRun(amended)
             }
-            return UnavailableReason(
-                error.message,
-                isTransient: ![400, 403, 422].contains(error.status)
-            )
+            let message = error.message.replacing(renamed.name, with: pod.name)
+            let isTransient = ![400, 403, 422].contains(error.status)
+            return (nil, UnavailableReason(message, isTransient: isTransient))
         }
     }
 
@@ -121,5 +135,17 @@ extension PodRuntime {
             return isScoped && !refusal.message.contains(quota.name)
                 || quota.counts(old) && quota.admits(pod, insteadOf: old)
         }
+    }
+}
+
+extension Object {
+    /// This Pod with what admission has made of another's placement and requests. A RuntimeClass
+    /// adds a node selector, for example.
+    fileprivate func placed(like admitted: Object?) -> Object {
+        guard let spec = admitted?["spec"] else { return self }
+        var pod = self
+        for key in ["nodeSelector", "tolerations", "containers"] { pod["spec", key] = spec[key] }
+        pod["spec", "affinity", "nodeAffinity"] = spec["affinity", "nodeAffinity"]
+        return pod
     }
 }
