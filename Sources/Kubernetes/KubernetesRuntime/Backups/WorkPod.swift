@@ -73,6 +73,7 @@ final class WorkPod: Sendable {
         found.renewalAge = known.renewalAge(of: record, at: context.clocks.monotonicNow())
         found.lacksMount = missing != nil
         found.holdsDeletedStore = known.deletedStoreWarning(of: record) != nil
+        found.isVolumeSpare = known.isVolumeSpare(in: record)
         found.isReachable = known.isReachable
         found.mayHoldSafetyBackup = known.mayHoldSafetyBackup
         found.triesLatestSettings = known.triesLatestSettings

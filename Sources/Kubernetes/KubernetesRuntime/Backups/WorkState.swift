@@ -47,13 +47,25 @@ struct WorkState: Sendable {
     /// The age at which the Pod is recreated, because a cloud identity is injected only into a new
     /// Pod. It doubles from one Pod to the next. Nil while the identity works, or a job runs.
     func renewalAge(of record: ClusterRecord, at now: Duration) -> Duration? {
-        let writers = record.accepted.spec.backup.continuous.isEnabled ? 1 : 0
-        guard let deniedSince, isReachable, let report, report.running.count <= writers,
-            report.fetchProgress == nil,
-            record.activity.reservedSeed == nil || record.activity.isStandby,
-            !mayHoldSafetyBackup
-        else { return nil }
+        guard let deniedSince, isIdle(in: record) else { return nil }
         return min(max((now - deniedSince) / 2, .seconds(60)), .seconds(900))
+    }
+
+    /// The stores have all that the volume holds, and no job needs it.
+    func isVolumeSpare(in record: ClusterRecord) -> Bool {
+        guard isIdle(in: record), let backups = report?.backups, backups.last != nil else {
+            return false
+        }
+        let failures = [backups.failure, backups.unusable, backups.log?.failure]
+        return failures.allSatisfy { $0 == nil } && report?.prepared?.snapshot.isEmpty != false
+    }
+
+    private func isIdle(in record: ClusterRecord) -> Bool {
+        let writers = record.accepted.spec.backup.continuous.isEnabled ? 1 : 0
+        guard isReachable, let report else { return false }
+        return report.running.count <= writers && report.fetchProgress == nil
+            && (record.activity.reservedSeed == nil || record.activity.isStandby)
+            && !mayHoldSafetyBackup
     }
 
     /// Nil unless a store's PVC is being deleted. Only the work Pod keeps it until then.

@@ -82,6 +82,11 @@ extension ObjectState {
         if isMisconfigured(claim, of: pod.name) {
             return "spec.storage changed before the PVC was bound"
         }
+        if work.isVolumeSpare, let name = provenStorageClass,
+            claim.facts?.classes.contains(name) == false
+        {
+            return "the members have moved to storage class \(name)"
+        }
         guard let absence = work.longAbsence else { return nil }
         if work.isNodeDown || absence.isTiedToVolume == true { return absence.message }
         // Otherwise a new PVC does not help a Pod that never worked, or lacks a node, its image or
@@ -91,6 +96,17 @@ extension ObjectState {
         let lacksImage = waiting.hasPrefix("Image") || waiting.hasPrefix("ErrImage")
         let lacksMemory = pod.container.lastExit?.isOutOfMemory == true
         return claim.wasUsed && !lacksImage && !lacksMemory ? absence.message : nil
+    }
+
+    /// The class that the spec names, once every member has a volume of it.
+    private var provenStorageClass: String? {
+        guard let name = record.accepted.spec.storage.storageClassName, record.rollout == nil,
+            !record.activity.isStandby, !record.managedMembers.isEmpty
+        else { return nil }
+        let isProven = record.managedMembers.allSatisfy { member in
+            member.isVoter && members[member.name]?.claim?.facts?.classes.contains(name) == true
+        }
+        return isProven ? name : nil
     }
 
     /// A dead node never confirms a deletion, and the successor needs the name. Unlike a member,

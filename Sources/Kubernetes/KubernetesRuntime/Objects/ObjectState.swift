@@ -46,6 +46,8 @@ package struct ObjectState: Sendable {
         /// See `WorkState.renewalAge`.
         var renewalAge: Duration?
         var mayHoldSafetyBackup = true
+        /// See `WorkState.isVolumeSpare`.
+        var isVolumeSpare = false
         /// The next Pod gets a `spec.pod` that the members have not run with yet.
         var triesLatestSettings = false
     }
