@@ -79,7 +79,10 @@ import Testing
         seen.quotaRemediation.defragmented = ["orders-0", "orders-1", "orders-2"]
         seen.spec.storage.quota = Quantity(bytes: 9000)
         let told = plan(seen).notes.last { $0.reason == .noSpace }?.message
-        #expect(told?.contains("delete keys until the database is below 90% of 1k") == true)
+        #expect(told?.contains("once the members have the new quota of 9k") == true)
+        seen.spec.storage.quota = Quantity(bytes: 500)
+        let lowered = plan(seen).notes.last { $0.reason == .noSpace }?.message
+        #expect(lowered?.contains("delete keys until the database is below 90% of 1k") == true)
     }
 
     @Test func `rule 18: a full database is not defragmented if that would lose quorum`() {

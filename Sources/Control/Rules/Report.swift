@@ -42,7 +42,9 @@ extension ClusterView {
         for member in members where member.lifecycle == .voter && member.health == .healthy {
             guard !member.observed.receivesClients else { continue }
             let message = "\(member.name) is healthy, but its Pod is not ready yet"
-            guard let fault = member.observed.podFault else {
+            // After a correction, whatever holds that up is the problem to report.
+            let isCorrected = member.record.launch?.pod?.sidecars ?? [] != spec.pod.sidecars
+            guard let fault = member.observed.podFault, !isCorrected else {
                 findings.note(.underway, .memberPending, message, member: member.name)
                 continue
             }
@@ -52,6 +54,19 @@ extension ClusterView {
             findings.add(note)
         }
         return []
+    }
+
+    /// A member's last exit still advises a higher memory limit when the spec has one.
+    func withoutFollowedAdvice(_ note: Note) -> Note {
+        guard note.message.says(.raiseMemoryLimit), let launch = record.member(note.member)?.launch,
+            launch.pod?.resources != spec.pod.resources
+        else { return note }
+        var reworded = note
+        reworded.message.replace(
+            Phrase.raiseMemoryLimit.rawValue,
+            with: "it has yet to get the edited spec.pod.resources"
+        )
+        return reworded
     }
 
     private func noteDeletedClaims(_ findings: inout Findings) {

@@ -198,7 +198,7 @@ package final class MemberAgent: Sendable {
             let now = memoryKills, now > before
         else { return exit }
         let advice =
-            "killed at its container's memory limit; raise spec.pod.resources.limits.memory"
+            "killed at its container's memory limit; \(Phrase.raiseMemoryLimit)"
         let cause = ExitCause.outOfMemory(advice)
         return MemberExit(cause: cause, at: exit.at, ranFor: exit.ranFor, witnessed: exit.witnessed)
     }

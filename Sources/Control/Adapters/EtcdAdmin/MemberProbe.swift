@@ -129,8 +129,14 @@ struct MemberProbe {
             probe.isWithinReach = await isWithinReach()
             return probe
         }
-        // If this fails too, the first failure is the one to report.
-        guard let status = try? await client.anonymousStatus(timeout: timeout) else { return probe }
+        let status: AnonymousStatus
+        do throws(EtcdClientError) {
+            status = try await client.anonymousStatus(timeout: timeout)
+        } catch {
+            // A member that is killed during a handshake has refused nothing.
+            let isGone = MemberProbe.verdict(error, answered: false) == .unreachable
+            return probe.failedHandshake && isGone ? await self.status(after: error) : probe
+        }
         probe.clusterID = "\(ClusterID(rawValue: status.header.clusterID))"
         probe.memberID = EtcdMemberID(status.header.memberID)
         probe.revision = status.header.revision

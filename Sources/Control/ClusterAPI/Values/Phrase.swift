@@ -16,6 +16,9 @@ package enum Phrase: String, CaseIterable, Sendable, CustomStringConvertible {
     /// A command in backticks follows.
     case mendAccess = "to give the operator access, run"
 
+    // What a user may have done already.
+    case raiseMemoryLimit = "raise spec.pod.resources.limits.memory"
+
     // What marks an object of a backup store that may be intact.
     case unreadable = "cannot be read:"
 

@@ -78,6 +78,8 @@ package struct BackupObservation: Hashable, Sendable, Codable {
     package var tried: Timestamp?
     /// When the whole store was last checked.
     package var looked: Timestamp?
+    /// Nothing is known of the store yet, as on a new work volume.
+    package var isUnread: Bool { looked == nil && tried == nil && failure == nil && last == nil }
     /// True if the store was replaced by another since then.
     package var isUnchecked: Bool?
     /// The number of consecutive failed attempts.

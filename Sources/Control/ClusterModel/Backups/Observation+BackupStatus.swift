@@ -93,6 +93,7 @@ extension Observation {
         if let problem = backups.unreadable { return (.false, .storeFailing, problem) }
         if let refusal { return (.false, .backupFailing, refusal) }
         guard let last = backups.last else {
+            if backups.isUnread { return (.unknown, .noBackup, "the store has not been read yet") }
             if backups.failure == nil {
                 return (.unknown, .noBackup, "the cluster has no backup yet")
             }

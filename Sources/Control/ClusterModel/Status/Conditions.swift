@@ -126,8 +126,13 @@ extension ClusterStatus {
             overdue = waits.first { $0.remedy != .investigate } ?? overdue
         }
         setReconcilingAndStalled(overdue, seen, isAtRest: isAtRest)
-        // A wait that has run out of time cannot be expected to end by itself.
-        if let overdue, overdue.deadline > .zero, plan.steps.isEmpty, plan.blockedBy == nil {
+        // A wait cannot be expected to end by itself once its time has run out, or if the members
+        // need a user.
+        let needsUser =
+            !isAvailable && problems.contains { $0.needsUser && $0.message == overdue?.message }
+        if let overdue, overdue.deadline > .zero || needsUser, plan.steps.isEmpty,
+            plan.blockedBy == nil
+        {
             self.plan?.waitingFor = nil
             self.plan?.blockedBy = overdue.cause.reason.rawValue
             self.plan?.reason = seen.advised(overdue.message, overdue.remedy)

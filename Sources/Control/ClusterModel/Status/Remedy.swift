@@ -41,6 +41,12 @@ package enum Remedy: Hashable, Sendable, Codable {
         guard let advice = advice(for: cluster, onKubernetes: onKubernetes),
             !message.hasSuffix(advice)
         else { return message }
+        // The message may have the command in other words.
+        if case .replace = self, let start = advice.firstIndex(of: "`"),
+            message.contains(advice[start...])
+        {
+            return message
+        }
         return "\(message); \(advice)"
     }
 

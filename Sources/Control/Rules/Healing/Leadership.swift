@@ -45,7 +45,8 @@ extension ClusterView {
                 + "last 5 minutes; check its disk (a slow member is not replaced)"
             findings.note(.degraded, .slowDisk, message, member: member.name)
         }
-        guard isLeadershipUnstable else { return }
+        // A member that nears its memory limit stalls before it is killed.
+        guard isLeadershipUnstable, !members.contains(where: wasJustOutOfMemory) else { return }
         let message =
             "the leader changed at least \(maxElections) times in 5 minutes although no leader "
             + "exited: the network, disks or host are too slow for spec.settings.electionTimeout "
@@ -54,6 +55,13 @@ extension ClusterView {
     }
 
     private var isLeadershipUnstable: Bool { seen.leaderLosses.count >= maxElections }
+
+    private func wasJustOutOfMemory(_ member: MemberView) -> Bool {
+        guard let exit = member.observed.exits.last, case .outOfMemory = exit.cause else {
+            return false
+        }
+        return elapsed(since: exit.at) < .seconds(300)
+    }
 
     private func leadershipLosses(of member: MemberView) -> Int {
         seen.leaderLosses.count { $0.member == member.name }

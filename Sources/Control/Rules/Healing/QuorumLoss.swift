@@ -84,6 +84,15 @@ extension ClusterView {
             return record.isRecoveryApproved
                 ? .act(.beginRecovery, because: why) : .refuse(.quorumLost, because: why)
         }
+        // Until the store is known to be empty, it is too early to advise giving up.
+        if spec.backup.store.isThere, seen.backups?.isUnread == true {
+            if let blocker = seen.backupsBlocker {
+                let why = "\(what), and the backups cannot be read: \(blocker)"
+                return findings.refuse(.everythingLost, why, remedy: seen.backupsAbsence?.remedy)
+            }
+            findings.note(.degraded, .everythingLost, what)
+            return .wait(for: "the backup store to be read", because: what)
+        }
         let isLocal = !record.isOnKubernetes
         let command =
             isLocal ? "`etcd-operator restore \(record.cluster.argument)`" : "spec.restore"

@@ -66,8 +66,10 @@ extension ClusterView {
             return [.act(.compact, because: "\(why), but keys have been deleted since")]
         }
         let advice =
-            "raise spec.storage.quota, or delete keys until the database is below "
-            + "\(Int(threshold * 100))% of \(quota)"
+            spec.storage.quota.bytes > quota.bytes
+            ? "writes resume once the members have the new quota of \(spec.storage.quota)"
+            : "raise spec.storage.quota, or delete keys until the database is below "
+                + "\(Int(threshold * 100))% of \(quota)"
         findings.note(.degraded, .noSpace, "\(why): \(advice)")
         return []
     }

@@ -67,7 +67,7 @@ struct MemberEntry: Sendable {
             let exit = pod.container.lastExit, exit.isOutOfMemory,
             exit.time != known.container.lastExit?.time
         else { return }
-        let cause = ExitCause.outOfMemory(MemberEvidence.memoryRemedy)
+        let cause = ExitCause.outOfMemory(Phrase.raiseMemoryLimit.rawValue)
         exits.append(MemberExit(cause: cause, at: now, ranFor: .zero, witnessed: false))
     }
 }

@@ -47,8 +47,6 @@ package struct MemberEvidence: Sendable {
     package var isUnused = false
     package var isPaused = false
 
-    static let memoryRemedy = "raise spec.pod.resources.limits.memory"
-
     /// How long a delay is normal, such as the scheduler's wait for a terminating Pod.
     private static let shortDelay = Duration.seconds(15)
     /// How long a delay is normal for provisioning a volume, attaching it and pulling the image.
@@ -230,7 +228,7 @@ package struct MemberEvidence: Sendable {
         if let down = nodeAbsence { return down }
         let container = pod.container
         if container.lastExit?.isOutOfMemory == true, silentFor < Self.shortDelay {
-            let message = "its container was killed at its memory limit; \(Self.memoryRemedy)"
+            let message = "its container was killed at its memory limit; \(Phrase.raiseMemoryLimit)"
             return UnavailableReason(message, isTransient: false, cause: .outOfMemory)
         }
         if container.isRunning {
