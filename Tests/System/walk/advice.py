@@ -8,7 +8,7 @@ from dataclasses import replace
 from . import Failed
 from .checks import Invariants
 from .cluster import Cluster
-from .spec import ACCOUNTS, CLASS_WITHOUT_DRIVER, CLASSES
+from .spec import ACCOUNTS, CLASS_WITHOUT_DRIVER, CLASSES, PRIORITY_CLASS
 
 
 def follow(message: str, cluster: Cluster, invariants: Invariants, commands: set[str]) -> bool:
@@ -21,6 +21,8 @@ def follow(message: str, cluster: Cluster, invariants: Invariants, commands: set
     command = re.search(r"run `(kubectl etcd-operator replace [^`]+)`", message)
     if "set spec.pod.antiAffinity: Preferred" in message and spec.anti_affinity == "Required":
         cluster.apply(replace(spec, anti_affinity="Preferred"), "as advised")
+    elif "set spec.pod.priorityClassName" in message and not spec.priority_class:
+        cluster.apply(replace(spec, priority_class=PRIORITY_CLASS), "as advised")
     elif f'serviceaccount "{spec.account}" not found' in message and spec.account not in existing:
         cluster.provide_account()
     elif f'class "{spec.storage_class}" exists' in message and spec.storage_class not in existing:

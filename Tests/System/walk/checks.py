@@ -13,6 +13,7 @@ from .status import Status
 # for requests that time out on a loaded machine.
 PAUSE_OF_THREE = 8
 PAUSE_OF_ONE = 60
+PAUSE_OF_RESTORE = 30
 
 
 class Invariants:
@@ -28,24 +29,34 @@ class Invariants:
     def expect(self, replicas: int) -> None:
         self.replicas = replicas
         self.fewest_voters = replicas
+        self.pause = PAUSE_OF_ONE if replicas == 1 else PAUSE_OF_THREE
+        self.is_restoring = False
+
+    def allow_restore(self) -> None:
+        """It may cost the old cluster one follower, and the new one may begin with one member."""
+        self.allow_removal()
+        self.pause = max(self.pause, PAUSE_OF_RESTORE)
+        self.is_restoring = True
 
     def allow_removal(self) -> None:
         self.fewest_voters = max(1, self.replicas - 1)
 
     def check(self, is_right: bool) -> None:
         for voters in self.client.voters[self.lists :]:
+            is_new = set(voters).isdisjoint(self.client.voters[self.lists - 1])
+            if self.is_restoring and is_new:
+                self.fewest_voters = 1
             self.lists += 1
             if len(voters) < self.fewest_voters:
                 raise Failed(f"the voters fell to {voters}, below {self.fewest_voters}")
         # A mistake may stop a single member, so its time counts from the correction.
         if not is_right:
             self.right_since = now()
-        is_single = self.replicas == 1
-        limit, since = (PAUSE_OF_ONE, self.right_since) if is_single else (PAUSE_OF_THREE, 0.0)
+        since = self.right_since if self.replicas == 1 else 0.0
         times = [write.time for write in self.client.acknowledged[self.writes - 1 :]]
         self.writes += len(times) - 1
         for start, end in pairwise([*times, now()]):
-            if end - max(start, since) > limit:
+            if end - max(start, since) > self.pause:
                 error = self.client.last_error
                 raise Failed(f"no write succeeded for {end - start:.0f} s; last error: {error}")
 
@@ -90,6 +101,7 @@ def differences(
             ("requests", container["resources"].get("requests"), spec.requests),
             ("image", container["image"], spec.image),
             ("ConfigMap", config_map.get("name"), spec.config_map),
+            ("PriorityClass", own.get("priorityClassName"), spec.priority_class),
             ("ServiceAccount", own.get("serviceAccountName"), spec.account),
         ):
             if found != wanted:

@@ -10,6 +10,8 @@ from dataclasses import dataclass
 from . import Json, now
 
 INTERVAL = 0.25
+# A restore skips at least this many revisions.
+LEAP = 10**9
 
 
 def encoded(text: str) -> str:
@@ -32,6 +34,8 @@ class Client(threading.Thread):
         self.acknowledged: list[Write] = []
         # Every response of etcd's member list, without the learners.
         self.voters: list[list[str]] = []
+        # The revisions that restores went back to.
+        self.undone_after: list[int] = []
         self.last_error = "none"
         self.stopped = threading.Event()
 
@@ -62,14 +66,28 @@ class Client(threading.Thread):
                 voters = [member for member in listed["members"] if not member.get("isLearner")]
                 self.voters.append(sorted(voter.get("name", "") for voter in voters))
 
-    def lost_writes(self) -> list[Write] | None:
-        """Returns None if the cluster cannot be read."""
-        writes = list(self.acknowledged)
+    def is_undone(self, write: Write) -> bool:
+        return any(point < write.revision < point + LEAP for point in self.undone_after)
+
+    def stored(self) -> dict[str, tuple[str, int]] | None:
+        """Each key's value and revision. Returns None if the cluster cannot be read."""
         request = {"key": encoded("walk/"), "range_end": encoded("walk0")}
         if not (response := self.call("kv/range", request, timeout=10)):
             return None
-        stored = {
-            pair["key"]: (pair.get("value"), int(pair["mod_revision"]))
-            for pair in response.get("kvs", [])
-        }
+        pairs = response.get("kvs", [])
+        return {pair["key"]: (pair.get("value"), int(pair["mod_revision"])) for pair in pairs}
+
+    def lost_writes(self) -> list[Write] | None:
+        """Returns None if the cluster cannot be read."""
+        writes = [write for write in self.acknowledged if not self.is_undone(write)]
+        if (stored := self.stored()) is None:
+            return None
         return [write for write in writes if stored.get(write.key) != (write.key, write.revision)]
+
+    def has_undone_writes(self) -> bool:
+        """Also true if the cluster cannot be read."""
+        undone = [write.key for write in self.acknowledged if self.is_undone(write)]
+        if not undone:
+            return False
+        stored = self.stored()
+        return stored is None or any(key in stored for key in undone)

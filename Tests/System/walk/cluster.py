@@ -6,7 +6,7 @@ import time
 
 from . import Failed, Json, log, now
 from .edits import first_spec
-from .lab import Lab
+from .lab import Lab, Refused
 from .spec import ACCOUNTS, CONFIG_MAPS, MEMORY_QUOTA, STORE, Spec
 from .status import Status
 
@@ -50,6 +50,18 @@ class Cluster:
     def create(self, kind: str, name: str, **fields: Json) -> None:
         body = {"metadata": {"name": name}, **fields}
         self.lab.request("POST", f"/api/v1/namespaces/{self.namespace}/{kind}", body)
+
+    def delete(self, kind: str, name: str) -> None:
+        self.lab.request("DELETE", f"/api/v1/namespaces/{self.namespace}/{kind}/{name}")
+
+    def try_eviction(self, pod: str) -> bool:
+        body = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": pod}}
+        path = f"/api/v1/namespaces/{self.namespace}/pods/{pod}/eviction"
+        try:
+            self.lab.request("POST", path, body)
+        except Refused:
+            return False
+        return True
 
     def items(self, kind: str) -> dict[str, Json]:
         return self.lab.items(f"/api/v1/namespaces/{self.namespace}/{kind}")

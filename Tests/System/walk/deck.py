@@ -14,6 +14,9 @@ MISTAKES = (
     "small-pool", "pool-typo", "class-typo", "class-no-driver", "too-large", "over-quota",
     "image-typo", "volume-typo", "account-missing",
 )
+# The steps of disasters.py. The first two need a node, which they cordon.
+NODE_DISASTERS = ("long-drain", "wipe")
+DISASTERS = (*NODE_DISASTERS, "restore", "crowded-restore", "work-pod-lost")
 # For each deck.
 EARLY_REVERTS = 5
 CORDONS = 3
@@ -35,19 +38,23 @@ class Round:
 
 def edit(text: str) -> Round:
     """Parses EDIT[@NODE][/SECONDS]."""
-    match = re.fullmatch(rf"({'|'.join(EDITS)})(?:@({'|'.join(NODES)}))?(?:/(\d+))?", text)
+    names = "|".join(EDITS + DISASTERS)
+    match = re.fullmatch(rf"({names})(?:@({'|'.join(NODES)}))?(?:/(\d+))?", text)
     if not match:
+        raise ValueError(text)
+    if match[1] in DISASTERS and (match[3] or bool(match[2]) != (match[1] in NODE_DISASTERS)):
         raise ValueError(text)
     return Round(match[1], match[2], int(match[3]) if match[3] else None)
 
 
 def shuffled(generator: random.Random) -> Iterator[tuple[str, bool, int | None]]:
-    """Twenty edits, each with whether a cordon precedes it, and the time of its revert."""
+    """25 steps, each with whether a cordon precedes it, and the time of its revert."""
     names = [name for name in EDITS if name != "reset"]
     early = generator.sample(MISTAKES, EARLY_REVERTS)
     cordoned = generator.sample([name for name in names if name != "move"], CORDONS - 1)
     # Cordoning the old node first is the usual way to move, so every deck has that too.
     cards = [(name, name in cordoned) for name in names] + [("move", True)]
+    cards += [(name, name in NODE_DISASTERS) for name in DISASTERS]
     generator.shuffle(cards)
     for name, has_cordon in cards:
         yield name, has_cordon, generator.randint(1, 15) if name in early else None

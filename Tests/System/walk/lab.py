@@ -9,7 +9,11 @@ from contextlib import ExitStack, closing
 from pathlib import Path
 
 from . import Failed, Json, log
-from .spec import CLASS_WITHOUT_DRIVER, CLASSES, NODES, POOL_LABEL, POOLS
+from .spec import CLASS_WITHOUT_DRIVER, CLASSES, NODES, POOL_LABEL, POOLS, PRIORITY_CLASS
+
+
+class Refused(Failed):
+    """The API server asks to try again later."""
 
 
 class Lab:
@@ -35,7 +39,8 @@ class Lab:
             connection.request(method, path, text, {"Content-Type": f"application/{kind}"})
             response = connection.getresponse()
             if response.status >= 400:
-                raise Failed(f"{method} {path}: {response.read().decode()}")
+                error = Refused if response.status == 429 else Failed
+                raise error(f"{method} {path}: {response.read().decode()}")
             result: Json = json.load(response)
         return result
 
@@ -64,6 +69,8 @@ class Lab:
             raise Failed("the lab must have exactly three nodes, without cordons or taints")
         self.create_class(CLASSES[1])
         self.create_class(CLASS_WITHOUT_DRIVER, "missing.kube-lab.test")
+        priority = {"metadata": {"name": PRIORITY_CLASS}, "value": 1000}
+        self.create_temporary("/apis/scheduling.k8s.io/v1/priorityclasses", priority)
         for node in NODES:
             keys = [POOL_LABEL + pool for pool, members in POOLS.items() if node in members]
             self.patch_node(node, {"metadata": {"labels": dict.fromkeys(keys, "true")}})

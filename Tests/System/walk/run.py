@@ -8,7 +8,8 @@ from . import Failed, log, now
 from .checks import Invariants, check_stall
 from .client import Client
 from .cluster import NAME, Cluster
-from .deck import Round
+from .deck import DISASTERS, Round
+from .disasters import Disaster
 from .lab import Cordon, Lab
 from .step import TIMEOUT, Step
 
@@ -39,7 +40,8 @@ class Walk:
 
     def play(self, number: int, planned: Round) -> None:
         cordon = Cordon(self.lab, planned.cordon, {each.namespace for each in self.clusters})
-        steps = [Step(each, self.invariants[each], cordon) for each in self.clusters]
+        kind = Disaster if planned.edit in DISASTERS else Step
+        steps = [kind(each, self.invariants[each], cordon) for each in self.clusters]
         self.finish({step.cluster: step.take(number, planned) for step in steps})
 
     def finish(self, tasks: dict[Cluster, Iterator[None]]) -> None:

@@ -20,6 +20,7 @@ CPU = "10m"
 MEMORY = ("48Mi", "64Mi")
 MEMORY_QUOTA = "1Gi"
 STORE = "store"
+PRIORITY_CLASS = "walk-high"
 # Stalled comes after their sum. On a loaded machine, a Pod may need 15 s to restart.
 HEALING = {"nodeTimeout": "15s", "unhealthyAfter": "15s", "replaceAfter": "25s"}
 
@@ -35,6 +36,9 @@ class Spec:
     image: str = IMAGES[0]
     config_map: str | None = None
     account: str = ACCOUNTS[0]
+    priority_class: str | None = None
+    # The ID and the revision.
+    restore: tuple[str, int] | None = None
 
     @property
     def node_selector(self) -> Json:
@@ -74,7 +78,11 @@ class Spec:
         if self.config_map:
             pod["volumes"] = [{"name": "extra", "configMap": {"name": self.config_map}}]
             pod["volumeMounts"] = [{"name": "extra", "mountPath": "/extra"}]
+        if self.priority_class:
+            pod["priorityClassName"] = self.priority_class
+        restore = self.restore and {"id": self.restore[0], "to": {"revision": self.restore[1]}}
         return {
+            **({"restore": restore} if restore else {}),
             "replicas": self.replicas,
             "image": self.image,
             "storage": {"storageClassName": self.storage_class},

@@ -12,6 +12,8 @@ from .deck import Round
 from .edits import edits_of
 from .lab import Cordon
 
+WORK_CLAIMS = "etcd-operator.dev/role%3Dwork,!etcd-operator.dev/trash"
+
 # All in seconds.
 ACCOUNT_DELAY = 5
 # A stall that is shorter may describe the previous spec.
@@ -39,10 +41,21 @@ class Step:
         self.before = cluster.spec
         self.commands: set[str] = set()
         self.has_reverted = False
+        # The step may stall although the spec is right, and no node is cordoned.
+        self.needs_help = False
         self.acted = now()
 
     def take(self, number: int, planned: Round) -> Iterator[None]:
         cluster, start = self.cluster, now()
+        yield from self.cause(number, planned)
+        yield from self.reach_ready()
+        self.invariants.check(cluster.is_right)
+        self.invariants.expect(cluster.spec.replicas)
+        self.cordon.release(cluster.namespace)
+        cluster.log(f"== step {number} ({planned}) passed in {now() - start:.0f} s")
+
+    def cause(self, number: int, planned: Round) -> Iterator[None]:
+        cluster = self.cluster
         spec = edits_of(self.before, cluster.members, f"{cluster.namespace}-{number}")[planned.edit]
         self.invariants.expect(min(self.before.replicas, spec.replicas))
         cluster.apply(spec, planned.edit)
@@ -52,15 +65,10 @@ class Step:
         elif planned.edit == "account-late":
             yield from pause(ACCOUNT_DELAY)
             cluster.provide_account()
-        yield from self.reach_ready()
-        self.invariants.check(cluster.is_right)
-        self.invariants.expect(cluster.spec.replicas)
-        self.cordon.release(cluster.namespace)
-        cluster.log(f"== step {number} ({planned}) passed in {now() - start:.0f} s")
 
     def reach_ready(self) -> Iterator[None]:
         cluster = self.cluster
-        may_help = self.cordon.node is not None or not cluster.is_right
+        may_help = self.needs_help or self.cordon.node is not None or not cluster.is_right
         while True:
             yield from self.poll()
             if cluster.status.holds("Stalled"):
@@ -125,8 +133,15 @@ class Step:
             )
         pods = cluster.items("pods?labelSelector=etcd-operator.dev/role%3Dmember")
         claims = cluster.items("persistentvolumeclaims")
+        work = cluster.items("persistentvolumeclaims?labelSelector=" + WORK_CLAIMS).values()
+        if (classes := [each["spec"]["storageClassName"] for each in work]) != [
+            cluster.spec.storage_class
+        ]:
+            return f"the work Pod's PVCs have the classes {classes}"
         if found := list(differences(cluster.spec, client.voters[-1], pods, claims)):
             return "; ".join(found)
+        if client.has_undone_writes():
+            return "it has writes that a restore should have undone"
         if (lost := client.lost_writes()) is None:
             return f"it cannot be read: {client.last_error}"
         if lost:
