@@ -77,7 +77,7 @@ import Testing
         seen.seedAbsence?.awaits = .node
         #expect(plan(later(599, seen)).steps.isEmpty)
         #expect(plan(later(599, seen)).notes.contains { $0.message.contains("an autoscaler") })
-        #expect(plan(later(600, seen)).steps == [begin])
+        #expect(plan(later(600, seen)).steps.map(\.kind) == ["MarkForRemoval"])
     }
 
     @Test func `a restore stops no member before the new members are built from its snapshot`() {
@@ -223,8 +223,8 @@ import Testing
         #expect(report.condition(.reconciling)?.status == (isTransient ? .true : .false))
     }
 
-    @Test func `a restore that lacks capacity for its new Pod stops the old members only once`() {
-        var seen = reserved()
+    @Test func `a restore without room for its new Pod stops a cluster of two only once`() {
+        var seen = fetched(Orders.voters(2)).with { $0.reserveSeed(at: Orders.now.wall) }
         seen.seedAbsence = noRoom
         #expect(plan(seen).steps.isEmpty)
         seen = later(15, seen)

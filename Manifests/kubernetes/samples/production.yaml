@@ -11,6 +11,7 @@ spec:
   auth: {enabled: true}
   pod:
     resources: {requests: {cpu: 250m, memory: 512Mi}}
+    # priorityClassName: etcd  # Once an administrator has created that PriorityClass.
   settings:
     autoCompaction: {mode: Periodic, retention: 1h}
   maintenance:

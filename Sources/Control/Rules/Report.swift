@@ -82,7 +82,7 @@ extension ClusterView {
         let count = members.count { $0.lifecycle == .voter }
         // A surge is reported as a rollout.
         guard record.activity.hasBootstrapped, spec.replicas > 0,
-            count != spec.replicas || count != members.count, !isSurging
+            count != spec.replicas || count != members.count, !isSurging, !givesWayToRestore
         else { return }
         let leaving = members.first(where: \.isLeaving)
         let joining = members.first(where: \.isJoining)

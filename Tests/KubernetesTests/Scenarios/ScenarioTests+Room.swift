@@ -5,7 +5,7 @@ extension ScenarioTests {
     private static let restore = #"{"restore":{"id":"undo","from":{"backup":"latest"}}}"#
 
     @Test(.allScenarios, .kubeLab)
-    func `a restore under a full ResourceQuota frees the old members' share first`() async throws {
+    func `a restore under a full ResourceQuota frees a follower's share first`() async throws {
         try await ScenarioCluster.run("room") { cluster in
             let kept = try await cluster.backUpToClaim()
             try await cluster.limit("pods=4")
@@ -17,21 +17,16 @@ extension ScenarioTests {
     }
 
     @Test(.allScenarios, .kubeLab)
-    func `a restore whose member cannot be scheduled brings the old cluster back`() async throws {
+    func `a restore whose member gets no room keeps the quorum serving`() async throws {
         try await ScenarioCluster.run("no-room") { cluster in
             let kept = try await cluster.backUpToClaim()
+            let pods = try await cluster.pods()
             try await cluster.limit("pods=0")
-            try await cluster.step("give up on the restore") {
+            try await cluster.step("give up one follower") {
                 try await cluster.patch(Self.restore)
-                try await cluster.waitUntilPodsAreGone()
-                try await pollKubernetes("the restore is canceled") {
-                    try await cluster.eventReasons().contains("RecoveryCancelled")
-                }
-                try await cluster.allow(pods: 4)
                 try await cluster.waitUntilStalled(by: "RestoreFailed")
-                try await pollKubernetes("the old members serve") {
-                    try await cluster.pods().count(where: \.isReady) == 3
-                }
+                let left = try await cluster.pods()
+                try #require(left.count == 2 && left.allSatisfy(pods.contains))
             }
             try await cluster.step("raise the quota", keeping: kept) {
                 try await cluster.allow(pods: 5)

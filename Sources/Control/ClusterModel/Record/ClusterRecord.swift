@@ -285,7 +285,8 @@ extension ClusterRecord {
                 successor: nextOrdinal,
                 isRequested: departure.isRequested,
                 slot: member.slot,
-                incarnation: incarnation
+                incarnation: incarnation,
+                isForRestore: departure.isForRestore
             )
         )
         departed.removeFirst(max(0, departed.count - ClusterRecord.departedKept))

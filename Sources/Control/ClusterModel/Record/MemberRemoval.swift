@@ -27,6 +27,8 @@ package struct MemberRemoval: Hashable, Sendable, Codable {
     /// True if a user asked for the replacement, and otherwise nil. It is not a cause, because
     /// agents of earlier releases could not decode a new one.
     package var isRequested: Bool?
+    /// True if it is scaled down because a restore needs the room of its Pod, and otherwise nil.
+    package var isForRestore: Bool?
 
     package init(_ cause: Cause, _ why: String, at: Timestamp, unlistedAt: Timestamp? = nil) {
         self.cause = cause
@@ -59,16 +61,18 @@ package struct RemovedMember: Hashable, Sendable, Codable {
     package var slot: ClusterRecord.Slot?
     /// The timeline number at its removal; nil if an earlier release removed it.
     package var incarnation: Int?
+    /// See `MemberRemoval.isForRestore`.
+    package var isForRestore: Bool?
 }
 
 extension ClusterRecord {
     /// The removed members of a timeline that had nothing that its other members lack. One that a
     /// user removed, as `--force-new-cluster` does, may hold the last copy of an acknowledged
-    /// write. So may one whose data was found wrong.
+    /// write. So may one whose data was found wrong, or that a restore removed unchecked.
     package func redundantMembers(ofTimeline number: Int) -> [String] {
         let harmless: [MemberRemoval.Cause] = [.scaledDown, .unhealthy, .fellBehind, .dataLost]
         return departed.filter { $0.incarnation ?? 1 == number && harmless.contains($0.cause) }
-            .map(\.member)
+            .filter { $0.isForRestore != true }.map(\.member)
     }
 
     private static let secondsBetweenReplacements: Int64 = 3600

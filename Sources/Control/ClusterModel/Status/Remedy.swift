@@ -15,6 +15,10 @@ package enum Remedy: Hashable, Sendable, Codable {
     case addNodeOrShare
     /// The Pod would fit such a node, but only in a zone that has a member already.
     case addNodeOrShareZone
+    /// A restore's first Pod finds the nodes full, and the operator frees no more room.
+    case addNodeForRestore
+    /// Like `addNodeForRestore`, but a ResourceQuota is full.
+    case raiseQuotaForRestore
     /// The Pod would fit this cordoned node.
     case uncordon(String)
     case provideVolume(storageClass: String?)
@@ -72,6 +76,10 @@ package enum Remedy: Hashable, Sendable, Codable {
         case .addNodeOrShareZone:
             "each member needs its own node and zone: add a node in its zone, or set both "
                 + "spec.pod.antiAffinity and spec.zoneSpread to Preferred"
+        case .addNodeForRestore:
+            "add a node, set spec.pod.priorityClassName to a class above the other workloads, or "
+                + "remove spec.restore"
+        case .raiseQuotaForRestore: "raise the quota, or remove spec.restore"
         case .uncordon(let node): "run `kubectl uncordon \(node)`, or add a node"
         case .provideVolume(let name?):
             "check that storage class \"\(name)\" exists and has a volume for it, or correct "

@@ -33,7 +33,9 @@ struct DataCheck {
         case .markForRemoval(let name, let departure):
             let isRequested = departure.isRequested == true
             guard isRequested || [.scaledDown, .unhealthy].contains(departure.cause),
-                cluster.record.member(name)?.isVoter == true
+                cluster.record.member(name)?.isVoter == true,
+                // The restore may be the cure for data that differs. The member's volume is kept.
+                departure.isForRestore != true
             else { return nil }
             (action, member, copies, notBefore) = ("removing \(name)", name, false, recent)
         default: return nil

@@ -40,7 +40,7 @@ extension ClusterView {
             let step: Step = mustStop ? .stop(members: [name]) : .trash(member: name)
             return [.act(step, because: "\(name) is no longer a member: \(departure.why)")]
         }
-        if !departure.isFinal, let why = reasonToKeep(id, findings) {
+        if !departure.isFinal, let why = reasonToKeep(id, despite: departure, findings) {
             return [.act(.cancelRemoval(member: name), because: why)]
         }
         guard let successor = successor(ofLeader: member) else {
@@ -51,8 +51,16 @@ extension ClusterView {
     }
 
     /// Why to cancel a scale-down.
-    private func reasonToKeep(_ id: EtcdMemberID, _ findings: Findings) -> String? {
-        if staying.count < spec.replicas, record.adoption?.isActive != true {
+    private func reasonToKeep(
+        _ id: EtcdMemberID,
+        despite departure: MemberRemoval,
+        _ findings: Findings
+    ) -> String? {
+        if departure.isForRestore == true {
+            if wantedRestore == nil || seen.seedAbsence == nil {
+                return "no restore needs its room"
+            }
+        } else if staying.count < spec.replicas, record.adoption?.isActive != true {
             return "spec.replicas is now \(spec.replicas)"
         }
         guard !voters.canRemove(id) else { return nil }

@@ -81,13 +81,17 @@ extension ClusterView {
 
     /// Among members of equal value, a surge's temporary member goes first, and the leader last.
     /// The others go from the highest client port down, or else from the highest ordinal.
-    private func scaleDown(_ findings: Findings) -> [Proposal] {
+    func leastValuable(of candidates: [MemberView], _ findings: Findings) -> MemberView? {
         func rank(_ member: MemberView) -> (Value, Int, Int, Int) {
             let slot = member.record.slot
             let role: Int = slot.isTemporary == true ? 0 : isLeader(member) ? 2 : 1
             return (value(of: member, findings), role, -slot.clientNumber, -member.record.ordinal)
         }
-        guard let member = staying.min(by: { rank($0) < rank($1) }) else { return [] }
+        return candidates.min { rank($0) < rank($1) }
+    }
+
+    private func scaleDown(_ findings: Findings) -> [Proposal] {
+        guard let member = leastValuable(of: staying, findings) else { return [] }
         let updated = staying.filter { !isOutdated($0) }
         let why =
             if member.owner == .adopted {

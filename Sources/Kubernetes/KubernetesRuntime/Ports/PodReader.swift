@@ -77,7 +77,9 @@ struct PodReader: VolumeReader, PodPort {
             isTransient: known.absence.isTransient,
             cause: known.absence.cause == .podCannotRun ? .podCannotRun : nil
         )
-        if known.evidence.lacksRoom { absence.cause = .noRoom }
+        if known.evidence.lacksRoom {
+            (absence.cause, absence.freedBy) = (.noRoom, known.evidence.obstacle?.occupants)
+        }
         (absence.awaits, absence.remedy) = (known.absence.awaits, known.absence.remedy)
         let needsNode = absence.awaits == .node && known.absence.isTiedToVolume != true
         if absence.isTransient || absence.cause == .noRoom && needsNode { return absence }

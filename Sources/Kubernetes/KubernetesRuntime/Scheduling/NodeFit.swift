@@ -129,6 +129,8 @@ package struct SchedulingObstacle: Hashable, Sendable {
     package var remedy = Remedy.addCapacity
     /// Only other Pods are in the way.
     package var lacksRoom = false
+    /// The cluster's Pods on the nodes where that is so; nil if those are unknown.
+    package var occupants: Set<String>?
     /// A node fits, apart from its cordon.
     package var awaitsUncordon = false
     /// A node fits, apart from the Pod's volumes.
@@ -144,7 +146,9 @@ extension NodeFit {
         let suitable = nodes.filter(suits)
         let usable = suitable.filter(hasVolumes)
         obstacle.isTiedToVolume = !free(suitable.filter { isOpen($0) && !hasVolumes($0) }).isEmpty
-        obstacle.lacksRoom = usable.contains(where: isOpen)
+        let open = Set(usable.filter(isOpen).map(\.name))
+        obstacle.lacksRoom = !open.isEmpty
+        obstacle.occupants = Set(neighbors.filter { open.contains($0.node.name) }.map(\.pod.name))
         obstacle.hasLostNode =
             volumes.contains { !$0.isNull }
             && !nodes.contains { hasVolumes($0) && NodeView($0).isReady }

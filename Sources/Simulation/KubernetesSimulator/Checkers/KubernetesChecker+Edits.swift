@@ -11,13 +11,15 @@ extension KubernetesChecker {
 
     /// - Parameter seen: Gives the record and the spec. All else is judged from the true state.
     func checkEdits(in plan: Plan, _ seen: Observation) {
+        checkRoom(in: plan, seen)
         guard case .read(let record) = seen.record, record.activity.recovery == nil,
             record.adoption?.isActive != true, world.stage.now >= max(excusedUntil, blindUntil)
         else { return }
         for step in plan.steps {
             switch step {
             case .markForRemoval(let name, let departure)
-            where departure.cause == .scaledDown && departure.isRequested != true:
+            where departure.cause == .scaledDown && departure.isRequested != true
+                && departure.isForRestore != true:
                 checkScaleDown(of: name, to: seen.spec.replicas)
             case .update(let name): checkUpdate(of: name, in: record)
             default: continue

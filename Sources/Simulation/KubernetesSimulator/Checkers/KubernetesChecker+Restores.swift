@@ -1,3 +1,4 @@
+import ClusterAPI
 import ClusterModel
 import KubernetesAPI
 import OperatorSimulator
@@ -12,6 +13,9 @@ extension KubernetesChecker {
             switch step {
             case .rebuild(.keepOneSeed): world.stage.count(.oneSeedKept)
             case .rebuild(.makeRoom): world.stage.count(.roomMade)
+            case .markForRemoval(let name, let departure) where departure.isForRestore == true:
+                world.stage.count(.followerGivenUp)
+                world.offerRoom(of: name)
             case .rebuild(.correctSeeds): world.stage.count(.seedsCorrected)
             case .rebuild(.skipReplacedData(let id)): skippedSafetyBackups.insert(id)
             case .markUpdated(let name) where world.store.get(.pods, name)?.hasSidecar == true:
@@ -21,6 +25,16 @@ extension KubernetesChecker {
                 )
             default: break
             }
+        }
+    }
+
+    /// Checks that a restore stops no serving quorum of a larger cluster before its seed has room.
+    func checkRoom(in plan: Plan, _ seen: Observation) {
+        guard seen.seedAbsence?.cause == .noRoom, seen.spec.replicas >= 3,
+            VoterSet(seen).hasQuorum
+        else { return }
+        for case .rebuild(.beginRestore(let restore)) in plan.steps {
+            report(Self.edits, "restore \(restore.id) stops the quorum, but its seed has no room")
         }
     }
 

@@ -25,7 +25,8 @@ extension SimulatedUser {
         case .inspectPod:
             world.stage.count(.podInspected)
             correctSpec()
-        case .addCapacity, .placeWorkPod, .addNodeOrShareZone: addNode(for: wait)
+        case .addCapacity, .placeWorkPod, .addNodeOrShareZone, .addNodeForRestore:
+            addNode(for: wait)
         case .uncordon(let name):
             for node in world.nodes where node.name == name && node.isCordoned {
                 world.stage.count(.nodeUncordoned)
@@ -57,7 +58,8 @@ extension SimulatedUser {
             world.stage.count(.stalledMemberReplaced)
             requestReplacement(of: id)
         // `declareLostMembers` handles lost members.
-        case .declareLost, .asStated, .investigate: return
+        // A full quota ends with the faults.
+        case .declareLost, .raiseQuotaForRestore, .asStated, .investigate: return
         }
     }
 

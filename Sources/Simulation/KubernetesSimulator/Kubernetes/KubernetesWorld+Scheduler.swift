@@ -49,8 +49,21 @@ extension KubernetesWorld {
         else { return false }
         let neighbors = pods.filter { $0.nodeName == node.name }
         if neighbors.contains(where: { pod.repels($0) || $0.repels(pod) }) { return false }
-        let requested: Int = neighbors.reduce(pod.milliCPU) { $0 + $1.milliCPU }
+        let requested: Int = neighbors.reduce(pod.milliCPU + node.foreignMilliCPU) {
+            $0 + $1.milliCPU
+        }
         return requested <= SimulatedNode.milliCPU
+    }
+
+    /// Half of the time, another workload gets the room of a member that is about to lose its Pod.
+    func offerRoom(of member: String) {
+        guard let pod = store.get(.pods, member), pod.milliCPU > 0,
+            stage.generator.pick([true, false]),
+            let node = nodes.first(where: { $0.name == pod.nodeName })
+        else { return }
+        note(.write, "another workload takes the room of \(member) on \(node.name)")
+        stage.count(.freedRoomTaken)
+        (node.foreignMilliCPU, node.changedAt) = (pod.milliCPU, stage.now)
     }
 
     private func refuse(_ pod: Object, _ message: String) {

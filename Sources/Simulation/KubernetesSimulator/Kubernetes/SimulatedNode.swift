@@ -28,6 +28,8 @@ final class SimulatedNode {
     var isDeleted = false
     /// When the Node object was last written or deleted.
     var changedAt = 0
+    /// The CPU that other workloads have taken.
+    var foreignMilliCPU = 0
     /// The value of its label `pool`.
     let pool: String
 

@@ -163,6 +163,10 @@ package enum CoverageCounter: String, CaseIterable, Sendable {
     case nodeOutOfService
     /// The Pods of stopped members were deleted to make room for a seed.
     case roomMade
+    /// A follower was removed to make room for a seed.
+    case followerGivenUp
+    /// Another workload took the room of that follower.
+    case freedRoomTaken
     /// Seeds took an edited image or Pod settings during a switch.
     case seedsCorrected
     /// A rebuilt cluster began with a user locked out, because its Secret could not be read.

@@ -6,8 +6,8 @@ import ClusterModel
 extension ClusterView {
     /// How long a lack of capacity may be due to Pods that are still terminating.
     private static let roomDelay = Duration.seconds(15)
-    /// How long the old members stay stopped for a seed that does not run.
-    private static let seedTimeout = Duration.seconds(90)
+    /// How long a seed gets to use the room that was made for it.
+    static let seedTimeout = Duration.seconds(90)
     /// How much longer than the first seed's Pod the others may take, while the old members serve.
     private static let servingSeedWait = Duration.seconds(120)
     /// Like `servingSeedWait`, but while the old members are stopped.
@@ -74,14 +74,17 @@ extension ClusterView {
             let waited = seen.now.wall.since(reserved.at)
             let limit = absence.awaits == .node ? spec.healing.nodeTimeout : Self.roomDelay
             let isOver = waited >= limit || waited < .zero
-            if isOver, absence.cause == .noRoom, record.replaced == nil { return nil }
+            if isOver, absence.cause == .noRoom, record.replaced == nil {
+                return mayStopForRoom ? nil : giveUpFollower(for: restore, found, &findings)
+            }
             absence.isTransient = !isOver || absence.cause == .noRoom
             if absence.awaits == .node, !isOver, !found.isTransient {
                 absence.message += "; an autoscaler has \(limit.text) to add a node"
                 if absence.cause == .noRoom {
+                    let step = mayStopForRoom ? "the members are stopped" : "a follower is removed"
                     absence.message +=
-                        ", and then the members are stopped to make room (lower "
-                        + "spec.healing.nodeTimeout to do that sooner)"
+                        ", and then \(step) to make room (lower spec.healing.nodeTimeout to do "
+                        + "that sooner)"
                 }
             }
         }

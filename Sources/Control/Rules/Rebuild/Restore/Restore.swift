@@ -46,8 +46,8 @@ extension ClusterView {
         return prepareSeed(from: prepared, &findings) ?? begin
     }
 
-    /// Keeps a stopped cluster from serving the data that a restore is about to replace. The members
-    /// start if that restore fails.
+    /// Keeps a stopped cluster from serving the data that a restore is about to replace. The
+    /// members start if that restore fails.
     func awaitRestoreBeforeStart(_ findings: Findings) -> [Proposal] {
         guard let id = restoreBeforeStart, isRestoreInEarnest, !findings.has(.restoreFailed)
         else { return [] }
@@ -58,13 +58,16 @@ extension ClusterView {
     /// No member is added in the place of one that a restore has dropped.
     var givesWayToRestore: Bool {
         guard let last = record.departed.last else { return false }
-        return last.id == nil && last.cause == .scaledDown && isRestoreInEarnest
+        let madeRoom = last.isForRestore == true && last.incarnation == record.incarnation
+        return (madeRoom || last.id == nil && last.cause == .scaledDown) && isRestoreInEarnest
     }
 
     /// A restore is wanted, and nothing shows that it cannot run.
     var isRestoreInEarnest: Bool {
         guard let wanted = wantedRestore, seen.backupsBlocker == nil else { return false }
         if seen.seedAbsence?.cause == .podCannotRun { return false }
+        // An edit may find the room, but it reaches the seeds only through the members.
+        if hasGivenUpInVain, record.rollout != nil { return false }
         guard let prepared = seen.fetched(for: wanted) else { return true }
         return prepared.failure == nil && seen.seedBuildFailure(from: prepared) == nil
     }
