@@ -86,6 +86,7 @@ extension ClusterView {
         else { return }
         let leaving = members.first(where: \.isLeaving)
         let joining = members.first(where: \.isJoining)
+        if leaving?.departure?.isForRestore == true { return }
         if let leaving, leaving.departure?.isFinal == true {
             let message = "removing \(leaving.name); a new member will replace it"
             return findings.note(.underway, .replacing, message)

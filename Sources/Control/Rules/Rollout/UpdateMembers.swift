@@ -26,9 +26,10 @@ extension ClusterView {
             return isFull && raisesQuota ? rollOut(findings) : []
         }
         if let begin = beginRollout(backupFirst: voters.hasQuorum) { return [begin] }
-        guard record.rollout?.halted == nil, record.rollout?.hasUnusablePod != true else {
-            return []
-        }
+        // After a failed check, it is unknown whether a member's volume can follow the spec.
+        guard record.rollout?.halted == nil, record.rollout?.hasUnusablePod != true,
+            seen.successorRefusal?.isTransient != true
+        else { return [] }
         return failing.compactMap { member in
             // Only the engine that wrote the data can read it.
             let hasData = member.record.hasLog || !member.directory.isBlank
