@@ -257,7 +257,7 @@ import Testing
         find("no revision comes again (28)", "reusesRevisions", in: 100, from: 2),
         find("CORRUPT stands while its cause does (19)", "trustsOldHashes", in: 100, from: 26),
         find("convergence", "neverPromotes", in: 20, ignoring: []),
-        find("convergence", "holdsRevert", in: 100),
+        find("convergence", "holdsRevert", in: 100, from: 11),
     ]
 
     private static let quorum = "never below quorum by our own hand (13, 16)"

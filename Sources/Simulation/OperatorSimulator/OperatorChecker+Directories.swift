@@ -11,6 +11,7 @@ extension OperatorChecker {
         }
         if to.hasPrefix(world.trash + "/"), let record = world.record {
             trashOwners[to] = record.activity.recovery?.clusterID ?? record.clusterID
+            world.site?.trashOwners[to] = trashOwners[to]
         }
         let folder = world.membersFolder + "/"
         guard from.hasPrefix(folder), !from.dropFirst(folder.count).contains("/"),
@@ -71,7 +72,8 @@ extension OperatorChecker {
     /// Whether a lack of room justifies deleting this WAL (rule 9). It must be in the trash. Every
     /// acknowledged write of its cluster must be in a safety backup, or in the current members.
     private func isSpent(_ path: String) -> Bool {
-        guard let owner = trashOwners.first(where: { path.hasPrefix($0.key + "/") })?.value,
+        let owners = world.site?.trashOwners ?? trashOwners
+        guard let owner = owners.first(where: { path.hasPrefix($0.key + "/") })?.value,
             let record = world.record
         else { return false }
         guard owner == record.clusterID else {

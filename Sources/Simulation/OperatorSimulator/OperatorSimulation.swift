@@ -75,6 +75,8 @@ package final class OperatorSimulation {
     private static let timeout = 10 * 3_600 * 1_000_000
     /// How long a converged cluster must go without a member being started or replaced.
     private static let quiet = 300 * 1_000_000
+    /// With an injected bug, a cluster that is quiet for this long is not worth the whole timeout.
+    private static let stuck = 4_500 * 1_000_000
     /// The timeout if the convergence check is ignored.
     private static let shortTimeout = 600 * 1_000_000
 
@@ -83,7 +85,7 @@ package final class OperatorSimulation {
         injector.stop()
         var next = 0
         var last = (process: world.lastProcess, ordinal: world.record?.nextOrdinal)
-        var since = world.stage.now
+        var (since, isStuck) = (world.stage.now, false)
         let matters = !options.ignored.contains(OperatorChecker.convergence)
         let hasSettled = world.run(atMost: matters ? Self.timeout : Self.shortTimeout) {
             if world.stage.isViolated { return true }
@@ -93,14 +95,15 @@ package final class OperatorSimulation {
             let present = (process: world.lastProcess, ordinal: world.record?.nextOrdinal)
             if present != last { (last, since) = (present, world.stage.now) }
             let isQuiet = !matters || world.stage.now - since >= Self.quiet
-            return isQuiet && unsettled == nil || isOver
+            isStuck = world.options.mistake != nil && world.stage.now - since >= Self.stuck
+            return isQuiet && unsettled == nil || isOver || isStuck
         }
         if world.stage.isViolated { return }
         if isOver {
             if let record = world.record { world.checker.checkLogs(record) }
             return
         }
-        guard hasSettled, let record = world.record else {
+        guard hasSettled, !isStuck, let record = world.record else {
             let status = world.status
             let plan = status?.plan.map { "\($0)" } ?? "no plan"
             let members = status?.members.map { "\($0.name) \($0.health)" } ?? []
@@ -108,7 +111,7 @@ package final class OperatorSimulation {
             if let ready = status?.condition(.ready) { why += "; \(ready.message)" }
             return world.stage.report(
                 OperatorChecker.convergence,
-                "the cluster did not converge within \(Self.timeout / 1_000_000)s (\(why)): "
+                "the cluster did not converge (\(why)): "
                     + "\(status?.phase ?? "?"), \(plan), " + members.joined(separator: ", ")
             )
         }

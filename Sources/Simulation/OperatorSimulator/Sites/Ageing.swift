@@ -25,11 +25,10 @@ struct Ageing {
         let chosen = world.promotable
         for other in world.living where other.isStandby && other !== chosen { other.destroy() }
         guard let chosen else { return }
-        let isPractice = stage.generator.chance(0.3)
-        if isPractice {
+        let isBeside = chosen.spec.name == site.spec.name && world.options.sharesStore
+        if stage.generator.chance(0.3), isBeside {
             chosen.isRival = true
-            let isBeside = chosen.spec.name == site.spec.name && world.options.sharesStore
-            site.count(.practiceAged, if: isBeside)
+            stage.count(.practiceAged)
         } else {
             site.destroy()
         }
@@ -62,7 +61,8 @@ struct Ageing {
         var marks: [String] {
             bucket.objects.keys.filter { $0.hasSuffix(".deleted") && $0.contains(own) }
         }
-        // The delta log keeps the backups of the last day.
+        // The delta log keeps the backups of the last day, and one before it.
+        world.run(for: 300)
         world.passDay()
         wait(2_400, "no backup has expired") {
             marks.contains { bucket.objects[$0]?.day == world.day }

@@ -112,6 +112,8 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
     var credentialsFailUntil = 0
     /// The revision of each stored safety backup, by the ID of the cluster that was replaced.
     var safetyRevisions: [String: Int64] = [:]
+    /// The checker's `trashOwners`, which must outlast a revert of the machine.
+    var trashOwners: [String: String] = [:]
     var lastUsers = DecodedFileCache<[UserResource]>()
 
     init(

@@ -69,9 +69,10 @@ package final class SiteSimulation {
         for site in world.living where !stage.isViolated && site.unsettled == nil {
             site.checkPoints { seconds, condition in world.run(for: seconds, until: condition) }
         }
-        if options.sites.ages, !stage.isViolated, world.primary.unsettled == nil {
+        if options.sites.ages, !stage.isViolated {
             addsStandbys = false
-            Ageing(world).run()
+            world.run(for: 300) { world.primary.unsettled == nil }
+            if world.primary.unsettled == nil { Ageing(world).run() }
         }
         let report = Report(stage, operations: world.writes)
         world.close()
