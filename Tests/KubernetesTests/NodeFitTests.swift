@@ -157,6 +157,7 @@ private func parsed(_ text: String) throws -> Object { try Object(json: Array(te
         // The only node of zone 2 is dead, and its member was removed.
         fit.neighbors.remove(at: 1)
         fit.nodes[1] = Nodes.all[1].keeping("metadata")
+        #expect(fit.obstacle().remedy == .addNodeOrLeaveZone)
         fit.nodes.removeLast()
         #expect(fit.obstacle().remedy == .addNodeOrShareZone)
     }

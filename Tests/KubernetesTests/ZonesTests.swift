@@ -11,11 +11,10 @@ import Testing
         return node
     }
 
-    @Test func `the zone count includes unreachable nodes, but not nodes that the Pod may not use`()
-    {
+    @Test func `a zone counts only if one of its nodes could take the Pod now`() {
         var pod = ClusterSpec.Pod()
         let down = [node(in: "1"), node(in: "2", taint: "node.kubernetes.io/unreachable")]
-        #expect(Zones(of: down, for: pod).count == 2 && !Zones(of: down, for: pod).hasBarred)
+        #expect(Zones(of: down, for: pod).count == 1 && !Zones(of: down, for: pod).hasBarred)
 
         let nodes = [node(in: "1"), node(in: "2", pool: "b"), node(in: "3", taint: "gpu")]
         #expect(Zones(of: nodes, for: pod).count == 2 && Zones(of: nodes, for: pod).hasBarred)

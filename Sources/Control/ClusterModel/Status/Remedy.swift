@@ -15,6 +15,8 @@ package enum Remedy: Hashable, Sendable, Codable {
     case addNodeOrShare
     /// The Pod would fit such a node, but only in a zone that has a member already.
     case addNodeOrShareZone
+    /// The Pod would fit a node in a zone that has a member already.
+    case addNodeOrLeaveZone
     /// A restore's first Pod finds the nodes full, and the operator frees no more room.
     case addNodeForRestore
     /// Like `addNodeForRestore`, but a ResourceQuota is full.
@@ -76,6 +78,8 @@ package enum Remedy: Hashable, Sendable, Codable {
         case .addNodeOrShareZone:
             "each member needs its own node and zone: add a node in its zone, or set both "
                 + "spec.pod.antiAffinity and spec.zoneSpread to Preferred"
+        case .addNodeOrLeaveZone:
+            "its zone has no node for it: add one, or set spec.zoneSpread: Preferred"
         case .addNodeForRestore:
             "add a node, set spec.pod.priorityClassName to a class above the other workloads, or "
                 + "remove spec.restore"

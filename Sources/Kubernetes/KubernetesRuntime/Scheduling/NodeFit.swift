@@ -159,7 +159,7 @@ extension NodeFit {
             (obstacle.awaitsUncordon, obstacle.remedy) = (true, .uncordon(node))
         } else if let predecessor, foreignRules.isEmpty, fitsInPlace(of: predecessor) {
             obstacle.remedy = .makeRoom(predecessor)
-        } else if obstacle.lacksRoom, fittingNodes.isEmpty, PodView(pod).needsOwnNode {
+        } else if obstacle.lacksRoom, fittingNodes.isEmpty {
             obstacle.remedy = relaxation ?? .addCapacity
         }
         return obstacle
@@ -167,16 +167,25 @@ extension NodeFit {
 
     /// The edit of the spec with which the Pod would find a node; nil if there is none.
     private var relaxation: Remedy? {
-        var relaxed = self
-        relaxed.pod["spec", "affinity", "podAntiAffinity"] = .null
-        // The other members' rules select the Pod by this label.
-        relaxed.pod["metadata", "labels", MetadataKey.incarnation] = .null
-        if !relaxed.fittingNodes.isEmpty { return .addNodeOrShare }
-        guard PodView(pod).isSpreadOverZones else { return nil }
-        relaxed.pod["spec", "topologySpreadConstraints"] = .list(
-            spreadRules.filter { $0["topologyKey"].stringValue != NodeView.zoneLabel }
-        )
-        return relaxed.fittingNodes.isEmpty ? nil : .addNodeOrShareZone
+        func fits(sharingNode: Bool, sharingZone: Bool) -> Bool {
+            var relaxed = self
+            if sharingNode {
+                guard PodView(pod).needsOwnNode else { return false }
+                relaxed.pod["spec", "affinity", "podAntiAffinity"] = .null
+                // The other members' rules select the Pod by this label.
+                relaxed.pod["metadata", "labels", MetadataKey.incarnation] = .null
+            }
+            if sharingZone {
+                guard PodView(pod).isSpreadOverZones else { return false }
+                relaxed.pod["spec", "topologySpreadConstraints"] = .list(
+                    spreadRules.filter { $0["topologyKey"].stringValue != NodeView.zoneLabel }
+                )
+            }
+            return !relaxed.fittingNodes.isEmpty
+        }
+        if fits(sharingNode: false, sharingZone: true) { return .addNodeOrLeaveZone }
+        if fits(sharingNode: true, sharingZone: false) { return .addNodeOrShare }
+        return fits(sharingNode: true, sharingZone: true) ? .addNodeOrShareZone : nil
     }
 
     private func fitsInPlace(of member: String) -> Bool {

@@ -4,6 +4,7 @@ import Synchronization
 
 /// The zones that a cluster's members can run in.
 package struct Zones: Hashable, Sendable {
+    /// The zones with a node that takes new Pods now.
     package private(set) var count = 0
     /// Some zone has only nodes that are tainted for other work.
     package private(set) var hasBarred = false
@@ -13,13 +14,16 @@ package struct Zones: Hashable, Sendable {
     package init(of nodes: [Object], for pod: ClusterSpec.Pod) {
         let tolerations = pod.tolerations.map { Object($0) }
         var isOpen: [String: Bool] = [:]
+        var inService: Set<String> = []
         for node in nodes where pod.nodeSelector.allSatisfy({ node.label($0.key) == $0.value }) {
             guard let zone = node.label(NodeView.zoneLabel) else { continue }
-            let isBarred = node.taints(despite: tolerations).contains { !$0.isPassingTaint }
+            let taints = node.taints(despite: tolerations)
+            if taints.isEmpty { inService.insert(zone) }
+            let isBarred = taints.contains { !$0.isPassingTaint }
             isOpen[zone] = isOpen[zone] == true || !isBarred
         }
-        count = isOpen.values.count { $0 }
-        hasBarred = count < isOpen.count
+        count = inService.count
+        hasBarred = isOpen.values.contains(false)
     }
 }
 

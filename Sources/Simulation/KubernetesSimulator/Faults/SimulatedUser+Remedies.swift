@@ -25,7 +25,8 @@ extension SimulatedUser {
         case .inspectPod:
             world.stage.count(.podInspected)
             correctSpec()
-        case .addCapacity, .placeWorkPod, .addNodeOrShareZone, .addNodeForRestore:
+        case .addCapacity, .placeWorkPod, .addNodeOrShareZone, .addNodeOrLeaveZone,
+            .addNodeForRestore:
             addNode(for: wait)
         case .uncordon(let name):
             for node in world.nodes where node.name == name && node.isCordoned {
