@@ -209,7 +209,10 @@ final class WorkPod: Sendable {
         } catch {
             evidence.agentError = error.description
         }
-        if isOutdated { evidence.agentError = "its Pod is outdated" }
+        if isOutdated {
+            let hold = self.state.deletedStoreWarning(of: record).map { ", but is kept: \($0)" }
+            evidence.agentError = "its Pod is outdated\(hold ?? "")"
+        }
         let (now, wall) = (context.clocks.monotonicNow(), context.clocks.wallNow())
         var state = work.withLock { $0 }
         state.update(report, evidence, of: record, at: now, wall: wall)

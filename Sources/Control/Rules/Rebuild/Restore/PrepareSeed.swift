@@ -77,7 +77,7 @@ extension ClusterView {
             if isOver, absence.cause == .noRoom, record.replaced == nil {
                 return mayStopForRoom ? nil : giveUpFollower(for: restore, found, &findings)
             }
-            absence.isTransient = !isOver || absence.cause == .noRoom
+            absence.isTransient = !isOver || absence.cause == .noRoom || found.isTransient
             if absence.awaits == .node, !isOver, !found.isTransient {
                 absence.message += "; an autoscaler has \(limit.text) to add a node"
                 if absence.cause == .noRoom {
