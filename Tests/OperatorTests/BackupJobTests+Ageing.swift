@@ -124,6 +124,30 @@ extension BackupJobTests {
         }
     }
 
+    @Test func `a source whose backups fail shows life, so that a practice is not latest`()
+        async throws
+    {
+        try await withMembers(1) { desk in
+            try await take(1, desk)
+            let source = try #require(try desk.cluster.record())
+            let (state, aside) = (desk.cluster.backups.path, desk.cluster.path + "/aside")
+            try FileManager.default.copyItem(atPath: state, toPath: aside)
+            try desk.recover(daysAgo: 0, expiresAncestors: true)
+            try await take(1, desk)
+            #expect(try desk.contents().choice(.name).conflict == nil)
+
+            try FileManager.default.removeItem(atPath: state)
+            try FileManager.default.moveItem(atPath: aside, toPath: state)
+            try desk.change { $0 = source }
+            try desk.pass(hours: 1)
+            try await refusing(.noSpace) {
+                _ = try await fail(desk)
+                try desk.job().look(catchesUp: true)
+            }
+            #expect(try desk.contents().choice(.name).conflict != nil)
+        }
+    }
+
     @Test
     func `an EtcdBackup stays fulfilled after its backup has expired and its machine is lost`()
         async throws

@@ -9,7 +9,14 @@ from contextlib import ExitStack, closing
 from pathlib import Path
 
 from . import Failed, Json, log
-from .spec import CLASS_WITHOUT_DRIVER, CLASSES, NODES, POOL_LABEL, POOLS, PRIORITY_CLASS
+from .spec import (
+    CLASS_WITHOUT_DRIVER,
+    CLASSES,
+    NODES,
+    POOL_LABEL,
+    POOLS,
+    PRIORITY_CLASS,
+)
 
 
 class Refused(Failed):
