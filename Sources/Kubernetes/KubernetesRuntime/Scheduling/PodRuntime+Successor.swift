@@ -58,8 +58,8 @@ extension PodRuntime {
         guard let rollout = record.rollout, rollout.halted == nil else { return [] }
         let objects = ClusterObjects(record, owner: context.owner)
         return record.managedMembers.compactMap { member in
-            // A learner's data counts too: it may have been promoted without the record knowing.
-            guard member.isVoter || member.hasLog, record.hasOutdatedConfig(member),
+            // A learner may have data, and even a vote, without the record knowing.
+            guard member.isVoter || member.launched, record.hasOutdatedConfig(member),
                 !record.cannotUpdateInPlace(member)
             else { return nil }
             var updated = member

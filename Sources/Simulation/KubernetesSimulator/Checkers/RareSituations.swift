@@ -119,6 +119,6 @@ struct RareSituations {
         count(.sidecarRemovedOnProbation, if: isRemoved && member.lastGood != nil)
         guard changesPool, let node = world.node(of: pod), node.state != .up else { return }
         count(.poolChangedWithoutQuorum, if: lacksQuorum)
-        count(.poolChangedForDownLearner, if: !member.isVoter && member.hasLog)
+        count(.poolChangedForDownLearner, if: !member.isVoter && member.launched)
     }
 }
