@@ -228,6 +228,29 @@ import Testing
         }
     }
 
+    @Test(arguments: [false, true])
+    func `a standby reports a clean stop whose users no earlier heartbeat has named`(isLate: Bool)
+        throws
+    {
+        let pair = Pair()
+        func saveUsers() throws {
+            let (ledger, contents) = (UserLedger(names: ["shop"]), try pair.series.contents())
+            _ = try pair.series.save(ledger, of: "a", .none, in: contents, own: contents)
+        }
+        try pair.beat()
+        try pair.follow(for: 20)
+        if !isLate { try saveUsers() }
+        try pair.beat(.stopped) { $0.ledgerNumber = 1 }
+        try pair.follow()
+        // A replica may get its objects in any order.
+        if isLate {
+            #expect(pair.state?.finalRevision == nil)
+            try saveUsers()
+            try pair.follow()
+        }
+        #expect(pair.state?.finalRevision == 20)
+    }
+
     @Test
     func `thousands of undeletable heartbeats in a locked bucket cost only a few list requests`()
         throws

@@ -27,7 +27,7 @@ package struct HeartbeatReader: Codable {
     private(set) var hasHeardLive = false
     /// The file names of the segments that heartbeats have named.
     var segments: [String] = []
-    /// Whether a heartbeat has named another backup or timeline, or other users.
+    /// Whether a heartbeat has named another backup or timeline or other users, or was final.
     var hasNews = false
 
     package mutating func poll(
@@ -97,7 +97,7 @@ package struct HeartbeatReader: Codable {
         (brief.users, brief.ledger) = (brief.users ?? last?.users, brief.ledger ?? last?.ledger)
         if brief.users != last?.users || brief.ledger != last?.ledger { hasNews = true }
         if heartbeat.timeline != last?.timeline { (segments, hasNews) = ([], true) }
-        if brief.backup != last?.backup { hasNews = true }
+        if brief.backup != last?.backup || heartbeat.isFinal { hasNews = true }
         segments = (segments + (heartbeat.segments ?? [])).suffix(Self.maxSegments)
         (self.number, last) = (number, brief)
         guard heartbeat.state != .saved else {

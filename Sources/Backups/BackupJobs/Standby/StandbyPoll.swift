@@ -54,7 +54,7 @@ package struct StandbyPoll: Codable {
     private var backup: LastBackup?
     /// The word of the standby's own data, for a source without heartbeats.
     private var data: SourceWord?
-    /// The number of the source's ledger of users at the last listing.
+    /// The number of the source's ledger of users at the last listing, if it could be read.
     private var ledger: Int?
     /// Since when the standby has been unable to apply everything in the store.
     private var unsettledSince: Int64?
@@ -186,9 +186,12 @@ package struct StandbyPoll: Codable {
             course?.note(unreadableUsers: error)
         }
         try course?.readLedger(in: series, contents, ring)
-        ledger = uid.flatMap { contents.notes.ledgers[$0]?.number }
+        let isUsable = course?.caveats.contains { $0.kind == .oldUsers } != true
+        ledger = isUsable ? uid.flatMap { contents.notes.ledgers[$0]?.number } : nil
         if let outage = contents.outage { course?.note(.unreadStore, outage.caveat) }
-        unsettledSince = course?.isComplete == true ? nil : unsettledSince ?? now
+        // A replica may get a stop before the users that it names.
+        let isSettled = course?.isComplete == true && !awaitsUsersOfStop(order.staged, course)
+        unsettledSince = isSettled ? nil : unsettledSince ?? now
         for index in stores.indices {
             (stores[index].heartbeats.hasNews, stores[index].heartbeats.segments) = (false, [])
         }
@@ -297,6 +300,15 @@ package struct StandbyPoll: Codable {
             word: newest.map { SourceWord(own.id, $0.word, order, known: backup?.word) },
             seconds: due?.components.seconds
         )
+    }
+
+    private func awaitsUsersOfStop(_ point: StandbyPoint?, _ course: StandbySyncPlan?) -> Bool {
+        guard let point, course?.base == nil else { return false }
+        let users = course?.users?.authRevision ?? point.authRevision ?? 1
+        return stores.compactMap(\.heartbeats.promise).contains { stop in
+            stop.isFinal && stop.timeline == point.timeline
+                && (ledger ?? 0 < stop.ledgerNumber ?? 0 || users < stop.word?.authRevision ?? 0)
+        }
     }
 
     private var hasHeartbeats: Bool { stores.contains { $0.heartbeats.promise != nil } }
