@@ -293,6 +293,10 @@ let cTargets: [Target] = [
 /// Simulators and test doubles, which `etcd-member` and `etcd-operator` do not link.
 let simulation: [Target] = [
     .target(name: "SeededRandom"),
+    .target(
+        name: "HistorySimulator",
+        dependencies: ["Backup", "BackupJobs", "ClusterAPI", "ClusterModel"]
+    ),
     .target(name: "KeyspaceDoubles", dependencies: ["Keyspace"]),
     .target(
         name: "KubernetesSimulator",
@@ -412,10 +416,10 @@ let tests: [Target] = [
         name: "OperatorTests",
         dependencies: [
             "Adapters", "Backup", "BackupJobs", "CLinux", "ClusterAPI", "ClusterModel",
-            "Controller", "DiskIO", "Encoding", "EtcdClient", "EtcdProto", "GRPC", "HostAdapters",
-            "Libc", "MachineOperator", "OperatorMetrics", "PKI", "ProcessesAndFiles", "Raft",
-            "Rules", "StatusPage", "Storage", "StorageDoubles", "TestKit", "YAML", nioCore,
-            nioPosix, protobuf, logging,
+            "Controller", "DiskIO", "Encoding", "EtcdClient", "EtcdProto", "GRPC",
+            "HistorySimulator", "HostAdapters", "Libc", "MachineOperator", "OperatorMetrics", "PKI",
+            "ProcessesAndFiles", "Raft", "Rules", "StatusPage", "Storage", "StorageDoubles",
+            "TestKit", "YAML", nioCore, nioPosix, protobuf, logging,
         ]
     ),
     .testTarget(

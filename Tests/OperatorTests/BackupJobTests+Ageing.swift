@@ -142,7 +142,7 @@ extension BackupJobTests {
             try desk.pass(hours: 1)
             try await refusing(.noSpace) {
                 _ = try await fail(desk)
-                try desk.job().look(catchesUp: true)
+                try await desk.job().checkStores()
             }
             #expect(try desk.contents().choice(.name).conflict != nil)
         }

@@ -28,7 +28,9 @@ import Testing
         store.log("a-1", 1001...1005, at: 900)
         store.log("b-1", 1001...1009, at: 100)
         #expect(line(store) == ["b-1", "a-1", "c-1"])
-        for name in ["a-1", "b-1", "c-1"] { #expect(store.seen(by: name).replacement == nil) }
+        for name in ["a-1", "b-1", "c-1"] {
+            #expect(store.seen(by: name).standing.replacement == nil)
+        }
     }
 
     @Test
@@ -37,9 +39,9 @@ import Testing
         store.begin("a-2", .external, at: 50) { $0.firstRevision = 7 }
         store.backup("a-2", 7, at: 51) { $0.historyNumber = 2 }
         #expect(line(store) == ["a-2", "c-1", "b-1", "a-1"])
-        #expect(store.seen(by: "b-1").replacement != nil)
+        #expect(store.seen(by: "b-1").standing.replacement != nil)
         store.begin("b-2", .external, at: 52) { $0.firstRevision = 7 }
-        #expect(store.seen(by: "b-2").replacement == nil)
+        #expect(store.seen(by: "b-2").standing.replacement == nil)
     }
 
     @Test

@@ -57,6 +57,10 @@ extension SnapshotTools {
         throw OperatorError(.refused, "these tools cannot read users", at: path)
     }
 
+    func creations(in path: String) async throws(OperatorError) -> any DiskFile {
+        throw OperatorError(.refused, "these tools cannot list keys", at: path)
+    }
+
     func difference(
         _ old: String,
         _ new: String,

@@ -107,7 +107,7 @@ import Testing
 
     /// See `record_promotions`.
     @Test(arguments: releasesWithPromotions)
-    func `an earlier release's promotion marker names the successor, unless it was withdrawn`(
+    func `an earlier release's promotion marker names the successor, and whether it was deleted`(
         release: String
     ) async throws {
         let stored = try await StoredCase("superseded", of: release)
@@ -120,10 +120,10 @@ import Testing
             #expect(promotion.source == stored.record.timeline)
             #expect(promotion.timeline.incarnation == 1)
         }
-        #expect(contents.notes.withdrawn == [promotions[0].timeline])
+        #expect(contents.notes.times.flatMap(\.deleted.keys) == [promotions[0].timeline])
 
         let source = try #require(contents.timelines.first)
-        #expect(source.successors == [promotions[1]])
+        #expect(source.successors.filter { !$0.isDeleted }.map(\.cluster) == [clusters[1]])
         #expect(contents.choice(.name) == TimelineChoice.promoted(source))
     }
 

@@ -40,10 +40,12 @@ import Testing
         }
     }
 
-    @Test func `deleting a promoted standby means that its source no longer counts as replaced`() {
+    @Test func `a source whose promoted standby is deleted warns, but is not superseded`() {
         var store = drill
         store.contents.notes.deleted = ["b"]
-        #expect(latest(store) == "b-1" && store.seen(by: "a-1").replacement == nil)
+        #expect(latest(store) == "b-1" && store.seen(by: "a-1").standing.replacement == nil)
+        let standing = store.seen(by: "a-1").standing
+        #expect(standing.conflict?.contains("b-1") == true && standing.mustShowLife)
         store.heartbeat("a-1", at: 5120)
         #expect(latest(store) == "b-1 against a-1")
         store.contents.notes.deleted = ["a", "b"]
@@ -53,18 +55,28 @@ import Testing
     }
 
     @Test
-    func `a failover no longer counts if the old primary takes over or the new one is deleted`() {
+    func `a failover no longer counts if the old primary takes over or outlives the new one`() {
         var store = Histories()
         store.backup("a-1", 10, at: 100)
         store.promoteElsewhere("w-1", from: "a-1")
         #expect(latest(store) == #"a-1 before ["default/west"]"#)
         #expect(latest(store, .cluster("a")) == "a-1")
-        #expect(store.seen(by: "a-1").replacement?.text.contains("default/west") == true)
+        #expect(store.seen(by: "a-1").standing.replacement?.contains("default/west") == true)
         var (deleted, takenBack) = (store, store)
-        deleted.contents.notes.withdrawn = [Histories.id("w-1")]
+        var times = StoreTimes()
+        times.deleted[Histories.id("w-1")] = Timestamp(seconds: 200)
+        times.lastLife = Timestamp(seconds: 199)
+        deleted.contents.notes.times = [times]
+        #expect(latest(deleted) == #"a-1 before ["default/west"]"#)
+        #expect(deleted.seen(by: "a-1").standing.replacement == nil)
+        // Each of two stores has a clock of its own.
+        times.deleted[Histories.id("w-1")] = Timestamp(seconds: 20)
+        times.lastLife = Timestamp(seconds: 21)
+        deleted.contents.notes.times.append(times)
+        #expect(deleted.contents.timelines[0].outlivedSuccessors?.contains("w-1") == true)
         takenBack.takeOver(by: "a-1")
         for store in [deleted, takenBack] {
-            #expect(latest(store) == "a-1" && store.seen(by: "a-1").replacement == nil)
+            #expect(latest(store) == "a-1" && store.seen(by: "a-1").standing.replacement == nil)
         }
     }
 
@@ -89,8 +101,8 @@ import Testing
         #expect(store.contents.backup("latest") == nil)
         let problem = store.contents.choice(.name).problem ?? ""
         #expect(problem.contains("at revision 25") && problem.contains("from revision 20"))
-        #expect(store.seen(by: "a-1").replacement?.text.contains("b-1") == true)
-        #expect(store.seen(by: "b-1").replacement == nil)
+        #expect(store.seen(by: "a-1").standing.replacement?.contains("b-1") == true)
+        #expect(store.seen(by: "b-1").standing.replacement == nil)
         store.contents.notes.deleted = ["a"]
         #expect(latest(store) == "b-1 over a-1")
     }
@@ -100,8 +112,8 @@ import Testing
         var store = Histories.failover
         store.log("a-1", 21...25, at: 1100)
         store.takeOver(by: "a-1")
-        #expect(latest(store) == "a-1" && store.seen(by: "a-1").replacement == nil)
-        #expect(store.seen(by: "b-1").replacement != nil)
+        #expect(latest(store) == "a-1" && store.seen(by: "a-1").standing.replacement == nil)
+        #expect(store.seen(by: "b-1").standing.replacement != nil)
         store.log("b-1", 1021...1030, at: 1200)
         #expect(latest(store) == "a-1 against b-1")
         store.takeOver(by: "b-1")
@@ -130,19 +142,19 @@ import Testing
         store.begin("a-1", .empty, at: 0)
         store.backup("a-1", 10, at: 100)
         store.begin("a-2", .restore, at: 200, from: ("a-1", 10))
-        #expect(store.seen(by: "a-1").replacement?.isForgotten == true)
+        #expect(store.seen(by: "a-1").standing.isForgotten)
         #expect(store.seen(by: "a-1").choice(.cluster("a")).timeline?.id.incarnation == 1)
         store.contents.notes.resumed[Histories.id("a-1")] = 2
         #expect(latest(store) == "a-1 or a-2")
         var decided = store
         decided.takeOver(by: "a-1")
-        #expect(latest(decided) == "a-1" && decided.seen(by: "a-1").replacement == nil)
+        #expect(latest(decided) == "a-1" && decided.seen(by: "a-1").standing.replacement == nil)
 
         store.begin("a-3", .restore, at: 300, from: ("a-1", 10)) { $0.skipped = [2] }
-        #expect(latest(store) == "a-2 or a-3" && store.seen(by: "a-3").replacement != nil)
+        #expect(latest(store) == "a-2 or a-3" && store.seen(by: "a-3").standing.replacement != nil)
         #expect(latest(store, .branch(Histories.id("a-1"))) == "a-3")
         store.takeOver(by: "a-3")
-        #expect(latest(store) == "a-3" && store.seen(by: "a-3").replacement == nil)
+        #expect(latest(store) == "a-3" && store.seen(by: "a-3").standing.replacement == nil)
     }
 
     @Test

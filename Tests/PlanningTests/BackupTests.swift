@@ -62,6 +62,9 @@ import Testing
         #expect(seen.view.dueBackup == nil)
         seen.backups?.hasUnsaved = true
         #expect(seen.view.dueBackup?.reason == "the cluster has no backup yet")
+        seen.backups?.isReadOnly = true
+        #expect(seen.view.dueBackup == nil)
+        seen.backups?.isReadOnly = nil
         seen.backups?.last = Self.last(ago: 0)
         #expect(seen.view.dueBackup == nil)
     }

@@ -76,6 +76,15 @@ import Testing
         #expect(loss.lostRevisions == 2962 && loss.seconds == 100)
     }
 
+    @Test func `a loss is dated from the last time at which the restored data was complete`() throws
+    {
+        var record = recovering(survivorAt: nil, restore: "data-loss-1")
+        let time = Timestamp(seconds: Orders.now.wall.seconds + 57)
+        record.updateRecovery { $0.restore?.completeUntil = time }
+        let loss = try #require(measure(record))
+        #expect(loss.recoveredTime == time && loss.seconds == 3)
+    }
+
     @Test func `a restore that a user requested over intact data is not reported as data loss`() {
         #expect(measure(recovering(survivorAt: 3062, restore: "back")) == nil)
     }

@@ -317,6 +317,8 @@ extension RunningMembers {
             let absent = try await run("snapshot", "get", "new.db", "gone")
             #expect(absent.status == ExitCode.failure.rawValue)
             #expect(absent.errors.contains("there is no key gone"))
+            let created = try await run("snapshot", "get", "--creations", "new.db", "n77")
+            #expect(created.output == #"{"key":"bjc3","createRevision":79}\#n"#)
             let changes = try await run("snapshot", "diff", "old.db", "new.db")
             #expect(changes.output == "- gone\n~ n77\n~ other\n+ two\\x0alines\n")
             let exact = try await run(

@@ -74,11 +74,12 @@ struct Inventory {
                 continue
             }
             // A locked bucket keeps all heartbeats.
-            if let new = series.heartbeatID(of: name), let last = objects.last,
-                let old = series.heartbeatID(of: last.name), old.uid == new.uid,
+            let oldest = objects.count - BackupSeries.keptHeartbeats
+            if oldest >= 0, let new = series.heartbeatID(of: name),
+                let old = series.heartbeatID(of: objects[oldest].name), old.uid == new.uid,
                 old.number < new.number
             {
-                objects.removeLast()
+                objects.remove(at: oldest)
             }
             objects.append(object)
         }

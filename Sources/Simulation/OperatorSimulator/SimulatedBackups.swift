@@ -52,7 +52,7 @@ struct SimulatedBackups: BackupWork {
             order.isAutomatic = !request.isScheduled
             _ = try await BackupJob(of: cluster, memberBinary: nil) { _ in }.run(order)
         case .checkStore:
-            try BackupJob(of: cluster, memberBinary: nil) { _ in }.look(catchesUp: true)
+            try await BackupJob(of: cluster, memberBinary: nil) { _ in }.checkStores()
         case .writeDeltaLog: try await DeltaJob(of: cluster, in: state, parent: parent).run()
         case .fetch(let wanted): try await restore.run(wanted)
         case .follow(let order): try await StandbyJob(order, using: restore).run()

@@ -90,7 +90,7 @@ private struct SimulatedJobClient: JobClient {
         }
     }
 
-    /// Returns only the count, which is all that the jobs use.
+    /// Returns only the count, or all keys from the first on, which is all that the jobs use.
     func range(_ request: RangeRequest) async throws(MemberError) -> RangeResponse {
         let replica = try await current()
         var response = RangeResponse()
@@ -99,6 +99,15 @@ private struct SimulatedJobClient: JobClient {
         let start = String(decoding: request.key, as: UTF8.self)
         let end = String(decoding: request.rangeEnd, as: UTF8.self)
         response.count = Int64(replica.story.store.keys.count { $0 >= start && $0 < end })
+        guard request.keysOnly else { return response }
+        let keys = SimulatedSnapshot(replica.commands()).creations.filter { $0.key >= start }
+        // Short pages make the caller ask for more.
+        response.kvs = keys.prefix(min(3, Int(request.limit))).map { key, revision in
+            var found = KeyValue()
+            (found.key, found.createRevision) = (Data(key.utf8), revision)
+            return found
+        }
+        response.more = response.kvs.count < keys.count
         return response
     }
 

@@ -82,6 +82,20 @@ package struct SimulatedSnapshot {
         return revisions.filter { story.store[$0.key] != nil }
     }
 
+    /// The revision at which each key was created, in the order of the keys.
+    var creations: [(key: String, revision: Int64)] {
+        var story = Replica.AppliedState()
+        var revisions: [String: Int64] = [:]
+        for command in commands {
+            var created: String?
+            if case .put(let key, _) = command, story.store[key] == nil { created = key }
+            story.apply(command)
+            if let created { revisions[created] = story.revision }
+        }
+        return revisions.filter { story.store[$0.key] != nil }.map { ($0.key, $0.value) }
+            .sorted { $0.key < $1.key }
+    }
+
     package var story: Replica.AppliedState {
         commands.reduce(into: Replica.AppliedState()) { $0.apply($1) }
     }

@@ -49,6 +49,23 @@ struct SimulatedSnapshotTools: SnapshotTools {
         try run { () throws(DiskError) in try disk.replace(output, with: read(path).usersSegment) }
     }
 
+    private struct Creation: Encodable {
+        let key: Data
+        let createRevision: Int64
+    }
+
+    func creations(in path: String) async throws(OperatorError) -> any DiskFile {
+        world.stage.count(.externalKeysCompared)
+        return try run { () throws(DiskError) in
+            let lines = try read(path).creations.flatMap { key, revision in
+                let creation = Creation(key: Data(key.utf8), createRevision: revision)
+                return JSON.encode(creation, pretty: false) + [UInt8(ascii: "\n")]
+            }
+            try disk.replace(path + ".out", with: lines)
+            return try disk.open(path + ".out", .read)
+        }
+    }
+
     private struct Change: Encodable {
         let change: String
         let key: Data

@@ -11,7 +11,15 @@ enum ContentCommands {
         operands: "FILE KEY",
         operandCount: 2...2,
         meaning: "Print the value of a key in a snapshot file.",
-        flags: [],
+        flags: [
+            Flag(
+                "creations",
+                .boolean,
+                "false",
+                "Instead, list the keys with this prefix that have no lease, and the revisions at "
+                    + "which they were created, as JSON."
+            )
+        ],
         examples: [
             "etcd-member snapshot get backup.db /registry/pods/default/web",
             "etcd-member snapshot get -- backup.db --a-key-that-looks-like-a-flag",
@@ -21,6 +29,10 @@ enum ContentCommands {
         var request = RangeRequest()
         request.key = Data(key.utf8)
         let keyspace = try keyspace(in: call.operand, call)
+        if call.flags.isOn("creations") {
+            try printCreations(of: SortedKeys(of: keyspace, beginningWith: key))
+            return .stopped
+        }
         guard !key.isEmpty, let found = try read(request, keyspace).kvs.first else {
             throw Fatal(
                 .failure,
@@ -57,6 +69,16 @@ enum ContentCommands {
             try print(Array(difference.text(call.format).utf8))
         }
         return .stopped
+    }
+
+    private static func printCreations(of all: SortedKeys) throws(Fatal) {
+        var keys = all
+        while let found = keys.first {
+            let key = found.key.base64EncodedString()
+            let line = "{\"key\":\"\(key)\",\"createRevision\":\(found.createRevision)}\n"
+            if found.lease == 0 { try print(Array(line.utf8)) }
+            try keys.removeFirst()
+        }
     }
 
     private static func keyspace(

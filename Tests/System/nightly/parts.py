@@ -157,6 +157,10 @@ PARTS = (
         f"{PROGRAMS} {BENCHMARKING} Tests/Benchmarks/measure", WITH_ETCD,
     ),
     Part(
+        "histories", f"HISTORY_STEPS=6 {TEST} --skip-build --filter EveryHistoryTests", 120,
+        f"{PROGRAMS} {TEST_KIT} Sources/Simulation/HistorySimulator Tests/OperatorTests/Latest",
+    ),
+    Part(
         "durability", f"DURABILITY_ROUNDS=200 {TEST} --skip-build --filter DurabilityTests", 120,
         END_TO_END,
     ),

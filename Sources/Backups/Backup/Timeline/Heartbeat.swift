@@ -18,6 +18,15 @@ package struct Heartbeat: Hashable, Sendable, Codable {
         case deleted = "Deleted"
         /// The cluster's spec no longer names this store.
         case moved = "Moved"
+
+        /// What a cluster reports once its members have stopped.
+        ///
+        /// - Parameters:
+        ///   - isComplete: The store has every write that the cluster acknowledged.
+        ///   - claimsStop: The store still reports an earlier stop, having missed the start since.
+        package init(isDeletion: Bool, isComplete: Bool, claimsStop: Bool) {
+            self = isDeletion ? .deleted : isComplete ? .stopped : claimsStop ? .starting : .saved
+        }
     }
 
     /// At this time, the cluster had nothing beyond these revisions.

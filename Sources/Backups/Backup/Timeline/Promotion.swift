@@ -2,7 +2,7 @@ package import ClusterAPI
 
 /// The word that a promoted standby leaves among its source's backups. Its own backups may have
 /// another name or store, where the source and its other standbys would never see them.
-package struct Promotion: Hashable, Sendable, Codable, CustomStringConvertible {
+package struct Promotion: Hashable, Sendable, Codable {
     /// The promoted cluster, as `namespace/name`.
     package let cluster: String
     /// Its first timeline.
@@ -13,12 +13,40 @@ package struct Promotion: Hashable, Sendable, Codable, CustomStringConvertible {
     package init(of cluster: ClusterName, _ timeline: TimelineID, from source: TimelineID) {
         (self.cluster, self.timeline, self.source) = ("\(cluster)", timeline, source)
     }
+}
 
-    package var description: String { "the promoted standby \(cluster) (timeline \(timeline))" }
+/// A promoted standby, as the cluster that it has replaced sees it.
+package struct Successor: Hashable, Sendable, CustomStringConvertible {
+    let promotion: Promotion
+    package let isDeleted: Bool
+    /// The replaced name has shown life since the deletion, so the promotion no longer counts.
+    let isOutlived: Bool
+
+    package var cluster: String { promotion.cluster }
+    package var timeline: TimelineID { promotion.timeline }
+
+    package var description: String {
+        "the promoted standby \(cluster) (timeline \(timeline)\(isDeleted ? ", deleted" : ""))"
+    }
+}
+
+/// What a store's marker of a promotion needs, to be up to date.
+package enum MarkerChange: Hashable, Sendable {
+    case promote, reportDeletion, withdrawDeletion
+
+    /// Nil if the marker is up to date.
+    ///
+    /// - Parameters:
+    ///   - isStored: The store has the marker.
+    ///   - saysDeleted: It also has the report of a deletion.
+    package init?(isStored: Bool, saysDeleted: Bool, isDeleted: Bool) {
+        guard isStored ? saysDeleted != isDeleted : !isDeleted else { return nil }
+        self = !isStored ? .promote : isDeleted ? .reportDeletion : .withdrawDeletion
+    }
 }
 
 /// A promotion is stored beside the origins as `<timeline>.promoted`. An empty `<timeline>.deleted`
-/// withdraws it.
+/// reports that the promoted cluster was deleted.
 extension BackupSeries {
     /// Brings the word of a promoted cluster up to date in `store`.
     ///
@@ -29,19 +57,22 @@ extension BackupSeries {
         isDeleted: Bool
     ) throws(StoreError) {
         let names = try store.list(originsFolder, startingWith: "\(uid)-").map(\.name)
-        guard let word = names.first(where: { $0.hasSuffix(".promoted") }) else {
-            guard let promotion, !isDeleted else { return }
-            let name = "\(originsFolder)/\(promotion.timeline).promoted"
-            _ = try store.create(name, Self.encode(promotion))
-            return
-        }
-        if let promotion, try decode(Promotion.self, at: word) == nil {
+        let word = names.first { $0.hasSuffix(".promoted") }
+        if let word, let promotion, try decode(Promotion.self, at: word) == nil {
             // A crash has left a part of an earlier attempt.
             try store.remove(word)
             _ = try store.create(word, Self.encode(promotion))
         }
-        let marker = word.replacing(".promoted", with: ".deleted")
-        guard names.contains(marker) != isDeleted else { return }
-        if isDeleted { _ = try store.create(marker, []) } else { try store.remove(marker) }
+        let report = word?.replacing(".promoted", with: ".deleted") ?? ""
+        let saysDeleted = names.contains(report)
+        switch MarkerChange(isStored: word != nil, saysDeleted: saysDeleted, isDeleted: isDeleted) {
+        case nil: break
+        case .promote:
+            guard let promotion else { return }
+            let name = "\(originsFolder)/\(promotion.timeline).promoted"
+            _ = try store.create(name, Self.encode(promotion))
+        case .reportDeletion: _ = try store.create(report, [])
+        case .withdrawDeletion: try store.remove(report)
+        }
     }
 }

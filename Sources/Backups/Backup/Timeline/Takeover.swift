@@ -28,8 +28,8 @@ package struct TimelineNotes: Hashable, Sendable {
     /// Each cluster's last heartbeat before any deletion, by UID.
     package var lastSigns: [String: Heartbeat] = [:]
     package var promotions: Set<Promotion> = []
-    /// The first timelines of the promoted clusters that have been deleted since.
-    package var withdrawn: Set<TimelineID> = []
+    /// One for each store.
+    package var times: [StoreTimes] = []
     /// Each cluster's last ledger of users, by UID.
     package var ledgers: [String: StoredLedger] = [:]
     /// Why takeovers and promotions cannot be read, by their object names.
@@ -42,7 +42,7 @@ package struct TimelineNotes: Hashable, Sendable {
         deleted.formUnion(other.deleted)
         lastSigns.merge(other.lastSigns) { $0.time < $1.time ? $1 : $0 }
         promotions.formUnion(other.promotions)
-        withdrawn.formUnion(other.withdrawn)
+        times += other.times
         ledgers.merge(other.ledgers, uniquingKeysWith: StoredLedger.later)
     }
 }
@@ -66,8 +66,11 @@ extension BackupSeries {
 
     func readNotes(among objects: [StoredObject]) throws(StoreError) -> TimelineNotes {
         var notes = TimelineNotes()
+        var times = StoreTimes()
+        var heartbeatTimes: [String: Timestamp] = [:]
         for object in objects {
             if let (uid, number) = heartbeatID(of: object.name) {
+                heartbeatTimes[object.name] = object.stored
                 notes.heartbeats[uid] = max(number, notes.heartbeats[uid] ?? 0)
             }
             if let ledger = StoredLedger(object) {
@@ -75,16 +78,22 @@ extension BackupSeries {
             }
             let path = object.name.split(separator: "/")
             guard path.count == 4 else { continue }
-            if let id = TimelineID(path[2]) { notes.listed.insert(id) }
+            if let id = TimelineID(path[2]) {
+                notes.listed.insert(id)
+                times.note(objectOf: id.uid, at: object.stored)
+                if path[3].hasSuffix(".json") { times.note(lifeAt: object.stored) }
+            }
             guard path[2] == "timelines" else { continue }
             let words = path[3].split(separator: ".")
             guard let id = words.first.flatMap({ TimelineID($0) }) else { continue }
             if words.last == "deleted" {
-                notes.withdrawn.insert(id)
+                times.deleted[id] = object.stored
             } else if words.last == "promoted" {
                 let found = try decode(Promotion.self, of: object, into: &notes)
                 if let found, found.timeline == id { notes.promotions.insert(found) }
+                times.promoted[id] = object.stored
             } else {
+                times.note(objectOf: id.uid, at: object.stored)
                 notes.listed.insert(id)
             }
             guard words.count == 3, let number = Int32(words[1]).map(Int.init) else { continue }
@@ -99,14 +108,17 @@ extension BackupSeries {
         for (uid, last) in notes.heartbeats.sorted(by: { $0.key < $1.key }) {
             // A deletion is announced again if another store has failed.
             for number in (max(1, last - Self.keptHeartbeats + 1)...last).reversed() {
-                let found = try decode(Heartbeat.self, at: heartbeatName(number, of: uid))
+                let name = heartbeatName(number, of: uid)
+                let found = try decode(Heartbeat.self, at: name)
                 guard found?.state == .deleted else {
                     notes.lastSigns[uid] = found
+                    if found != nil, let time = heartbeatTimes[name] { times.note(lifeAt: time) }
                     break
                 }
                 notes.deleted.insert(uid)
             }
         }
+        notes.times = [times]
         return notes
     }
 }

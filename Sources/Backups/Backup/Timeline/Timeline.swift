@@ -21,7 +21,9 @@ package struct Timeline: Hashable, Sendable {
     /// The time of its last heartbeat before any deletion.
     fileprivate var heartbeat: Timestamp?
     /// The standbys that have replaced its cluster, and save their data elsewhere.
-    package fileprivate(set) var successors: [Promotion] = []
+    package var successors: [Successor] { promoted.filter { !$0.isOutlived } }
+    /// With those that no longer count.
+    fileprivate var promoted: [Successor] = []
     /// Whether this is the timeline in the reading cluster's own record.
     fileprivate(set) var isCurrent = false
 
@@ -60,6 +62,13 @@ package struct Timeline: Hashable, Sendable {
 
     /// Whether the timeline has a backup, or started from data that can be fetched again.
     package var isRestorable: Bool { !backups.isEmpty || canRepeatOrigin }
+
+    /// Names the deleted successors that it has outlived; nil if there are none. The store cannot
+    /// tell a practice from a failover after which this cluster returned.
+    package var outlivedSuccessors: String? {
+        let names = promoted.filter(\.isOutlived).map(\.description)
+        return names.isEmpty ? nil : "this lacks any writes to \(names.joined(separator: " and "))"
+    }
 
     package var isExternal: Bool { origin?.cause == .external }
 
@@ -110,6 +119,7 @@ extension BackupSeries.Contents {
         // A user may have removed a timeline's directory, and left its origin.
         let announced = origins.keys.filter { timelineNames.contains($0.description) }
         let ids = Set(backups.keys).union(announced).union([current].compactMap(\.self))
+        let uids = Set(ids.map(\.uid))
         let all = ids.map { id in
             var timeline = Timeline(
                 id,
@@ -129,13 +139,7 @@ extension BackupSeries.Contents {
             if let last = notes.lastSigns[id.uid], last.timeline == id {
                 timeline.heartbeat = last.isFinal ? last.checked?.time ?? last.time : last.time
             }
-            let overruled = timeline.takeovers.flatMap(\.replaces).map(\.timeline.uid)
-            timeline.successors = notes.promotions.filter { promotion in
-                let uid = promotion.timeline.uid
-                return promotion.source.uid == id.uid && !overruled.contains(uid)
-                    && !notes.withdrawn.contains(promotion.timeline)
-                    && !ids.contains { $0.uid == uid }
-            }.sorted { $0.timeline < $1.timeline }
+            timeline.promoted = notes.successors(of: timeline, besides: uids)
             timeline.isCurrent = id == current
             return timeline
         }

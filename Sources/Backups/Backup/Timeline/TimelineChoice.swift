@@ -137,42 +137,4 @@ extension BackupSeries.Contents {
     package func tip(of timeline: Timeline) -> Timeline? {
         Branch.restorable(in: timelines).first { $0.last.id == timeline.id }?.tip
     }
-
-    /// Describes the timeline that has replaced the `current` one; nil if none has.
-    package var replacement: (text: String, isForgotten: Bool)? {
-        let all = Branch.all(in: timelines)
-        guard let own = all.first(where: \.tip.isCurrent) else { return nil }
-        // Backup times from a release without origins do not count as a decision.
-        let successor = all.last { other in
-            // Until its first backup, an external timeline may still join the other's history.
-            if other.last.historyNumber > 0, own.tip.isExternal,
-                own.tip.backups.isEmpty || own.tip.sharesHistory(with: other.last)
-            {
-                return false
-            }
-            // A deleted cluster replaces no living one.
-            return other.supersedes(own) && !other.tip.isDeleted
-                && (other.tip.origin != nil || !other.tip.takeovers.isEmpty)
-        }
-        if let successor { return ("timeline \(successor.tip) has replaced \(own.tip.id)", false) }
-        if let promoted = own.tip.successors.last {
-            return ("\(promoted) has replaced \(own.tip.id)", false)
-        }
-        let forgotten = all.last { other in
-            other.uid == own.uid && !own.contains(other.tip.id) && !own.supersedes(other)
-        }
-        guard let forgotten else { return nil }
-        let text =
-            "the store has timeline \(forgotten.tip) of this cluster, which its record lacks: this "
-            + "machine was reverted to an earlier state, or copied"
-        return (text, true)
-    }
-
-    /// The other clusters that no decision orders before or after the `current` timeline.
-    package var unorderedEnds: [TimelineEnd] {
-        let all = Branch.all(in: timelines)
-        guard let own = all.first(where: \.tip.isCurrent) else { return [] }
-        return all.filter { $0.uid != own.uid && !$0.supersedes(own) && !own.supersedes($0) }
-            .map(\.tip.end)
-    }
 }

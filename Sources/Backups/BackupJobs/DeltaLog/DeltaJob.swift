@@ -102,7 +102,8 @@ package struct DeltaJob: Sendable {
             let source: BackupSource
             do throws(OperatorError) {
                 source = try await .choose(of: now, avoiding: lostURL, members)
-                try await writer.confirmHistory(of: now, on: source, members, isStart: isStart)
+                let tools = isStart ? try host.snapshots(memberBinary) : nil
+                try await writer.confirmHistory(of: now, on: source, members, startingWith: tools)
                 isStart = false
             } catch {
                 // No member serves during a leader election, which is brief.

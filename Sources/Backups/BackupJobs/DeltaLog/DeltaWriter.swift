@@ -21,7 +21,7 @@ struct ClusterRead: Sendable {
 /// as long as there is space.
 final class DeltaWriter: Sendable {
     private let cluster: ClusterName
-    private let directory: LogDirectory
+    let directory: LogDirectory
     private let spec: ClusterSpec.Backup
     private let timelineName: String
     let fence: Fence

@@ -9,6 +9,7 @@ import EtcdProto
 ///
 ///     <timeline>.tail        LogTail
 ///     <timeline>.reverted    which store has other changes for the same revisions
+///     <timeline>.witness     a saved key that an external etcd still had (`CreationCheck`)
 ///     divergence.json        why an external etcd needs a new timeline
 extension LogDirectory {
     /// The saved tail; empty if it cannot be read.

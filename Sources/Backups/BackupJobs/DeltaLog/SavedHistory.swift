@@ -5,6 +5,7 @@ import ClusterModel
 import Controller
 import DiskIO
 import EtcdProto
+import ProcessesAndFiles
 
 /// The newest data that a store has of a cluster's timeline. Nothing may continue that data unless
 /// the cluster has it too, or a restore would join two histories.
@@ -17,6 +18,8 @@ struct SavedHistory: Sendable {
     private let astray: Backup?
     /// False if the store was unreachable, and this history comes from local state.
     let isListed: Bool
+    /// What a `CreationCheck` of an external etcd works with; nil to do without one.
+    var workspace: (path: String, tools: any SnapshotTools)?
 
     /// - Parameter remembered: The backups to use if there is no listing.
     init(
@@ -133,11 +136,25 @@ struct SavedHistory: Sendable {
     ) async throws(OperatorError) -> HistoryVerdict {
         let others = record.voters.map(\.clientURL).filter { $0 != source.url }
         let comparison = HistoryCheck(tail: tail, backup: backup, end: end)
+        let verdict: HistoryVerdict
         do throws(MemberError) {
-            return try await comparison.run(on: source, others: others, members)
+            verdict = try await comparison.run(on: source, others: others, members)
         } catch {
             let what = "cannot compare \(source.member) with the delta log: \(error)"
             throw OperatorError(.member, what)
+        }
+        guard verdict == .unknown, record.isExternal, isListed, let backup,
+            let (path, tools) = workspace
+        else { return verdict }
+        let check = CreationCheck(backup: backup, directory: directory, scratch: path, tools: tools)
+        let client = members.connect(to: source.url)
+        do throws(OperatorError) {
+            let verdict = try await check.run(for: record, on: client)
+            await client.close()
+            return verdict
+        } catch {
+            await client.close()
+            throw error
         }
     }
 
@@ -174,19 +191,21 @@ struct SavedHistory: Sendable {
 extension DeltaWriter {
     /// Throws, and ends the log permanently, if the cluster lacks changes that were saved from it.
     ///
-    /// - Parameter isStart: The job has not watched the cluster yet.
+    /// - Parameter tools: Nil once the job has watched the cluster.
     func confirmHistory(
         of record: ClusterRecord,
         on source: BackupSource,
         _ members: any JobMembers,
-        isStart: Bool
+        startingWith tools: (any SnapshotTools)?
     ) async throws(OperatorError) {
+        var history = history
+        history.workspace = tools.map { (directory.path + "/saved", $0) }
         switch try await history.check(record, on: source, members) {
         case .same: return
         case .unknown:
             // The log continues meanwhile. An unmet request for a full backup would keep the next
             // job from starting for as long as the store is unreachable.
-            guard isStart, history.isListed else { return }
+            guard tools != nil, history.isListed else { return }
             try ask(forFull: "the last saved change can no longer be compared with the cluster")
         case .reverted(let evidence):
             try recordDivergence()

@@ -173,20 +173,20 @@ package struct StopJob: Sendable {
         let saved: Int64 = segments.last?.last ?? newest ?? 0
         let users = contents.savedAuthRevision(of: record.timelineName)
         let problem = lack(in: series.store.place, full, saved: saved, users: users, record)
-        var state: Heartbeat.State = problem == nil ? .stopped : .saved
-        if order.state == .deleted {
-            state = .deleted
-        } else if problem != nil, try claimsStop(series, record) {
-            // The store was unreachable when the cluster last started.
-            state = .starting
-        }
+        let (isDeletion, isComplete) = (order.state == .deleted, problem == nil)
+        let isClaimed = isDeletion || isComplete ? false : try claimsStop(series, record)
+        let state = Heartbeat.State(
+            isDeletion: isDeletion,
+            isComplete: isComplete,
+            claimsStop: isClaimed
+        )
         // A standby may already have the segment that the store has lost.
         let uploaded = contents.segments(of: record.timelineName).last?.last ?? 0
         var heartbeat = Heartbeat(state, of: record, saved: max(saved, uploaded))
         heartbeat.revision = order.lastWrites?.end?.revision
         heartbeat.backup = full?.name
         if !segments.isEmpty { heartbeat.segments = segments.suffix(10).map(\.fileName) }
-        if state == .deleted { heartbeat.isComplete = problem == nil }
+        if state == .deleted { heartbeat.isComplete = isComplete }
         guard try currentRecord() != nil else {
             throw OperatorError(.refused, "the stop of \(cluster.name) is over")
         }

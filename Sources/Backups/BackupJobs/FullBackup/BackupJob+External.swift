@@ -34,7 +34,8 @@ extension BackupJob {
         for timeline in newest {
             var evidence = "its cluster ID is now \(record.clusterID)"
             if timeline.clusterID == record.clusterID {
-                switch try await compare(record, with: timeline, in: all, series) {
+                let saved = savedHistory(of: timeline.id, in: all, takesOver: takesOver)
+                switch try await compare(record, with: saved, series) {
                 case .same: continue
                 case .reverted(let found): evidence = found
                 case .unknown:
@@ -61,13 +62,21 @@ extension BackupJob {
         return highest > 0 && newest.first?.historyNumber == highest ? highest : next
     }
 
+    /// - Parameter takesOver: A user has accepted the etcd's data, even if the saved keys cannot be
+    ///   fetched.
+    func savedHistory(of timeline: TimelineID, in contents: BackupSeries.Contents, takesOver: Bool)
+        -> SavedHistory
+    {
+        var saved = SavedHistory(of: "\(timeline)", in: contents, LogDirectory(of: directory))
+        if !takesOver { saved.workspace = (directory.spool + "/saved", reader) }
+        return saved
+    }
+
     private func compare(
         _ record: ClusterRecord,
-        with timeline: Timeline,
-        in contents: BackupSeries.Contents,
+        with saved: SavedHistory,
         _ series: BackupSeries
     ) async throws(OperatorError) -> HistoryVerdict {
-        let saved = SavedHistory(of: "\(timeline.id)", in: contents, LogDirectory(of: directory))
         let members = host.members(cluster)
         do throws(OperatorError) {
             let source = try await BackupSource.choose(of: record, members)

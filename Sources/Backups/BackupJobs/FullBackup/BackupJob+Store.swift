@@ -72,8 +72,7 @@ extension BackupJob {
         var targets = WriteSet(series, listed: contents)
         defer { memory.note(targets) }
         if memory.fence?.timelineName == record.timelineName {
-            try announce(record, series, contents, in: &targets, &memory)
-            return try showLife(of: record, in: &targets, memory)
+            return try announce(record, series, contents, in: &targets, &memory)
         }
         guard let origin = record.origin, origin.isRebuild,
             !memory.hasBackedUp(record.timelineName)
@@ -83,14 +82,17 @@ extension BackupJob {
             memory.noteRequests(in: all, of: record)
             return
         }
-        let fence = try acquireFence(
-            BackupOptions(),
-            of: record,
-            series,
-            contents,
-            &targets,
-            &memory
-        )
+        let fence: Fence
+        do throws(StoreError) {
+            fence = try acquireFence(seizes: false, of: record, series, contents, &targets, &memory)
+        } catch {
+            guard error.kind == .denied, record.isRehearsal, memory.backups.isEmpty else {
+                throw OperatorError(store: error)
+            }
+            memory.isReadOnly = true
+            return
+        }
+        memory.isReadOnly = nil
         try announce(record, series, contents, in: &targets, &memory)
         memory.fence = fence
         try storing { () throws(StoreError) in
@@ -171,36 +173,41 @@ extension BackupJob {
 
     /// Keeps this operator's epoch, or takes the next (safety rule 29).
     func acquireFence(
-        _ order: BackupOptions,
+        seizes: Bool,
         of record: ClusterRecord,
         _ series: BackupSeries,
         _ contents: BackupSeries.Contents,
         _ targets: inout WriteSet,
         _ memory: inout CachedBackupState
-    ) throws(OperatorError) -> Fence {
+    ) throws(StoreError) -> Fence {
         let (known, timelineName, place) = (
             memory.fence, record.timelineName, cluster.writerPlace.description
         )
-        return try storing { () throws(StoreError) in
-            guard series.secondary != nil else {
-                return try Fence.pass(
-                    known,
-                    timelineName: timelineName,
-                    place: place,
-                    contents,
-                    series,
-                    seizes: order.seizes
-                )
-            }
-            let fence = Fence.shared(
+        guard series.secondary != nil else {
+            return try Fence.pass(
                 known,
                 timelineName: timelineName,
                 place: place,
                 contents,
-                seizes: order.seizes
+                series,
+                seizes: seizes
             )
-            try memory.claim(fence, in: &targets, series, contents)
-            return fence
         }
+        let fence = Fence.shared(
+            known,
+            timelineName: timelineName,
+            place: place,
+            contents,
+            seizes: seizes
+        )
+        try memory.claim(fence, in: &targets, series, contents)
+        return fence
+    }
+}
+
+extension ClusterRecord {
+    /// A clone that takes no backups by itself, and so needs no permission to write.
+    fileprivate var isRehearsal: Bool {
+        !accepted.spec.backup.isAutomatic && origins?.contains { $0.cause == .clone } == true
     }
 }

@@ -1,7 +1,7 @@
 package import Backup
 import ClusterAPI
 package import ClusterModel
-import Controller
+package import Controller
 import ProcessesAndFiles
 
 /// Announcing the cluster's timeline in the stores, and detecting whether another has replaced it.
@@ -20,30 +20,27 @@ extension BackupJob {
         var (all, seen) = try succession(of: record, series, contents, memory)
         memory.succession = seen
         memory.noteRequests(in: all, of: record)
-        var replaced: [TimelineEnd] = []
-        if takesOver {
-            replaced = all.ends(besides: record.timeline)
-        } else if record.beganWithoutReadingStore, contents.origins[record.timeline] == nil {
-            replaced = all.unorderedEnds
+        var takeover = takesOver ? all.takeover : nil
+        if !takesOver, contents.origins[record.timeline] == nil {
+            let policy = record.accepted.spec.healing.dataLoss.policy
+            takeover = all.firstTakeover(ignoresBackups: policy == .never)
         }
-        let number = (all.notes.takeovers.map(\.number).max() ?? 0) + 1
-        let takeover = Takeover(by: record.timeline, number: number, replaces: replaced)
         // A rebuild since this job began is no sign of a reverted machine.
         guard let current = try cluster.record(), current.timeline == record.timeline else {
             return
         }
-        try storing { [last = seen.lastIncarnation] () throws(StoreError) in
+        try storing { [last = seen.lastIncarnation, takeover] () throws(StoreError) in
             try targets.write { copy, index throws(StoreError) in
                 let own = try contents.listing(of: index)
                 if last > own.notes.resumed[record.timeline] ?? record.incarnation {
                     try copy.markResumed(record.timeline, despite: last)
                 }
-                if !takeover.replaces.isEmpty { try copy.add(takeover) }
+                if let takeover { try copy.add(takeover) }
                 try copy.announce(record.origins ?? [], in: own)
             }
         }
         try cluster.announceMoveOfBackups(record)
-        if !replaced.isEmpty {
+        if let takeover {
             all.notes.takeovers.insert(takeover)
             seen.judge(all, record)
             memory.succession = seen
@@ -78,18 +75,47 @@ extension BackupJob {
         }
     }
 
-    /// A replaced cluster whose backups fail would look lost, and a practice would expire them.
-    func showLife(of record: ClusterRecord, in targets: inout WriteSet, _ memory: CachedBackupState)
-        throws(OperatorError)
-    {
-        guard let seen = memory.succession, seen.replacement != nil, !seen.isReverted,
-            memory.failures > 0, record.desired == .up, record.accepted.spec.replicas > 0
+    /// The operator's store check. A replaced cluster that serves also writes a heartbeat: between
+    /// two backups it would look lost, and `latest` would be the other's data without a question.
+    package func checkStores() async throws(OperatorError) {
+        try look(catchesUp: true)
+        guard let seen = directory.memory().succession, seen.mustShowLife == true,
+            let probed = try cluster.record()
         else { return }
+        let members = host.members(cluster)
+        let probes = await members.lookPatiently(at: probed.voters.map(\.clientURL)).map(\.probe)
+        await members.close()
+        // The heartbeat would withdraw a stop.
+        guard probes.contains(where: { $0.isServing && $0.clusterID == probed.clusterID }),
+            let record = try cluster.record(), record.desired == .up, record.plannedStop == nil
+        else { return }
+        var targets = WriteSet(try BackupSeries(of: record.cluster, record.accepted.spec.backup))
         try storing { () throws(StoreError) in
             try targets.write { copy, _ throws(StoreError) in
                 try copy.add(Heartbeat(.saved, of: record, saved: 0))
             }
         }
+        // That ends the marker of a deleted standby.
+        if seen.replacement == nil { try look(catchesUp: true) }
+    }
+
+    /// Judges again after a backup, whose history number or mere existence may have settled which
+    /// timeline is the latest.
+    func reviewSuccession(
+        of record: ClusterRecord,
+        _ series: BackupSeries,
+        _ contents: BackupSeries.Contents,
+        _ memory: inout CachedBackupState
+    ) throws(OperatorError) {
+        var own = contents
+        if let seen = memory.succession, seen.mustShowLife == true, seen.replacement == nil {
+            own = try storing { () throws(StoreError) in
+                try series.recentContents(known: contents.backups, of: record.uid)
+            }
+        } else if !record.isExternal {
+            return
+        }
+        memory.succession = try succession(of: record, series, own, memory).seen
     }
 
     /// Nil if the stores have no other cluster with this name, and no forgotten timeline.
@@ -129,9 +155,9 @@ extension BackupJob {
 
 extension SuccessionObservation {
     fileprivate mutating func judge(_ contents: BackupSeries.Contents, _ record: ClusterRecord) {
-        let found = contents.replacement
-        (replacement, isReverted) = (found?.text, found?.isForgotten ?? false)
-        conflict = replacement == nil ? contents.choice(.name).conflict : nil
+        let standing = contents.standing
+        (replacement, isReverted) = (standing.replacement, standing.isForgotten)
+        (conflict, mustShowLife) = (standing.conflict, standing.mustShowLife ? true : nil)
         let earlier = contents.earlierClusters(of: record, at: contents.now)
         let staying: [Leftover] = earlier.compactMap { cluster in
             let kept = contents.kept.filter { $0.uid == cluster.uid }
@@ -140,16 +166,6 @@ extension SuccessionObservation {
             return Leftover(uid: cluster.uid, count: kept.count, bytes: bytes, why: why)
         }
         leftovers = staying.isEmpty ? nil : staying
-    }
-}
-
-extension ClusterRecord {
-    /// Whether a user created the cluster without consulting the store, so that its origin cannot
-    /// name the earlier clusters with the same name.
-    fileprivate var beganWithoutReadingStore: Bool {
-        guard let origin else { return false }
-        if origin.cause == .empty { return accepted.spec.healing.dataLoss.policy == .never }
-        return origin.cause == .promotion && origin.parent?.cluster != "\(cluster)"
     }
 }
 

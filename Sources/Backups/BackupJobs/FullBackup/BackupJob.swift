@@ -117,15 +117,13 @@ package struct BackupJob: Sendable {
         {
             return taken
         }
-        let history = SavedHistory(
-            of: record.timelineName,
-            in: contents,
-            LogDirectory(of: directory)
-        )
+        let history = savedHistory(of: record.timeline, in: contents, takesOver: order.seizes)
         var targets = WriteSet(series, listed: contents)
         defer { memory.note(targets) }
-        let fence = try acquireFence(order, of: record, series, contents, &targets, &memory)
-        memory.fence = fence
+        let fence = try storing { [seizes = order.seizes, contents] () throws(StoreError) in
+            try acquireFence(seizes: seizes, of: record, series, contents, &targets, &memory)
+        }
+        (memory.fence, memory.isReadOnly) = (fence, nil)
         // The store was emptied, or another operator pruned the missing backups.
         if order.seizes { memory.forgetLost() }
         try announce(record, series, contents, takesOver: order.seizes, in: &targets, &memory)
@@ -195,10 +193,7 @@ package struct BackupJob: Sendable {
         memory.add(backup)
         memory.unusable = nil
         try announce(backup, of: record, in: targets, &memory)
-        // The backup's history number may have settled which timeline is the latest.
-        if record.isExternal {
-            memory.succession = try succession(of: record, series, contents, memory).seen
-        }
+        try reviewSuccession(of: record, series, contents, &memory)
         prune(series, targets, record, &memory)
         if !precedesRestore { cluster.renewWordOfPromotion(record) }
         memory.problems.merge(unsaved) { _, new in new }

@@ -261,6 +261,16 @@ package struct PastSnapshot {
         }
     }
 
+    /// The time of the last change, or of a later heartbeat that reports nothing beyond it.
+    func completeUntil() throws(OperatorError) -> Timestamp {
+        let changed = try observationTime()
+        guard let last = contents.notes.lastSigns[point.timeline.uid],
+            last.timeline == point.timeline, let word = last.word, word.revision == point.revision,
+            word.authRevision <= authRevision ?? .max
+        else { return changed }
+        return max(changed, word.time)
+    }
+
     private func observationTime() throws(OperatorError) -> Timestamp {
         if let moment = target?.moment { return moment.before.time }
         if point.revision != revision, let origin = contents.origins[point.timeline] {
@@ -330,6 +340,19 @@ package struct PastSnapshot {
         memberBinary: String? = nil,
         tell: (String) -> Void
     ) async throws(OperatorError) {
+        try await write(
+            to: path,
+            with: isBackup ? nil : try host.snapshots(memberBinary),
+            tell: tell
+        )
+    }
+
+    /// - Parameter tools: May be nil for a snapshot that `isBackup`.
+    func write(
+        to path: String,
+        with tools: (any SnapshotTools)?,
+        tell: (String) -> Void
+    ) async throws(OperatorError) {
         let disk = host.disk
         let ring = try spec.keyRing()
         let work = PastSnapshot.workPath(of: path)
@@ -352,8 +375,7 @@ package struct PastSnapshot {
                 }
             }
             try onDisk { () throws(DiskError) in try file.sync() }
-            if isBackup { return }
-            let tools = try host.snapshots(memberBinary)
+            guard !isBackup, let tools else { return }
             let replay = Replay(path: path, work: work, disk: disk, snapshots: tools)
             try await complete(with: replay, tell: tell)
         } catch {

@@ -318,6 +318,7 @@ extension ClusterDirectory {
         seen.succession = memory.succession
         seen.ledgerVersion = memory.ledgerVersion ?? 0
         seen.claimed = memory.fence?.timelineName
+        seen.isReadOnly = spec.isAutomatic ? nil : memory.isReadOnly
         let problems = memory.problems.sorted { $0.key < $1.key }
         let unreadable = problems.last { $0.value.says(.unreadable) }
         seen.unreadable = unreadable.map { "\($0.key): \($0.value)" } ?? backups.denial

@@ -8,6 +8,8 @@ struct CachedBackupState: Hashable, Codable {
     var store = ""
     var fence: Fence?
     var succession: SuccessionObservation?
+    /// See `BackupObservation.isReadOnly`.
+    var isReadOnly: Bool?
     /// See `BackupObservation.ledgerVersion`.
     var ledgerVersion: Int?
     /// The manifests without their cluster resources, oldest first.

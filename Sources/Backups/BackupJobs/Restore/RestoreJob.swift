@@ -199,6 +199,7 @@ package struct RestoreJob: Sendable {
                 )
             }
             prepared.parent = rest.point
+            prepared.completeUntil = rest.legs.last?.segments.last?.time ?? rest.origin.began
             prepared.source = rest.point.describe(basedOn: prepared.source)
             if let caveat = rest.caveat { prepared.source += " (\(caveat))" }
             guard let series = rest.series, let record, !rest.legs.isEmpty else { return revision }
@@ -231,6 +232,7 @@ package struct RestoreJob: Sendable {
         prepared.source = past.source
         prepared.backup = backup.name
         (prepared.asOf, prepared.usersAsOf) = (backup.time, past.usersTime)
+        prepared.completeUntil = try past.completeUntil()
         (prepared.parent, prepared.unreadStore) = (past.point, past.outage?.place)
         prepared.ancestors = past.contents.origins[past.point.timeline]?.ancestors
         do {

@@ -68,7 +68,12 @@ struct RestoreSearch {
                 past = contents.present.last.map {
                     InheritedMetadata(from: $0.timeline, in: contents)
                 }
-                let earlier = try earlierClusterSource(of: record, wanted, in: contents, series)
+                var searched = contents
+                // The clusters that were deleted here stay deleted, but their restores are spent.
+                if record.predecessors != nil, try mayGoBack(wanted) {
+                    searched = try storing { () throws(StoreError) in try series.contents() }
+                }
+                let earlier = try earlierClusterSource(of: record, wanted, in: searched, series)
                 if let earlier { return earlier }
             } catch {
                 guard [.store, .damaged].contains(error.code), let file = wanted.file else {
@@ -95,6 +100,13 @@ struct RestoreSearch {
             return (source, own ?? past)
         }
         return (try RestoreSource(path: file, on: cluster.disk), past)
+    }
+
+    /// False for a restore of the newest data under the cluster's own name, which may run again.
+    private func mayGoBack(_ wanted: ClusterSpec.Restore) throws(OperatorError) -> Bool {
+        let isEnd = wanted.time == nil && wanted.revision == nil && wanted.timeline == nil
+        guard wanted.backup == "latest", isEnd else { return true }
+        return try storeOf(wanted.cluster).0 != cluster.name
     }
 
     /// The newest backup of an earlier cluster with this name whose local files are all lost. It is

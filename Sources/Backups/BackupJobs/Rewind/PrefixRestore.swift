@@ -279,38 +279,21 @@ package struct PrefixRestore {
 
 /// Reads changes from a file that has one on each line.
 package struct ChangeReader {
-    private let file: any DiskFile
+    private var lines: FileLines
     /// Changes of other keys are left out.
     private let spans: [KeySpan]
-    private var offset: Int64 = 0
-    private var rest: ArraySlice<UInt8> = []
 
     fileprivate init(_ file: any DiskFile, _ spans: [KeySpan]) {
-        self.file = file
+        lines = FileLines(file)
         self.spans = spans
     }
 
     /// Returns the next change; nil at the end.
     package mutating func next() throws(OperatorError) -> PrefixRestore.Change? {
-        while true {
-            if let end = rest.firstIndex(of: UInt8(ascii: "\n")) {
-                let line = rest[..<end]
-                rest = rest[(end + 1)...]
-                guard let change = try? JSON.decode(PrefixRestore.Change.self, from: line) else {
-                    let text = String(decoding: line.prefix(300), as: UTF8.self)
-                    throw OperatorError(.process, "cannot parse the snapshot diff: \(text)")
-                }
-                if spans.contains(where: { $0.contains(change.key) }) { return change }
-                continue
-            }
-            let start = offset
-            let piece = try onDisk { [file] () throws(DiskError) in
-                try file.read(at: start, count: 1 << 20)
-            }
-            if piece.isEmpty { return nil }
-            offset += Int64(piece.count)
-            rest = ArraySlice(Array(rest) + piece)
+        while let change = try lines.next(PrefixRestore.Change.self) {
+            if spans.contains(where: { $0.contains(change.key) }) { return change }
         }
+        return nil
     }
 }
 

@@ -174,11 +174,15 @@ package struct StandbySyncPlan: Hashable, Sendable {
             return nil
         }
         if let promoted = chosen.successors.last {
-            warning =
-                "\(promoted) has replaced the source; to follow it, put its name and store in "
-                + "spec.standby; if it is a drill, delete it or \(advice)"
+            let ways =
+                promoted.isDeleted
+                ? "if that was a drill, this ends when the source next writes to its store; if the "
+                    + "source is gone, \(advice)"
+                : "to follow it, put its name and store in spec.standby; if it is a drill, delete "
+                    + "it or \(advice)"
+            warning = "\(promoted) has replaced the source; \(ways)"
         } else if case .contested(let successor, [chosen]) = overall, successor.isDeleted {
-            // A deleted cluster replaces no living one.
+            // The source has outlived it, and reports the conflict itself.
         } else if let conflict = choice.conflict ?? overall.conflict {
             warning = "\(conflict); \(advice)"
         } else if let other = overall.timeline, other.id != chosen.id {
@@ -317,10 +321,11 @@ extension InheritedMetadata {
         ancestors = timeline.origin?.ancestors
     }
 
-    /// A promotion replaces every cluster that the store has by then.
+    /// A promotion replaces every cluster that the store has by then, and those elsewhere whose ends
+    /// its source has recorded. Without an end, no later write would contest the promotion.
     fileprivate mutating func replace(_ ends: [TimelineEnd]) {
-        replaces = ((replaces ?? []) + ends.map(\.timeline)).lastOfEach
-        replacedAt = ends
+        replacedAt = ends.inheriting(replacedAt)
+        replaces = replacedAt?.map(\.timeline).lastOfEach
     }
 }
 

@@ -1,6 +1,6 @@
 package import Backup
 package import ClusterAPI
-import ClusterModel
+package import ClusterModel
 package import Controller
 
 extension BackupSeries {
@@ -36,7 +36,8 @@ extension BackupSeries {
             return other.continues(newest) || other.began > newest.lastWrite
         }
         let caveat: String? = unsaved.map { "this precedes timeline \($0), which has no backup" }
-        return (holder ?? line.last ?? newest, choice.problem ?? caveat)
+        let outlived = newest.id.uid == uid ? nil : newest.outlivedSuccessors
+        return (holder ?? line.last ?? newest, choice.problem ?? caveat ?? outlived)
     }
 
     /// Throws if only a user can choose.
@@ -72,7 +73,8 @@ extension InheritedMetadata {
     /// For a cluster that gets the data of one timeline.
     ///
     /// - Parameter isNew: The cluster is being created, and so replaces all clusters in the store.
-    init(from timeline: TimelineID, in contents: BackupSeries.Contents, isNew: Bool = true) {
+    package init(from timeline: TimelineID, in contents: BackupSeries.Contents, isNew: Bool = true)
+    {
         // The manifests of damaged backups are intact.
         let all = contents.backups + contents.damaged
         let same = all.filter { $0.uid == timeline.uid && contents.deleted[$0.name] == nil }
@@ -86,6 +88,6 @@ extension InheritedMetadata {
             revision: (all.map(\.revision) + timelines.map(\.revision)).max() ?? 0
         )
         replaces = timelines.map(\.id).lastOfEach
-        if isNew { replacedAt = contents.ends }
+        if isNew { replacedAt = contents.ends.inheriting(contents.origins[timeline]?.replacedAt) }
     }
 }

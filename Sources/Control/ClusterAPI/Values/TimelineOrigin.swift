@@ -59,6 +59,14 @@ package struct TimelineEnd: Hashable, Sendable, Codable {
     }
 }
 
+extension [TimelineEnd] {
+    /// With the ends that a parent has recorded of clusters in other stores or under other names.
+    package func inheriting(_ recorded: [TimelineEnd]?) -> [TimelineEnd] {
+        let uids = Set(map(\.timeline.uid))
+        return self + (recorded ?? []).filter { !uids.contains($0.timeline.uid) }
+    }
+}
+
 /// Why a timeline began, and with which data. Immutable once written.
 package struct TimelineOrigin: Hashable, Sendable, Codable {
     /// Earlier releases cannot read a manifest with a cause that they do not know.

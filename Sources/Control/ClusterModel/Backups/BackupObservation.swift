@@ -96,6 +96,8 @@ package struct BackupObservation: Hashable, Sendable, Codable {
     package var keyWarning: String?
     /// The last timeline that this operator has claimed in the store, and may write.
     package var claimed: String?
+    /// True for a clone without automatic backups whose store has refused that claim.
+    package var isReadOnly: Bool?
     package var succession: SuccessionObservation?
     /// The `ClusterRecord.ledgerVersion` that was last stored; nil if the jobs are too old.
     package var ledgerVersion: Int?

@@ -95,7 +95,8 @@ extension Observation {
         guard let last = backups.last else {
             if backups.isUnread { return (.unknown, .noBackup, "the store has not been read yet") }
             if backups.failure == nil {
-                return (.unknown, .noBackup, "the cluster has no backup yet")
+                let why = backups.isReadOnly == true ? ", and may only read its store" : " yet"
+                return (.unknown, .noBackup, "the cluster has no backup\(why)")
             }
             return (.false, .backupFailing, "the cluster has no backup\(trouble)")
         }

@@ -6,8 +6,10 @@ package struct SuccessionObservation: Hashable, Sendable, Codable {
     package var replacement: String?
     /// The replacement is a later timeline of this same cluster, which its record no longer has.
     package var isReverted = false
-    /// Why a new cluster could not restore `latest`, although nothing has replaced this one.
+    /// Why a new cluster would not get this one's data, although no living cluster has replaced it.
     package var conflict: String?
+    /// True if another cluster has replaced this one, whether or not it still exists.
+    package var mustShowLife: Bool?
     /// This cluster's highest timeline number in the stores.
     package var lastIncarnation = 0
     /// The `LogObservation.timelinesChange` that the check began with.
@@ -60,8 +62,9 @@ extension Observation {
 
     var successionWarning: String? {
         backups?.succession?.conflict.map { what in
-            "a new cluster could not restore the latest backup: \(what); if this cluster has the "
-                + "right data, delete the other one, and run \(takeOverCommand)"
+            "a new cluster could not restore this one's data as the latest backup: \(what); if "
+                + "this cluster has the right data, delete the other one if it still exists, and "
+                + "run \(takeOverCommand)"
         }
     }
 }

@@ -121,7 +121,10 @@ extension ClusterRecord {
         var origin = new
         let parent = origin.parent.map { [$0.timeline] } ?? []
         origin.ancestors = (origin.ancestors + parent).filter { $0.uid != uid }.lastOfEach
-        if origins == nil { origin.replaces += origin.ancestors }
+        // A standby has judged its source's ancestors already.
+        if origins == nil {
+            origin.replaces += origin.cause == .promotion ? parent : origin.ancestors
+        }
         origin.replaces = origin.replaces.filter { $0.uid != uid }.lastOfEach
         origins = ((origins ?? []) + [origin]).suffix(Self.keptOrigins)
     }

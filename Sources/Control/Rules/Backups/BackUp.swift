@@ -97,7 +97,8 @@ extension ClusterView {
     }
 
     private func takesBackups(_ backups: BackupObservation) -> Bool {
-        spec.backup.schedule != nil || spec.backup.continuous.isEnabled || backups.hasUnsaved
+        spec.backup.schedule != nil || spec.backup.continuous.isEnabled
+            || backups.hasUnsaved && backups.isReadOnly != true
     }
 
     /// Regular checks find lost objects in the store before a restore needs them.
@@ -115,7 +116,7 @@ extension ClusterView {
         let age = seen.now.wall.since(last)
         if mayHaveSuccessor(backups, age: age) { return true }
         // The check tells the stores that a new timeline has replaced the data that they have.
-        if let origin = record.origin, origin.isRebuild,
+        if let origin = record.origin, origin.isRebuild, backups.isReadOnly != true,
             backups.claimed != record.timelineName,
             backups.last?.incarnation != record.incarnation
         {

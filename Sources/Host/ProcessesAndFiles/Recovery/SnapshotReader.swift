@@ -71,6 +71,9 @@ package protocol SnapshotTools: Sendable {
     /// Writes a `Delta` with the snapshot's users and roles to a path that must not exist yet.
     func extractUsers(from path: String, as output: String) async throws(OperatorError)
 
+    /// Returns a file that lists the keys without leases and their creation revisions, as JSON.
+    func creations(in path: String) async throws(OperatorError) -> any DiskFile
+
     /// Returns a file that lists the keys that differ between two snapshots, one per line.
     func difference(
         _ old: String,
@@ -140,6 +143,10 @@ package struct SnapshotReader: SnapshotTools {
             }
             throw OperatorError(.notFound, "key \(key) not found in the snapshot")
         }
+    }
+
+    package func creations(in path: String) async throws(OperatorError) -> any DiskFile {
+        try await output(of: ["snapshot", "get", "--creations", path, ""], beside: path)
     }
 
     package func difference(

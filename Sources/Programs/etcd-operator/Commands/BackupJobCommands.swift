@@ -59,7 +59,7 @@ struct BackupRewind: AsyncParsableCommand {
     }
 }
 
-struct BackupCheckStore: ParsableCommand {
+struct BackupCheckStore: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "look",
         abstract: "Check the backup store for missing backups (internal).",
@@ -69,9 +69,9 @@ struct BackupCheckStore: ParsableCommand {
     @Argument var cluster: String
     @OptionGroup var job: JobOptions
 
-    func run() throws {
+    func run() async throws {
         let directory = try job.directory(of: cluster)
-        try BackupJob(of: directory, memberBinary: job.memberBinary) { _ in }.look(catchesUp: true)
+        try await BackupJob(of: directory, memberBinary: job.memberBinary) { _ in }.checkStores()
     }
 }
 

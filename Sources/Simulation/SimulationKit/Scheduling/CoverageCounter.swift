@@ -324,6 +324,8 @@ package enum CoverageCounter: String, CaseIterable, Sendable {
     case externalMemberFound
     /// A job's watch began at a compacted revision.
     case externalWatchCompacted
+    /// A job read the saved keys, because the etcd had compacted the saved changes.
+    case externalKeysCompared
     /// A restore left no evidence, and its data followed a gap in the same timeline.
     case externalRestoreUnnoticed
     /// A user corrected the endpoints of an etcd that the operator had lost.

@@ -61,6 +61,8 @@ package struct PreparedRestore: Hashable, Sendable, Codable {
     package var backup: String?
     /// When the backup was taken; nil if unknown.
     package var asOf: Timestamp?
+    /// The last time at which the source is known to have had nothing beyond this data.
+    package var completeUntil: Timestamp?
     /// Set if the users and roles are from the delta log, and so newer than the backup.
     package var usersAsOf: Timestamp?
     /// Nil if the store has no earlier timelines, or was not checked.

@@ -21,10 +21,9 @@ extension ClusterRecord {
             let isTotalLoss = activity.hasBootstrapped && hasNoData
             guard restore.origin != .requested || isTotalLoss else { return nil }
             source = restore.source
-            var time = restore.asOf
-            if let log, restore.backup != nil, log.revision == restore.revision {
-                time = log.time ?? time
-            }
+            let logged = restore.backup != nil && log?.revision == restore.revision
+            let times = [restore.asOf, restore.completeUntil, logged ? log?.time : nil]
+            let time = times.compactMap(\.self).max()
             // The same data has a higher revision in a timeline that began with it.
             recovered = (restore.parent?.revision ?? restore.revision, time)
         } else if let salvaged = recovery.salvaged, let survivor = recovery.source?.survivor {

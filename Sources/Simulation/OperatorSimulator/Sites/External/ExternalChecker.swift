@@ -113,6 +113,9 @@ final class ExternalChecker {
                 let others = "\(earlier.count) objects of \(generations(with: earlier))"
                 return report("\(data.name) of \(sources) follows \(others)")
             }
+            if data.first == nil, sources.allSatisfy({ sharesNoKey($0, with: earlier, data) }) {
+                report("\(data.name) of \(sources) has none of the saved keys")
+            }
             site.stage.count(.externalRestoreUnnoticed)
             abandoned[timeline, default: []] += earlier
             saved[timeline] = []
@@ -127,6 +130,20 @@ final class ExternalChecker {
         else { return }
         let other = "\(joined.name) of \(generations(with: [joined]))"
         report("\(data.name) of \(sources) continues \(other) without a gap")
+    }
+
+    /// Whether the creation revisions of the keys prove a replacement that nobody has accepted.
+    private func sharesNoKey(
+        _ generation: ExternalEtcd.Generation,
+        with earlier: [SavedData],
+        _ data: SavedData
+    ) -> Bool {
+        guard let old = generations(with: earlier).last, let end = earlier.map(\.last).max(),
+            site.tookOverAt ?? -1 < generation.truth.beganAt
+        else { return false }
+        let before = SimulatedSnapshot(old.truth.commands).upTo(end).creations
+        let now = SimulatedSnapshot(generation.truth.commands).upTo(data.last).creations
+        return !before.isEmpty && !before.contains { saved in now.contains { $0 == saved } }
     }
 
     private func generations(with data: [SavedData]) -> [ExternalEtcd.Generation] {

@@ -1,0 +1,33 @@
+import Adapters
+import ClusterAPI
+import Controller
+import DiskIO
+
+/// Reads the output of a snapshot tool that has one JSON object on each line.
+struct FileLines {
+    private let file: any DiskFile
+    private var offset: Int64 = 0
+    private var rest: ArraySlice<UInt8> = []
+
+    init(_ file: any DiskFile) { self.file = file }
+
+    /// Nil at the end.
+    mutating func next<Line: Decodable>(_ type: Line.Type) throws(OperatorError) -> Line? {
+        while true {
+            if let end = rest.firstIndex(of: UInt8(ascii: "\n")) {
+                let line = rest[..<end]
+                rest = rest[(end + 1)...]
+                if let value = try? JSON.decode(type, from: line) { return value }
+                let text = String(decoding: line.prefix(300), as: UTF8.self)
+                throw OperatorError(.process, "cannot parse the keys of a snapshot: \(text)")
+            }
+            let start = offset
+            let piece = try onDisk { [file] () throws(DiskError) in
+                try file.read(at: start, count: 1 << 20)
+            }
+            if piece.isEmpty { return nil }
+            offset += Int64(piece.count)
+            rest = ArraySlice(Array(rest) + piece)
+        }
+    }
+}
