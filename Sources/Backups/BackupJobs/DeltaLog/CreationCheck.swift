@@ -85,8 +85,7 @@ struct CreationCheck {
             return .unknown
         }
         if count == 0 { return .unknown }
-        let keys = counted(count, "saved key")
-        return .reverted("of \(keys) without a lease, it has none with the same creation revision")
+        return .reverted("no saved key has kept its creation revision (\(count) compared)")
     }
 
     /// - Returns: The creation revisions by key, and the last key if more follow.

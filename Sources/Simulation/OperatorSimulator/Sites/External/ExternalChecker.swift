@@ -44,7 +44,8 @@ final class ExternalChecker {
             case .beginTimeline:
                 site.stage.count(.externalTimelineBegun)
                 beginnings[record.nextTimelineNumber] = etcd.lastProbed
-                guard beginnings[record.incarnation] == etcd.lastProbed else { continue }
+                guard beginnings[record.incarnation] == etcd.lastProbed, !hasLostSavedKeys
+                else { continue }
                 site.report(
                     SiteChecker.timelines,
                     "the operator ends timeline \(record.timelineName) because \(plan.reason), "
@@ -141,9 +142,25 @@ final class ExternalChecker {
         guard let old = generations(with: earlier).last, let end = earlier.map(\.last).max(),
             site.tookOverAt ?? -1 < generation.truth.beganAt
         else { return false }
-        let before = SimulatedSnapshot(old.truth.commands).upTo(end).creations
-        let now = SimulatedSnapshot(generation.truth.commands).upTo(data.last).creations
-        return !before.isEmpty && !before.contains { saved in now.contains { $0 == saved } }
+        return Self.sharesNoKey(old.truth, at: end, generation.truth, at: data.last)
+    }
+
+    /// Clients have deleted every saved key. After a compaction, that looks like a new etcd.
+    private var hasLostSavedKeys: Bool {
+        let truth = etcd.present.truth
+        guard let lastSaved, etcd.present.compacted >= lastSaved.last else { return false }
+        return Self.sharesNoKey(truth, at: lastSaved.last, truth, at: truth.story.revision)
+    }
+
+    private static func sharesNoKey(
+        _ old: TrueTimeline,
+        at saved: Int64,
+        _ new: TrueTimeline,
+        at revision: Int64
+    ) -> Bool {
+        let before = SimulatedSnapshot(old.commands).upTo(saved).creations
+        let now = SimulatedSnapshot(new.commands).upTo(revision).creations
+        return !before.isEmpty && !before.contains { key in now.contains { $0 == key } }
     }
 
     private func generations(with data: [SavedData]) -> [ExternalEtcd.Generation] {

@@ -147,7 +147,7 @@ package final class ExternalSimulation: @unchecked Sendable {  // because one th
     /// Accepts the etcd's data a while after the status asks for that.
     private func takeOver() {
         guard mayTakeOver, site.actsAt != Int.max else { return }
-        guard etcd.generations.count > 1,
+        guard etcd.generations.count > 1 || etcd.checker.beginnings.count > 1,
             let health = site.machine.status?.condition(.backupHealthy), health.status == .false,
             health.message.contains("--take-over")
         else { return site.actsAt = nil }
