@@ -87,6 +87,22 @@ extension BackupJobTests {
         }
     }
 
+    @Test func `a rebuild under a spent id says so, if a takeover has passed over that restore`()
+        async throws
+    {
+        try await withSites(HistorySetting()) { sites in
+            for step in [HistoryStep.rebuild(place: 0), .delete(.b), .takeOver(.a)] {
+                try await sites.take(step)
+            }
+            try sites.declare(in: 0)
+            let error = await #expect(throws: OperatorError.self) {
+                try await sites.fetch(.newest(id: "rebuild-b"), for: .c)
+            }
+            #expect(error?.description.contains("a different id") == true)
+            #expect(try await sites.fetch(.newest(id: "new"), for: .c).parent?.timeline.uid == "a")
+        }
+    }
+
     @Test func `restored data is complete until the last heartbeat that reports nothing more`()
         async throws
     {

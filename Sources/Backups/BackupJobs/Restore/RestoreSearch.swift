@@ -121,6 +121,15 @@ struct RestoreSearch {
         let past = contents.present
         let isAsked = wanted.origin != .earlierCluster
         let choice = contents.choice(isAsked ? .restored(wanted.id) : .name)
+        if isAsked, let conflict = choice.conflict {
+            throw OperatorError(
+                .refused,
+                "an earlier cluster has already run restore \(wanted.id), and \(conflict)",
+                at: series.place,
+                remedy: "give this restore a different id; for the newest data, let it restore "
+                    + "the backup `latest`"
+            )
+        }
         // A cluster that left no backup has nothing to lose.
         let hasBackups = { (last: Timeline) in past.contains { $0.uid == last.id.uid } }
         let last = try series.timeline(of: choice).flatMap { found -> Timeline? in
@@ -191,7 +200,7 @@ struct RestoreSearch {
             } else {
                 (
                     "\(past), which had already run restore \(wanted.id)",
-                    "give this restore a different id"
+                    "give this restore a different id to repeat it, without the writes since"
                 )
             }
         return OperatorError(

@@ -321,8 +321,8 @@ extension InheritedMetadata {
         ancestors = timeline.origin?.ancestors
     }
 
-    /// A promotion replaces every cluster that the store has by then, and those elsewhere whose ends
-    /// its source has recorded. Without an end, no later write would contest the promotion.
+    /// A promotion replaces every cluster that the store has by then, and those elsewhere whose
+    /// ends its source has recorded. Without an end, no later write would contest the promotion.
     fileprivate mutating func replace(_ ends: [TimelineEnd]) {
         replacedAt = ends.inheriting(replacedAt)
         replaces = replacedAt?.map(\.timeline).lastOfEach

@@ -50,7 +50,7 @@ extension BackupSeries {
         for promoted in choice.candidates.flatMap(\.successors) {
             ways.append(
                 "to restore \(promoted.timeline), set spec.restore.from.cluster to "
-                    + "\(promoted.cluster), with that cluster's store"
+                    + "\(promoted.cluster), and spec.backup.store to its store"
             )
         }
         throw OperatorError(.refused, conflict, at: place, remedy: ways.joined(separator: "; "))

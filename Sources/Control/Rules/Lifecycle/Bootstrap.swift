@@ -41,7 +41,7 @@ func create(_ seen: Observation, _ findings: inout Findings) -> Plan {
         let why =
             "cannot create a standby that is already promoted: it may have newer backups than its "
             + "source; if the promoted cluster is gone, replace spec.standby with spec.restore, or "
-            + "set spec.standby.promote to false"
+            + "set spec.standby.promote to false to leave those backups behind"
         return findings.refuse(.standbyRefused, why).plan
     }
     return Proposal.act(.allocate(members: 1), because: "the cluster is new", .standby).plan
