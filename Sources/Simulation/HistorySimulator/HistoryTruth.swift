@@ -181,7 +181,6 @@ struct Routine: Hashable {
         case .rebuild(model[primary].place)
         where stray == nil && [.lost, .deleted].contains(state):
             next.primary = new
-        case .declareAgain(primary) where stray == nil: next.primary = new
         default: return .unusual
         }
         return next

@@ -109,6 +109,16 @@ struct NamedHistory: Sendable, CustomTestStringConvertible {
             warning: [.a, .d]
         ),
         NamedHistory(
+            "a promotion does not hide a living cluster behind a deleted one",
+            readOnly,
+            [
+                .promote(.a), .startEmpty(place: 0), .takeOver(.a), .delete(.a), .write(.c),
+                .save(.c), .promote(.b), .wait,
+            ],
+            latest: [nil, .b],
+            warning: [.c, .d]
+        ),
+        NamedHistory(
             "a lost ancestor contests an empty start after a deletion",
             oneName,
             [

@@ -60,8 +60,16 @@ struct Branch {
         return own > theirs
     }
 
+    /// A promotion from another store may not know the other branch, but only one that has replaced
+    /// it. That one's record then counts.
+    func isContested(by other: Branch, among all: [Branch]) -> Bool {
+        if isContested(by: other) { return true }
+        if supersedes(other) || other.tip.isDeleted && !tip.isDeleted { return false }
+        return all.contains { $0.supersedes(other) && $0.isContested(by: other) }
+    }
+
     /// Whether the other branch has shown any sign of life since a user chose this branch over it.
-    func isContested(by other: Branch) -> Bool {
+    private func isContested(by other: Branch) -> Bool {
         // Several operators may back up one external etcd.
         if last.clusterID == other.last.clusterID, last.isAhead(of: other.last) == true {
             return false

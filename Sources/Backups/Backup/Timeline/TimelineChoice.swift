@@ -64,7 +64,7 @@ package enum TimelineChoice: Hashable, Sendable {
             return
         }
         let others = branches.filter { $0.tip.id != winner.tip.id }
-        let rivals = others.filter(winner.isContested).map(\.last)
+        let rivals = others.filter { winner.isContested(by: $0, among: others) }.map(\.last)
         self =
             rivals.isEmpty
             ? .one(winner.last, rivals: others.filter(winner.lacksWrites).map(\.last))
