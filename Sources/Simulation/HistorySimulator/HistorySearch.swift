@@ -74,7 +74,7 @@ package struct HistoryRun {
 
 extension HistoryModel {
     enum Property {
-        /// `latest` is refused, or has every saved write that nobody has given up.
+        /// `latest` is refused, or has every saved write that no user has given up.
         case losesNothing
         /// After a store check, a running cluster warns unless it is `latest`.
         case warns

@@ -18,7 +18,7 @@ struct HistoryTruth: Hashable {
     }
 
     private var clusters: [Cluster] = []
-    /// The saved writes of each place that nobody has given up.
+    /// The saved writes of each place that no user has given up.
     private var owed: [Writes]
     /// The promoted clusters whose markers each place must heed.
     private var marked: [Letters]

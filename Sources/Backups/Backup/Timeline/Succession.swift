@@ -66,7 +66,7 @@ extension BackupSeries.Contents {
         var replaced = others.filter { own.supersedes($0) && !recorded.contains($0.uid) }
         switch origin.cause {
         case .promotion:
-            // The standby has read only its source's store, so nobody has chosen it over these.
+            // The standby has read only its source's store, so no user has chosen it over these.
             if unordered.allSatisfy(\.tip.isDeleted) { replaced += unordered }
         case .empty: if ignoresBackups { replaced += unordered }
         case .restore, .clone: if own.timelines.count > 1 { return nil }

@@ -133,7 +133,7 @@ final class ExternalChecker {
         report("\(data.name) of \(sources) continues \(other) without a gap")
     }
 
-    /// Whether the creation revisions of the keys prove a replacement that nobody has accepted.
+    /// Whether the creation revisions of the keys prove a replacement that no user has accepted.
     private func sharesNoKey(
         _ generation: ExternalEtcd.Generation,
         with earlier: [SavedData],
