@@ -382,8 +382,8 @@ let tests: [Target] = [
         name: "BackupTests",
         dependencies: [
             "Backup", "BackupJobs", "ClusterAPI", "ClusterModel", "Controller", "Cryptography",
-            "DiskIO", "Encoding", "EtcdProto", "HTTPClient", "Storage", "StorageDoubles", "TestKit",
-            nioCore, nioPosix, nioHTTP1, protobuf,
+            "DiskIO", "Encoding", "EtcdProto", "HTTPClient", "SeededRandom", "Storage",
+            "StorageDoubles", "TestKit", nioCore, nioPosix, nioHTTP1, protobuf,
         ],
         exclude: ["Testdata"]
     ),

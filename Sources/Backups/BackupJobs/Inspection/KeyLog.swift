@@ -20,6 +20,11 @@ package struct KeyLog {
         package let key: Data
         /// Nil for a deletion.
         package let value: Data?
+        let isLeased: Bool
+
+        private enum CodingKeys: CodingKey {
+            case time, timeline, revision, change, key, value
+        }
     }
 
     package enum Entry {

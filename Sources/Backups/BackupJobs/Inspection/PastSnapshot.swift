@@ -271,7 +271,7 @@ package struct PastSnapshot {
         return max(changed, word.time)
     }
 
-    private func observationTime() throws(OperatorError) -> Timestamp {
+    func observationTime() throws(OperatorError) -> Timestamp {
         if let moment = target?.moment { return moment.before.time }
         if point.revision != revision, let origin = contents.origins[point.timeline] {
             return origin.began

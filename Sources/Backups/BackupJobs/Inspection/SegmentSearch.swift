@@ -81,7 +81,8 @@ struct SegmentSearch {
                     revision: pair.modRevision,
                     change: isDeletion ? .delete : pair.version == 1 ? .create : .update,
                     key: pair.key,
-                    value: isDeletion ? nil : pair.value
+                    value: isDeletion ? nil : pair.value,
+                    isLeased: pair.lease != 0
                 )
             }
         }

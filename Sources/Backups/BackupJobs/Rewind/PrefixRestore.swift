@@ -34,6 +34,8 @@ package struct PrefixRestore {
         var leased = 0
         /// Keys that exceed the cluster's current request size limit.
         var tooLarge = 0
+        /// The revisions of the transactions that created keys.
+        package var creations: [Int64] = []
     }
 
     /// One `Change` on each line.
@@ -41,8 +43,6 @@ package struct PrefixRestore {
     private let cluster: ClusterDirectory
     private let endpoint: String
     private let spans: [KeySpan]
-    /// If set, `apply` writes only these keys.
-    var selection: Set<Data>?
 
     /// Compares the current keys with the past ones. Writes nothing to the cluster.
     ///
@@ -142,6 +142,11 @@ package struct PrefixRestore {
     /// Returns a reader of all changes, in key order.
     package func reader() -> ChangeReader { ChangeReader(changes, spans) }
 
+    /// - Parameter line: A reader's `lastLine`.
+    func change(on line: Range<Int64>) throws(OperatorError) -> Change {
+        try FileLines(changes).read(Change.self, at: line)
+    }
+
     /// Takes a full backup, which has every value that `apply` overwrites. Returns its name; nil if
     /// nothing would be written.
     package func backUp(
@@ -149,7 +154,8 @@ package struct PrefixRestore {
         tell: @escaping @Sendable (String) -> Void
     ) async throws(OperatorError) -> String? {
         var (reader, skipped) = (reader(), Outcome())
-        guard try nextGroup(&reader, &skipped) != nil else { return nil }
+        let first = try nextGroup(&skipped) { () throws(OperatorError) in try reader.next() }
+        guard first != nil else { return nil }
         var job = try BackupJob(of: cluster, memberBinary: memberBinary, report: tell)
         job.precedesRestore = true
         return try await job.runWhenFree(BackupJob.BackupOptions()).name
@@ -157,12 +163,23 @@ package struct PrefixRestore {
 
     /// Applies all changes in batches. Skips keys that were modified after the comparison.
     package func apply(tell: (String) -> Void) async throws(OperatorError) -> Outcome {
+        var reader = reader()
+        return try await apply(progress: { tell("\($0)") }) { () throws(OperatorError) in
+            try reader.next()
+        }
+    }
+
+    /// - Parameters:
+    ///   - progress: Called after each transaction.
+    ///   - next: Returns the next change to apply; nil at the end.
+    func apply(
+        progress: (Outcome) -> Void,
+        next: () throws(OperatorError) -> Change?
+    ) async throws(OperatorError) -> Outcome {
         let client = client()
         var outcome = Outcome()
-        var reader = reader()
-        while let group = try nextGroup(&reader, &outcome) {
-            try await put(group, client, &outcome)
-            tell("\(outcome)")
+        while let group = try nextGroup(&outcome, next) {
+            try await put(group, client, &outcome, progress)
         }
         await client.close()
         return outcome
@@ -196,30 +213,31 @@ package struct PrefixRestore {
     private func put(
         _ group: [Change],
         _ client: any JobClient,
-        _ outcome: inout Outcome
+        _ outcome: inout Outcome,
+        _ progress: (Outcome) -> Void
     ) async throws(OperatorError) {
         switch try await write(group, client) {
-        case .done: outcome.count(group)
+        case .done(let revision): outcome.count(group, at: revision)
         case .outdated where group.count == 1: outcome.changed += 1
         case .tooLarge where group.count == 1: outcome.tooLarge += 1
         case .outdated, .tooLarge:
-            for change in group { try await put([change], client, &outcome) }
+            for change in group { try await put([change], client, &outcome, progress) }
         }
+        progress(outcome)
     }
 
     private func client() -> any JobClient { host.members(cluster).connectForRestore(to: endpoint) }
 
     /// Returns the changes for the next transaction; nil at the end.
     private func nextGroup(
-        _ reader: inout ChangeReader,
-        _ outcome: inout Outcome
+        _ outcome: inout Outcome,
+        _ next: () throws(OperatorError) -> Change?
     ) throws(OperatorError) -> [Change]? {
         var group: [Change] = []
         var size = 0
         while group.count < PrefixRestore.maxOperations, size < PrefixRestore.maxBytes,
-            let change = try reader.next()
+            let change = try next()
         {
-            if selection?.contains(change.key) == false { continue }
             guard !change.isLeased else {
                 outcome.leased += 1
                 continue
@@ -236,7 +254,7 @@ package struct PrefixRestore {
 
     /// The result of a transaction, which is atomic.
     private enum TxnResult {
-        case done
+        case done(revision: Int64)
         /// One of the keys was modified after the comparison.
         case outdated
         /// The request exceeds the member's limit.
@@ -265,7 +283,8 @@ package struct PrefixRestore {
             request.success.append(operation)
         }
         do throws(MemberError) {
-            return try await client.txn(request).succeeded ? .done : .outdated
+            let response = try await client.txn(request)
+            return response.succeeded ? .done(revision: response.header.revision) : .outdated
         } catch {
             if error.kind == .refused { return .tooLarge }
             throw OperatorError(
@@ -287,6 +306,8 @@ package struct ChangeReader {
         lines = FileLines(file)
         self.spans = spans
     }
+
+    var lastLine: Range<Int64> { lines.lastLine }
 
     /// Returns the next change; nil at the end.
     package mutating func next() throws(OperatorError) -> PrefixRestore.Change? {
@@ -310,7 +331,8 @@ extension PrefixRestore.Change: CustomStringConvertible {
 }
 
 extension PrefixRestore.Outcome {
-    fileprivate mutating func count(_ group: [PrefixRestore.Change]) {
+    fileprivate mutating func count(_ group: [PrefixRestore.Change], at revision: Int64) {
+        if group.contains(where: { $0.change == "+" }) { creations.append(revision) }
         for change in group {
             if change.after == nil { removed += 1 } else { restored += 1 }
         }

@@ -1,8 +1,5 @@
-import Adapters
-import Controller
 import EtcdProto
 import FoundationEssentials
-package import ProcessesAndFiles
 
 /// One reading of the Lease that a running kube-controller-manager renews. Its revision shows
 /// renewals even if it is encrypted, or if clocks differ.
@@ -13,23 +10,12 @@ package struct ControllerManagerLease {
     package let quietPeriod: Duration
 
     /// Nil if there is no Lease, as without leader election.
-    package static func read(in cluster: ClusterDirectory) async throws -> ControllerManagerLease? {
-        let members = host.members(cluster)
-        let source = try await BackupSource.choose(of: try cluster.bootstrappedRecord(), members)
-        let client = members.connect(to: source.url)
-        var request = RangeRequest()
-        request.key = Data("/registry/leases/kube-system/kube-controller-manager".utf8)
-        let result: Result<RangeResponse, OperatorError>
-        do throws(MemberError) {
-            result = .success(try await client.range(request))
-        } catch {
-            let what = "cannot read the Lease of kube-controller-manager: \(error)"
-            result = .failure(OperatorError(.member, what, remedy: "try again"))
-        }
-        await client.close()
-        await members.close()
-        guard let pair = try result.get().kvs.first else { return nil }
-        let duration: Duration = RegistryValue([UInt8](pair.value)).leaseDuration ?? .seconds(15)
+    package static func read(in registry: ClusterRegistry) async throws -> ControllerManagerLease? {
+        let key = "/registry/leases/kube-system/kube-controller-manager"
+        guard let pair = try await registry.pair(at: key) else { return nil }
+        // spec.leaseDurationSeconds, unless the Lease is encrypted.
+        let seconds: Int64 = RegistryValue([UInt8](pair.value))?.numbers([2, 2]).last ?? 15
+        let duration: Duration = .seconds(Int32(clamping: seconds))
         // A holder that releases the Lease sets its duration to 1s.
         return ControllerManagerLease(
             revision: pair.modRevision,

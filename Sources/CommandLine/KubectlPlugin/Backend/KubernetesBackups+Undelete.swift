@@ -6,6 +6,7 @@ extension KubernetesBackups: UndeleteTarget {
         if options.attached { throw CommandFailure(.usage, "--attached is only for the work Pod") }
         var arguments = ["--attached"]
         if let point = options.to { arguments.append("--to=\(point)") }
+        arguments += options.allow.map { "--allow=\($0.rawValue)" }
         if options.plan { arguments.append("--plan") }
         if options.controllersStopped { arguments.append("--controllers-stopped") }
         let (shell, verb) = (try shell(), ["undelete"])

@@ -6,12 +6,16 @@ package protocol UndeleteTarget: Backend {
 }
 
 package struct UndeleteOptions: ParsableArguments {
+    package enum Risk: String, CaseIterable, ExpressibleByArgument, Sendable {
+        case volume, unreadable, terminating
+    }
+
     package init() {}
 
     @Argument(
         help: """
-            namespace, crd, another built-in kind without its group, or PLURAL.GROUP for a custom \
-            resource.
+            The object's resource, as kubectl takes it: namespace, crd, pvc, \
+            ingress.networking.k8s.io or certificates.cert-manager.io, for example.
             """
     )
     package var kind: String
@@ -30,6 +34,18 @@ package struct UndeleteOptions: ParsableArguments {
 
     @Flag(help: "List the objects, without changing anything.")
     package var plan = false
+
+    @Option(
+        help: ArgumentHelp(
+            """
+            Write despite a refusal: a volume whose disk Kubernetes may erase, a value that \
+            kube-apiserver may not read, or an object that was already being deleted. Can be \
+            repeated.
+            """,
+            valueName: "risk"
+        )
+    )
+    package var allow: [Risk] = []
 
     @Flag(help: "Confirm that kube-controller-manager is stopped, if it has no Lease to show that.")
     package var controllersStopped = false
@@ -70,8 +86,11 @@ package struct UndeleteCommand<Target: UndeleteTarget>: AsyncParsableCommand {
             """
             For a cluster that holds the data of Kubernetes under /registry. Finds the deletion in \
             the delta log, and writes the keys back as they were, so UIDs stay. A namespace or CRD \
-            returns with its objects. A deletion that waits for a finalizer is canceled. Objects \
-            that were created since are kept.
+            returns with its objects, and every object with those that it owned. A deletion that \
+            waits for a finalizer is canceled. Objects that were created since are kept. Other \
+            deletions of that minute are listed.
+
+            It writes nothing, and exits with 4, if an old object would harm today's cluster.
 
             Every kube-controller-manager must be stopped, or its garbage collector deletes \
             restored objects. The command says how, and waits until its Lease has expired.

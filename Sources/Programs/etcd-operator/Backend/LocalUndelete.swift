@@ -16,18 +16,28 @@ struct LocalUndelete: LocalBackend, UndeleteTarget {
     @OptionGroup var state: StateOptions
 
     func undelete(_ options: UndeleteOptions) async throws {
-        guard let target = RegistryKey(kind: options.kind, name: options.object) else {
-            throw CommandFailure(
-                .usage,
-                "expected KIND NAME or KIND NAMESPACE/NAME, found \"\(options.kind)\" and "
-                    + "\"\(options.object)\""
-            )
-        }
         let name = try namespace.name(in: [cluster])
         let directory = try state.open()
         _ = try directory.resource(name)
-        let run = UndeleteRun(options: options, target: target, cluster: directory.cluster(name))
-        try await withTemporaryDirectory { try await run.run(in: $0) }
+        // The work Pod's state directory means nothing to the plugin's user.
+        let stateFlag: String =
+            options.attached ? "" : state.stateDir.map { " --state-dir \($0.shellQuoted)" } ?? ""
+        let line = StatusLine()
+        defer { line.end() }
+        try await withTemporaryDirectory { folder in
+            let registry = try ClusterRegistry(of: directory.cluster(name), in: folder) {
+                line.show($0)
+            }
+            let run = UndeleteRun(
+                options: options,
+                target: try await registry.key(kind: options.kind, name: options.object),
+                registry: registry,
+                clusterArguments: name.argument + stateFlag,
+                line: line
+            )
+            try await run.run()
+            await registry.disconnect()
+        }
     }
 }
 
@@ -42,35 +52,48 @@ private struct UndeleteRun {
 
     let options: UndeleteOptions
     let target: RegistryKey
-    let cluster: ClusterDirectory
-    let line = StatusLine()
+    let registry: ClusterRegistry
+    let clusterArguments: String
+    let line: StatusLine
 
-    func run(in folder: String) async throws {
-        defer { line.end() }
+    private var command: String {
+        "\(options.attached ? "kubectl " : "")etcd-operator undelete \(clusterArguments)"
+    }
+
+    func run() async throws {
         // Read the Lease first, so that its quiet period passes during the comparison.
-        var lease = try await ControllerManagerLease.read(in: cluster)
+        var lease = try await ControllerManagerLease.read(in: registry)
         let readAt = ContinuousClock.now
         let asks = lease == nil && !options.controllersStopped
         if options.attached, !asks { terminateWhenInputCloses() }
-        var found = try await prepare(at: options.to, in: folder)
+        var evidence =
+            if let point = options.to {
+                try await UndeleteEvidence(of: target, at: point, in: registry)
+            } else {
+                try await UndeleteEvidence(of: target, in: registry, command: command)
+            }
+        let first = try await plan(evidence)
+        show(first)
+        try check(first)
         if options.plan { return }
-        if let first = lease {
-            lease = try await awaitExpiry(of: first, readAt: readAt)
+        if let renewed = lease {
+            lease = try await awaitExpiry(of: renewed, readAt: readAt)
         } else if asks {
             Terminal.standardError.write(Self.howToStop)
             try options.confirmControllersStopped()
             if options.attached { terminateWhenInputCloses() }
         }
-        if found.plan.cancelsDeletions {
+        await registry.disconnect()
+        if first.cancelsDeletions {
             Terminal.standardError.write("note: the deletion was in progress; comparing again\n")
-            let point = found.past.point
-            found = try await prepare(
-                at: options.to ?? "\(point.timeline)@\(point.revision)",
-                in: folder
-            )
+            try await evidence.refresh(from: registry)
         }
-        try await write(found)
-        let last = try await ControllerManagerLease.read(in: cluster)
+        // The cluster may have changed while the controllers ran.
+        let final = try await plan(evidence)
+        if first.cancelsDeletions || final.warnings != first.warnings { show(final) }
+        try check(final)
+        try await write(final)
+        let last = try await ControllerManagerLease.read(in: registry)
         guard last?.revision == lease?.revision else {
             throw CommandFailure(
                 .failed,
@@ -81,33 +104,42 @@ private struct UndeleteRun {
         Terminal.standardError.write("Start kube-controller-manager again.\n")
     }
 
-    /// Prints the plan, and throws if it writes nothing.
-    private func prepare(at text: String?, in folder: String) async throws -> Undeletion {
-        let point: PointInTime? = text.map { PointInTime($0) }
-        let found = try await Undeletion.prepare(target, at: point, of: cluster, in: folder) {
-            line.show($0)
-        }
+    private func plan(_ evidence: UndeleteEvidence) async throws -> UndeletePlan {
+        let allowed = Set(options.allow.compactMap { UndeletePlan.Risk(rawValue: $0.rawValue) })
+        line.show("checking today's objects")
+        return try await UndeletePlan(evidence, allowing: allowed, in: registry, command: command)
+    }
+
+    private func show(_ plan: UndeletePlan) {
         line.end()
-        warn(of: found.past.outage)
-        announceResolution(of: found.past)
+        var warnings: [String] = plan.warnings
+        if let past = registry.past {
+            warn(of: past.outage)
+            announceResolution(of: past)
+            if let caveat = past.caveat { warnings.append(caveat) }
+        }
         var table = Table(["KIND", "NAME", "ACTION"])
-        for (key, action) in found.plan.steps {
-            table.add([key.resource, key.qualifiedName, action.rawValue])
+        for step in plan.steps {
+            let key = step.object.key
+            table.add([key.resource, key.qualifiedName, step.action.rawValue])
         }
-        if !found.plan.steps.isEmpty { Terminal.standardOutput.write(table.text) }
-        var warnings: [String] = found.plan.warnings
-        if let caveat = found.past.caveat { warnings.append(caveat) }
-        if found.isUnverified {
-            warnings.append(
-                "\(target) is encrypted or unreadable; if it returns with a deletionTimestamp, let "
-                    + "that deletion finish, and name an earlier point with --to"
-            )
-        }
+        if !plan.steps.isEmpty { Terminal.standardOutput.write(table.text) }
         for warning in warnings { Terminal.standardError.write("warning: \(warning)\n") }
-        guard found.plan.written.isEmpty else { return found }
+        for note in plan.notes { Terminal.standardError.write("note: \(note)\n" as String) }
+    }
+
+    /// Throws if the plan is refused, or writes nothing.
+    private func check(_ plan: UndeletePlan) throws {
+        line.end()
+        if !plan.refusals.isEmpty {
+            let reasons: [String] = plan.refusals.map { $0.escapingControls() }
+            let lines: [String] = ["nothing was written:"] + reasons
+            throw CommandFailure(.unsafe, lines: lines.joined(separator: "\n  "))
+        }
+        guard plan.written.isEmpty else { return }
         throw CommandFailure(
             .notFound,
-            "nothing to undelete for \(target.path) from \(found.past.name)",
+            "nothing to undelete for \(target.path) from \(registry.past?.name ?? "that point")",
             remedy: "`backup log` shows the key's history, and --to names another point"
         )
     }
@@ -122,7 +154,9 @@ private struct UndeleteRun {
         defer { line.end() }
         while true {
             let elapsed: Duration = ContinuousClock.now - since
-            let lease = try await ControllerManagerLease.read(in: cluster)
+            // The wait may be long, and a control plane node may restart meanwhile.
+            await registry.disconnect()
+            let lease = try await ControllerManagerLease.read(in: registry)
             if lease?.revision != known?.revision {
                 (known, since) = (lease, ContinuousClock.now)
                 if !hasExplained {
@@ -139,28 +173,43 @@ private struct UndeleteRun {
         }
     }
 
-    private func write(_ found: Undeletion) async throws {
+    private func write(_ plan: UndeletePlan) async throws {
+        guard let keys = registry.keys else { fatalError("nothing was compared") }
         let line = self.line
         // Any other plan only creates keys.
-        if found.plan.cancelsDeletions,
-            let backup = try await found.keys.backUp(tell: { line.show($0) })
-        {
+        if plan.cancelsDeletions, let backup = try await keys.backUp(tell: { line.show($0) }) {
             line.end()
             Terminal.standardError.write("note: backup \(backup) has the overwritten values\n")
         }
-        let scope: String = target.namespace.map { " -n \($0)" } ?? ""
-        let wayBack: String =
-            found.plan.written.contains(target)
-            ? "run `kubectl delete \(target.resource) \(target.name)\(scope)`"
-            : "delete the restored objects with kubectl"
-        Terminal.standardError.write("note: to go back, \(wayBack)\n")
         let remedy = "run the command again before you start kube-controller-manager"
-        lastWord.withLock { $0 = "interrupted: some objects may not be restored; \(remedy)" }
-        let outcome = try await found.keys.apply { line.show($0) }
+        let interruption = "interrupted: some objects may not be restored; \(remedy)"
+        lastWord.withLock { $0 = interruption }
+        var wayBack = ""
+        defer {
+            line.end()
+            Terminal.standardError.write(wayBack)
+        }
+        let objects = plan.written
+        let outcome = try await keys.apply(objects) { outcome in
+            wayBack = describeWayBack(from: outcome.creations)
+            lastWord.withLock { $0 = wayBack + interruption }
+            line.show("\(outcome)")
+        }
         line.end()
         Terminal.standardOutput.write("\(outcome)\n")
-        guard outcome.restored == found.plan.written.count else {
+        guard outcome.restored == objects.count else {
             throw CommandFailure(.failed, "some objects were skipped", remedy: remedy)
         }
+    }
+
+    private func describeWayBack(from revisions: [Int64]) -> String {
+        guard !revisions.isEmpty else { return "" }
+        // The plugin's `exec` needs kube-apiserver.
+        let (place, runner) =
+            options.attached
+            ? (" where etcdctl reaches this etcd", "")
+            : ("", "etcd-operator exec \(clusterArguments) -- ")
+        return "note: to go back, run this\(place). It deletes the keys that this run created, if "
+            + "they are unchanged:\n  \(runner)\(WayBack.command(undoing: revisions))\n"
     }
 }

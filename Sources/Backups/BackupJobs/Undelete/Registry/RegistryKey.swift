@@ -1,17 +1,11 @@
 /// The key of a Kubernetes object: `/registry/[GROUP/]RESOURCE/[NAMESPACE/]NAME`.
 package struct RegistryKey: Hashable, Sendable, CustomStringConvertible {
     static let prefix = "/registry/"
-    private static let definitions = "customresourcedefinitions.apiextensions.k8s.io"
+    static let definitions = "customresourcedefinitions.apiextensions.k8s.io"
     /// The resources that are stored under another name.
     private static let directories = [
         "services": "services/specs", "endpoints": "services/endpoints", "nodes": "minions",
         "replicationcontrollers": "controllers", "ingresses": "ingress",
-    ]
-    private static let aliases: [String: String] = [
-        "ns": "namespaces", "crds": definitions, "customresourcedefinitions": definitions,
-        "apiservices": "apiservices.apiregistration.k8s.io", "cms": "configmaps",
-        "deploys": "deployments", "ds": "daemonsets", "sts": "statefulsets", "svcs": "services",
-        "pvs": "persistentvolumes", "pvcs": "persistentvolumeclaims", "sas": "serviceaccounts",
     ]
 
     /// The plural, followed by a dot and the group if the key has one.
@@ -42,39 +36,48 @@ package struct RegistryKey: Hashable, Sendable, CustomStringConvertible {
         self.init(renamed ?? stored, parts)
     }
 
-    /// - Parameters:
-    ///   - kind: A built-in kind or its plural, or the name of a CRD.
-    ///   - name: `NAME` or `NAMESPACE/NAME`.
-    package init?(kind: String, name: String) {
-        let words: [String] = kind.lowercased().split(separator: ".").map { String($0) }
-        guard var plural = words.first, !kind.contains("/") else { return nil }
-        if words.count > 2 {
-            plural = words.joined(separator: ".")
-        } else if plural.hasSuffix("ss") {
-            plural += "es"
-        } else if plural.hasSuffix("cy") || plural.hasSuffix("ty") {
-            plural = String(plural.dropLast()) + "ies"
-        } else if !plural.hasSuffix("s") {
-            plural += "s"
-        }
-        self.init(Self.aliases[plural] ?? plural, Self.parts(of: name))
-    }
+    /// - Parameter name: `NAME` or `NAMESPACE/NAME`.
+    package init?(resource: String, name: String) { self.init(resource, Self.parts(of: name)) }
 
     private static func parts(of text: String) -> [String] {
         text.split(separator: "/", omittingEmptySubsequences: false).map { String($0) }
     }
 
-    package var path: String {
+    /// The prefix of the keys of a resource's objects.
+    package static func directory(of resource: String) -> String {
         let grouped = resource.split(separator: ".", maxSplits: 1).reversed().joined(separator: "/")
-        return "\(Self.prefix)\(Self.directories[resource] ?? grouped)/\(qualifiedName)"
+        return "\(prefix)\(directories[resource] ?? grouped)/"
     }
+
+    package var path: String { Self.directory(of: resource) + qualifiedName }
 
     package var qualifiedName: String { namespace.map { "\($0)/\(name)" } ?? name }
 
     package var description: String { "\(resource) \(qualifiedName)" }
 
+    var isNamespace: Bool { resource == "namespaces" }
+
+    var isVolume: Bool { resource == "persistentvolumes" }
+
     /// Whether this is a namespace or a CRD, whose deletion first deletes its objects.
-    var isContainer: Bool { resource == "namespaces" || resource == Self.definitions }
+    var isContainer: Bool { isNamespace || resource == Self.definitions }
+
+    /// Whether Kubernetes alone creates and deletes such objects.
+    var isBookkeeping: Bool { ["events", "ipaddresses", "masterleases"].contains(resource) }
+
+    /// Whether objects of this resource normally have an owner.
+    var isUsuallyOwned: Bool {
+        ["pods", "replicasets", "endpointslices", "controllerrevisions", "jobs"].contains(resource)
+    }
+
+    /// The object's CRD; nil for a built-in resource.
+    var definition: RegistryKey? {
+        resource.contains(".") ? RegistryKey(Self.definitions, [resource]) : nil
+    }
+
+    var namespaceKey: RegistryKey? { namespace.flatMap { RegistryKey("namespaces", [$0]) } }
+
+    var containers: [RegistryKey] { [namespaceKey, definition].compactMap(\.self) }
 
     func contains(_ other: RegistryKey) -> Bool {
         guard isContainer, namespace == nil else { return false }
