@@ -231,10 +231,11 @@ import Testing
     }
 
     @Test func `a deletion that was undone is not offered as the original`() async throws {
+        cluster.encryption["secrets"] = "aescbc:v1:key"
         install()
-        for _ in 1...2 {
-            delete(shop)
-            #expect(try await cluster.undelete(shop).notes.isEmpty)
+        for path in [shop, shop, secret, secret] {
+            delete(path)
+            #expect(try await cluster.undelete(path).notes.isEmpty)
             cluster.wait(100)
         }
     }

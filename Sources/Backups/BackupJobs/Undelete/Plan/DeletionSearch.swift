@@ -31,7 +31,7 @@ package struct DeletionSearch {
     private(set) var gaps: [String] = []
 
     private let target: RegistryKey
-    private var uid: String?
+    private var lastValue: [UInt8]?
     private var isTerminating = false
     /// An encrypted update that may have set `deletionTimestamp`.
     private var candidate: Position?
@@ -60,7 +60,7 @@ package struct DeletionSearch {
             if isRetained { retained.insert(key) } else { retained.remove(key) }
         }
         if key == target {
-            addOwn(change.kind, RegistryObject(change.value, of: key), at: change.position)
+            addOwn(change.kind, change.value, at: change.position)
         } else if target.contains(key), !key.isBookkeeping {
             if change.kind == .create { (candidate, sweep) = (nil, nil) }
             guard change.kind == .delete else { return }
@@ -71,10 +71,11 @@ package struct DeletionSearch {
 
     private mutating func addOwn(
         _ change: KeyLog.Change.Kind,
-        _ object: RegistryObject,
+        _ value: [UInt8],
         at position: Position
     ) {
-        defer { if change != .delete { uid = object.uid } }
+        defer { if change != .delete { lastValue = value } }
+        let object = RegistryObject(value, of: target)
         if change == .delete {
             if !isTerminating { begin(at: candidate ?? sweepStart(reaching: position)) }
             deletions[deletions.count - 1].end = position
@@ -83,8 +84,9 @@ package struct DeletionSearch {
             sawCreation = sawCreation || change == .create
             if let last = deletions.last, !hasReturned {
                 let isOlder = object.createdSeconds ?? .max < last.start.seconds - Self.pause
-                let hasSameUID = uid != nil && uid == object.uid
-                deletions[deletions.count - 1].isUndone = change != .create || isOlder || hasSameUID
+                let uid = lastValue.flatMap { RegistryObject($0, of: target).uid }
+                let isSame = value == lastValue || uid != nil && uid == object.uid
+                deletions[deletions.count - 1].isUndone = change != .create || isOlder || isSame
                 hasReturned = true
             }
             reset()
