@@ -57,7 +57,7 @@ import Testing
         _ keys: KeySpan = KeySpan(key: Array("a".utf8), rangeEnd: []),
         since start: Timestamp? = nil
     ) throws -> [String] {
-        let log = try KeyLog(nil, .none) { series }
+        let log = try KeyLog(nil, .none, series)
         var lines: [String] = []
         do {
             try log.read(keys, since: start, tell: { _ in }) { entry in
@@ -86,7 +86,7 @@ import Testing
         try log(2...4)
         try log(5...6, ["b"])
         try begin(2, at: 2)
-        let found = try KeyLog(nil, .none) { series }
+        let found = try KeyLog(nil, .none, series)
         #expect(found.savedUpTo == noon.advanced(by: .seconds(6)))
     }
 

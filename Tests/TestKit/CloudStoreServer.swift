@@ -39,9 +39,19 @@ package struct CloudStoreServer: Decodable, Sendable {
         usesTLS: Bool = false,
         _ body: (CloudStoreServer) async throws -> Void
     ) async throws {
+        try await with(mock: service.rawValue, on: host, usesTLS: usesTLS, body)
+    }
+
+    /// - Parameter mock: A `Service`, or `s3` for a mock that has no credentials.
+    package static func with(
+        mock service: String,
+        on host: String = "127.0.0.1",
+        usesTLS: Bool = false,
+        _ body: (CloudStoreServer) async throws -> Void
+    ) async throws {
         try require("Python's cryptography", isThere: PythonClients.python != nil)
         let directory = "\(repositoryRoot())/Tests/BackupTests/Testdata/stores"
-        var arguments = ["-B", "\(directory)/mock_\(service.rawValue).py", "--host", host]
+        var arguments = ["-B", "\(directory)/mock_\(service).py", "--host", host]
         if usesTLS { arguments.append("--tls") }
         let program = try Program(PythonClients.python ?? "", arguments, directory: "/")
         defer { program.signal(9) }

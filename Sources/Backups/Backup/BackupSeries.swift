@@ -30,7 +30,7 @@ package struct BackupSeries {
     /// are distrusted.
     package var hasKey = false
 
-    let preferred = PreferredStore()
+    private(set) var preferred = PreferredStore()
 
     static let manifestLimit = 1 << 20
     static let lostManifest = "its manifest is missing from the backup store"
@@ -43,6 +43,13 @@ package struct BackupSeries {
         self.secondary = secondary
         self.cluster = cluster
         self.store = store
+    }
+
+    /// The same series with a view of each store.
+    func wrappingStores(_ wrap: (any ObjectStore) -> any ObjectStore) -> BackupSeries {
+        var view = BackupSeries(of: cluster, in: wrap(store), secondary: secondary.map(wrap))
+        (view.hasKey, view.preferred) = (hasKey, preferred)
+        return view
     }
 
     package struct Contents: Hashable, Sendable {

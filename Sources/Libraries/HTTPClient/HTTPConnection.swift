@@ -1,4 +1,4 @@
-// The only file that touches libcurl.
+// Only this file and HTTPMulti.swift touch libcurl.
 private import CLibCurl
 private import CTLS
 
@@ -39,8 +39,10 @@ package final class HTTPConnection {
     /// The largest response body that is buffered in memory.
     private static let bodyLimit = 16 << 20
 
-    private let handle: UnsafeMutableRawPointer
+    let handle: UnsafeMutableRawPointer
     private let configuration: Configuration
+
+    var id: Int { unsafe Int(bitPattern: handle) }
 
     package init(_ configuration: Configuration = Configuration()) {
         // Safe to call repeatedly. It fails only when out of memory.
@@ -50,7 +52,11 @@ package final class HTTPConnection {
         self.configuration = configuration
     }
 
-    deinit { unsafe curl_easy_cleanup(handle) }
+    deinit {
+        // The options still point to the last transfer, which is gone.
+        unsafe curl_easy_reset(handle)
+        unsafe curl_easy_cleanup(handle)
+    }
 
     /// Receives a chunk of the response body, and the HTTP status. Returning false aborts the
     /// request with `.stopped`.
@@ -88,6 +94,64 @@ package final class HTTPConnection {
         _ request: HTTPRequest,
         _ reception: ResponseBodySink
     ) throws(HTTPError) -> HTTPResponse {
+        let transfer = try prepare(request, reception)
+        return try conclude(transfer, unsafe curl_easy_perform(handle).rawValue)
+    }
+
+    /// What curl refers to during one request.
+    @safe
+    final class Transfer {
+        fileprivate let request: HTTPRequest
+        fileprivate let reception: ResponseBodySink
+        fileprivate let transmission: RequestBodySource
+        fileprivate var headers: UnsafeMutablePointer<curl_slist>?
+        fileprivate var routes: UnsafeMutablePointer<curl_slist>?
+        fileprivate let reason = UnsafeMutablePointer<CChar>.allocate(
+            capacity: Int(CURL_ERROR_SIZE)
+        )
+
+        fileprivate init(_ request: HTTPRequest, _ reception: ResponseBodySink) {
+            (self.request, self.reception) = (request, reception)
+            transmission = RequestBodySource(request.body)
+            unsafe reason.initialize(repeating: 0, count: Int(CURL_ERROR_SIZE))
+        }
+
+        deinit {
+            unsafe curl_slist_free_all(headers)
+            unsafe curl_slist_free_all(routes)
+            unsafe reason.deallocate()
+        }
+    }
+
+    /// Sets up a request that an `HTTPMulti` will send.
+    func prepareShared(_ request: HTTPRequest, receive: @escaping Receiver) throws(HTTPError)
+        -> Transfer
+    {
+        let transfer = try unsafe prepare(request, ResponseBodySink(handle, receive))
+        // With a directory of certificates, curl would parse the bundle for each connection.
+        #if os(Linux)
+        if unsafe ctls_system_bundle() != nil {
+            unsafe ccurl_set_pointer(handle, CURLOPT_CAPATH, nil)
+        }
+        #endif
+        // With HTTP/2, one dead connection would hang every request, even after a timeout.
+        unsafe ccurl_set_number(handle, CURLOPT_HTTP_VERSION, Int(CURL_HTTP_VERSION_1_1))
+        return transfer
+    }
+
+    /// - Parameter code: curl's result of the transfer.
+    func conclude(_ transfer: Transfer, _ code: UInt32) throws(HTTPError) -> HTTPResponse {
+        guard code == CURLE_OK.rawValue else { throw failure(CURLcode(rawValue: code), transfer) }
+        return HTTPResponse(
+            status: unsafe ccurl_status(handle),
+            headers: transfer.reception.head.fields,
+            body: transfer.reception.body
+        )
+    }
+
+    private func prepare(_ request: HTTPRequest, _ reception: ResponseBodySink) throws(HTTPError)
+        -> Transfer
+    {
         // curl sends header values unchecked, so a line break would start another header.
         for header in request.headers where header.value.contains(where: \.isNewline) {
             throw HTTPError(
@@ -97,62 +161,31 @@ package final class HTTPConnection {
         }
         // Resets the options but keeps the connections.
         unsafe curl_easy_reset(handle)
-        var headers: UnsafeMutablePointer<curl_slist>?
-        defer { unsafe curl_slist_free_all(headers) }
+        let transfer = Transfer(request, reception)
         for header in request.headers {
-            unsafe headers = curl_slist_append(headers, "\(header.name): \(header.value)")
+            let line = "\(header.name): \(header.value)"
+            unsafe transfer.headers = curl_slist_append(transfer.headers, line)
         }
-        unsafe ccurl_set_pointer(handle, CURLOPT_HTTPHEADER, headers)
-        var routes: UnsafeMutablePointer<curl_slist>?
-        defer { unsafe curl_slist_free_all(routes) }
+        unsafe ccurl_set_pointer(handle, CURLOPT_HTTPHEADER, transfer.headers)
         if let address = configuration.connectTo {
             // The empty fields match any host and port, and keep the URL's port.
             let route = address.contains(":") ? "::[\(address)]:" : "::\(address):"
-            unsafe routes = curl_slist_append(routes, route)
-            unsafe ccurl_set_pointer(handle, CURLOPT_CONNECT_TO, routes)
+            unsafe transfer.routes = curl_slist_append(nil, route)
+            unsafe ccurl_set_pointer(handle, CURLOPT_CONNECT_TO, transfer.routes)
         }
         setCommonOptions(request)
         setTimeouts(request)
         try setCertificates(request)
-        let transmission = RequestBodySource(request.body)
         if request.hasBody {
-            unsafe ccurl_set_sender(
-                handle,
-                give,
-                seek,
-                Unmanaged.passUnretained(transmission).toOpaque()
-            )
+            let source = unsafe Unmanaged.passUnretained(transfer.transmission).toOpaque()
+            unsafe ccurl_set_sender(handle, give, seek, source)
         }
-        var reason = [CChar](repeating: 0, count: Int(CURL_ERROR_SIZE))
-        let code = unsafe reason.withUnsafeMutableBytes { reason in
-            unsafe ccurl_set_pointer(handle, CURLOPT_ERRORBUFFER, reason.baseAddress)
-            unsafe ccurl_set_receiver(
-                handle,
-                take,
-                Unmanaged.passUnretained(reception).toOpaque()
-            )
-            unsafe ccurl_set_header_receiver(
-                handle,
-                takeHeader,
-                Unmanaged.passUnretained(reception).toOpaque()
-            )
-            unsafe ccurl_set_progress(
-                handle,
-                progress,
-                Unmanaged.passUnretained(reception).toOpaque()
-            )
-            return withExtendedLifetime((reception, transmission)) {
-                unsafe curl_easy_perform(handle)
-            }
-        }
-        guard code == CURLE_OK else {
-            throw failure(code, reception, transmission.failure, reason, request)
-        }
-        return HTTPResponse(
-            status: unsafe ccurl_status(handle),
-            headers: reception.head.fields,
-            body: reception.body
-        )
+        let sink = unsafe Unmanaged.passUnretained(reception).toOpaque()
+        unsafe ccurl_set_pointer(handle, CURLOPT_ERRORBUFFER, transfer.reason)
+        unsafe ccurl_set_receiver(handle, take, sink)
+        unsafe ccurl_set_header_receiver(handle, takeHeader, sink)
+        unsafe ccurl_set_progress(handle, progress, sink)
+        return transfer
     }
 
     private func setCommonOptions(_ request: HTTPRequest) {
@@ -232,13 +265,9 @@ package final class HTTPConnection {
         }
     }
 
-    private func failure(
-        _ code: CURLcode,
-        _ reception: ResponseBodySink,
-        _ unread: String?,
-        _ reason: [CChar],
-        _ request: HTTPRequest
-    ) -> HTTPError {
+    private func failure(_ code: CURLcode, _ transfer: Transfer) -> HTTPError {
+        let (request, reception) = (transfer.request, transfer.reception)
+        let unread = transfer.transmission.failure
         let kind: HTTPError.Kind =
             switch code {
             case CURLE_WRITE_ERROR: reception.isTooLarge ? .tooLarge : .stopped
@@ -253,8 +282,7 @@ package final class HTTPConnection {
                 .unreachable
             default: .other
             }
-        let bytes = reason.prefix { $0 != 0 }.map(UInt8.init(bitPattern:))
-        var text = String(decoding: bytes, as: UTF8.self)
+        var text = unsafe String(cString: transfer.reason)
         if text.isEmpty { text = unsafe String(cString: curl_easy_strerror(code)) }
         if reception.isTooLarge { text = "the response body is too large" }
         if kind == .canceled { text = "canceled" }
@@ -265,7 +293,7 @@ package final class HTTPConnection {
 
     /// Buffers or streams one response body.
     @safe
-    private final class ResponseBodySink {
+    fileprivate final class ResponseBodySink {
         private let handle: UnsafeMutableRawPointer
         private let receive: Receiver?
         var head = ResponseHead()
@@ -289,7 +317,7 @@ package final class HTTPConnection {
     }
 
     /// Tracks how much of a request body has been sent.
-    private final class RequestBodySource {
+    fileprivate final class RequestBodySource {
         private let body: HTTPBody
         private var offset: Int64 = 0
         private(set) var failure: String?

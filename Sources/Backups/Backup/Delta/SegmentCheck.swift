@@ -10,6 +10,8 @@ package struct SegmentCheck: Sendable {
     /// How many of the newest segments are read, and how many random older ones. A day has
     /// thousands.
     private static let sampleSize = 50
+    /// The start of a segment shows that it can be read.
+    private static let sampledBytes = 16 << 10
     /// Limits the state file and the output.
     private static let maxReported = 20
 
@@ -35,8 +37,9 @@ package struct SegmentCheck: Sendable {
             candidates += needed.dropLast(Self.sampleSize).shuffled().prefix(Self.sampleSize)
         }
         var found: Set<DeltaObject> = []
+        let reader = series.readingAhead(candidates, limit: Self.sampledBytes)
         for segment in candidates where found.count < Self.maxReported {
-            let problem = reads ? try problem(of: segment, in: series) : known[location(segment)]
+            let problem = reads ? try problem(of: segment, in: reader) : known[location(segment)]
             guard let problem else { continue }
             contents.unreadableDeltas[location(segment)] = problem
             contents.damagedDeltas.append(segment)

@@ -116,6 +116,12 @@ package final class AzureStore: ObjectStore {
         }
     }
 
+    package func startRead(_ name: String, limit: Int) -> (any StartedRead)? {
+        connection.startDownload(name, limit: limit) { [self] range throws(StoreError) in
+            try request(.get, name, [], nil, range)
+        }
+    }
+
     // MARK: - Writing
 
     package func store(

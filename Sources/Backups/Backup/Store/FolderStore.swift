@@ -2,7 +2,7 @@ package import ClusterAPI
 package import DiskIO
 
 /// Stores backups in a directory, usually on another disk or a mounted share.
-package struct FolderStore: ObjectStore {
+package struct FolderStore: ObjectStore, Sendable {
     package let place: String
     private let disk: any Disk
     /// Each page reads the directory again.
@@ -10,6 +10,8 @@ package struct FolderStore: ObjectStore {
     /// Throws if a snapshot or a segment of this size must not be written. Other objects are small,
     /// and pruning needs them.
     package var checkRoom: @Sendable (Int64) throws(DiskError) -> Void = { _ in }
+    /// Runs work on another thread; nil if files are not to be read ahead.
+    package var offload: (@Sendable (@escaping @Sendable () -> Void) -> Void)?
 
     /// The suffix of a file that is being written. If a crash leaves one, the next upload removes
     /// it.

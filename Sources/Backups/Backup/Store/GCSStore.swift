@@ -113,6 +113,12 @@ package final class GCSStore: ObjectStore {
         }
     }
 
+    package func startRead(_ name: String, limit: Int) -> (any StartedRead)? {
+        connection.startDownload(name, limit: limit) { [self] range throws(StoreError) in
+            try request(.get, "/download\(path(of: name))?alt=media", range)
+        }
+    }
+
     // MARK: - Writing
 
     package func store(

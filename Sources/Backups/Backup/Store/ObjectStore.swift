@@ -30,6 +30,11 @@ package protocol ObjectStore {
     /// Passes an object to `receive` piece by piece, until it returns false.
     func read(_ name: String, _ receive: ([UInt8]) -> Bool) throws(StoreError)
 
+    /// Begins to read an object, for a `ReadAheadStore`. The default is nil: `read` does it all.
+    ///
+    /// - Parameter limit: About how many bytes to buffer until the read is finished.
+    func startRead(_ name: String, limit: Int) -> (any StartedRead)?
+
     /// Removes an object. A missing object is not an error.
     func remove(_ name: String) throws(StoreError)
 
@@ -109,6 +114,8 @@ package struct StoreError: Error, Hashable, Sendable, CustomStringConvertible {
 }
 
 extension ObjectStore {
+    package func startRead(_ name: String, limit: Int) -> (any StartedRead)? { nil }
+
     package func remove(_ names: [String]) throws(StoreError) {
         for name in names { try remove(name) }
     }

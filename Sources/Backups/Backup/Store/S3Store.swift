@@ -173,9 +173,20 @@ package final class S3Store: ObjectStore {
                 try client.request(.get, name, [], S3Body([]), range)
             }
         } catch {
-            guard error.kind == .denied, isAbsentFromListing(name) else { throw error }
-            throw StoreError(.notFound, "\(place)/\(name) does not exist")
+            throw explain(error, reading: name)
         }
+    }
+
+    package func startRead(_ name: String, limit: Int) -> (any StartedRead)? {
+        let explain = { self.explain($0, reading: name) }
+        return client.connection.startDownload(name, limit: limit, explain: explain) {
+            range throws(StoreError) in try self.client.request(.get, name, [], S3Body([]), range)
+        }
+    }
+
+    private func explain(_ error: StoreError, reading name: String) -> StoreError {
+        guard error.kind == .denied, isAbsentFromListing(name) else { return error }
+        return StoreError(.notFound, "\(place)/\(name) does not exist")
     }
 
     private func exists(_ name: String) throws(StoreError) -> Bool {

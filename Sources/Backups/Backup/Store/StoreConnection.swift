@@ -19,6 +19,12 @@ final class StoreConnection<Failure: ServiceFailure> {
     let place: String
     private let connection: HTTPConnection
     private let pool: HTTPPool
+    private let settings: HTTPConnection.Configuration
+    /// For reads ahead, from the first one on.
+    private var multi: HTTPMulti?
+    private var readsAhead = true
+    /// How often a read ahead has failed. A pause or new credentials followed each time.
+    private var setbacks = 0
     private let untrustedRemedy: String
     private let expireCredentials: () -> Bool
     private let pause: (Duration) -> Void
@@ -40,6 +46,7 @@ final class StoreConnection<Failure: ServiceFailure> {
         self.pause = pause
         var settings = HTTPConnection.Configuration()
         settings.trustedCertificates = caFile
+        self.settings = settings
         connection = HTTPConnection(settings)
         pool = HTTPPool(settings, maxIdle: Self.maxParallelRequests)
     }
@@ -148,16 +155,30 @@ final class StoreConnection<Failure: ServiceFailure> {
         to receive: ([UInt8]) -> Bool,
         build: (Fields) throws(StoreError) -> HTTPRequest
     ) throws(StoreError) {
-        var position: Int64 = 0
-        var attempt = 0
+        try download(name, from: 0, after: nil, to: receive, build: build)
+    }
+
+    /// - Parameter first: How a first attempt that was made elsewhere has failed.
+    private func download(
+        _ name: String,
+        from offset: Int64,
+        after first: Result<HTTPResponse, StoreError>?,
+        to receive: ([UInt8]) -> Bool,
+        build: (Fields) throws(StoreError) -> HTTPRequest
+    ) throws(StoreError) {
+        var (position, attempt, first) = (offset, 0, first)
         while true {
             attempt += 1
             let start = position
             let problem: StoreError
             var refusal: HTTPResponse?
             do throws(StoreError) {
-                let request = try build(start > 0 ? [("Range", "bytes=\(start)-")] : [])
-                refusal = try downloadOnce(request, from: &position, receive)
+                if let result = first.take() {
+                    refusal = try result.get()
+                } else {
+                    let request = try build(start > 0 ? [("Range", "bytes=\(start)-")] : [])
+                    refusal = try downloadOnce(request, from: &position, receive)
+                }
                 guard let refusal else { return }
                 let failure = Failure(refusal)
                 if attempt == 1, failure.mayNeedNewCredentials, expireCredentials() { continue }
@@ -196,5 +217,80 @@ final class StoreConnection<Failure: ServiceFailure> {
             if error.kind == .stopped { return nil }
             throw storeError(error)
         }
+    }
+
+    // MARK: - Reading ahead
+
+    /// Begins a `download`.
+    ///
+    /// - Parameter explain: Replaces the download's error.
+    func startDownload(
+        _ name: String,
+        limit: Int,
+        explain: @escaping (StoreError) -> StoreError = { $0 },
+        build: @escaping (Fields) throws(StoreError) -> HTTPRequest
+    ) -> (any StartedRead)? {
+        guard readsAhead else { return nil }
+        let multi = self.multi ?? HTTPMulti(settings, maxIdle: ReadAheadStore.maxRequests)
+        self.multi = multi
+        guard let request = try? build([]), let started = try? multi.start(request, limit: limit)
+        else {
+            // `download` reports the error. Looking up credentials may take long to fail.
+            readsAhead = false
+            return nil
+        }
+        return StartedDownload(
+            connection: self,
+            name: name,
+            started: started,
+            setbacks: setbacks,
+            explain: explain,
+            build: build
+        )
+    }
+
+    private struct StartedDownload: StartedRead {
+        let connection: StoreConnection
+        let name: String
+        let started: HTTPMulti.Download
+        /// The connection's count when this began.
+        let setbacks: Int
+        let explain: (StoreError) -> StoreError
+        let build: (Fields) throws(StoreError) -> HTTPRequest
+
+        func finish(_ receive: ([UInt8]) -> Bool) throws(StoreError) -> Bool {
+            let (body, result) = started.wait()
+            if !body.isEmpty, !receive(body) { return false }
+            if case .success(let response) = result, response.isSuccess { return false }
+            let failure = connection.countedFailure(result)
+            // The requests of one window fail together, and one pause serves them all.
+            let isNew = failure != nil && setbacks == connection.setbacks
+            if isNew { connection.setbacks += 1 }
+            do throws(StoreError) {
+                try connection.download(
+                    name,
+                    from: Int64(body.count),
+                    after: isNew ? failure : nil,
+                    to: receive,
+                    build: build
+                )
+            } catch {
+                throw explain(error)
+            }
+            guard case .success(let response)? = failure else { return failure != nil }
+            return Failure(response).isTransient
+        }
+    }
+
+    /// The failure of a read ahead, unless a plain request would not have had it.
+    private func countedFailure(_ result: Result<HTTPResponse, HTTPError>)
+        -> Result<HTTPResponse, StoreError>?
+    {
+        guard case .failure(let error) = result else { return result.mapError(storeError) }
+        // Its idle connections may be dead too.
+        if error.kind == .timeout { multi = nil }
+        // Reads ahead trust the system's bundle, but not its directory of certificates.
+        if error.kind == .untrusted { readsAhead = false }
+        return [.timeout, .unreachable].contains(error.kind) ? .failure(storeError(error)) : nil
     }
 }

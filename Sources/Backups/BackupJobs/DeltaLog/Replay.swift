@@ -88,10 +88,10 @@ struct Replay {
             }
         }
         if let jump { try add(try jump.encoded(), as: DeltaObject.prefix(startingAt: 0)) }
-        let end = segments.last?.last ?? 0
-        for segment in segments {
-            tell("fetching delta log segments: revision \(segment.last) of \(end)")
-            let content = try storing { () throws(StoreError) in try series.fetch(segment, ring) }
+        let (reader, pace) = (series.readingAhead(segments), ProgressLimiter())
+        for (index, segment) in segments.enumerated() {
+            if let text = pace.text("fetching", at: index, of: segments) { tell(text) }
+            let content = try storing { () throws(StoreError) in try reader.fetch(segment, ring) }
             try add(content, as: segment.fileName)
         }
         // The name sorts after those of segments.

@@ -44,6 +44,11 @@ struct StoreWithLog: ObjectStore {
         }
     }
 
+    func startRead(_ name: String, limit: Int) -> (any StartedRead)? {
+        let queued = DeltaObject(name: name, size: 0).flatMap { try? log.packed($0) }
+        return queued == nil ? store.startRead(name, limit: limit) : nil
+    }
+
     func store(
         _ file: any DiskFile,
         as name: String,

@@ -33,10 +33,10 @@ package struct KeyLog {
         case note(String)
     }
 
-    private let search: SegmentSearch
+    private let series: BackupSeries
+    private let ring: KeyRing
     private let contents: BackupSeries.Contents
     private let timelines: [Timeline]
-    private let place: String
     private var uploaded: StoredChange?
 
     /// - Parameter known: Nil if the cluster is unknown locally.
@@ -46,16 +46,15 @@ package struct KeyLog {
         _ known: ClusterDirectory?
     ) throws(OperatorError) {
         let uploaded = known?.lastUpload(to: spec)
-        try self.init(try known?.record(), try spec.keyRing()) { () throws(OperatorError) in
-            try BackupSeries(of: cluster, spec, with: known)
-        }
+        let (record, ring) = (try known?.record(), try spec.keyRing())
+        try self.init(record, ring, try BackupSeries(of: cluster, spec, with: known))
         self.uploaded = uploaded
         let isEmpty = timelines.allSatisfy { contents.segments(of: "\($0.id)").isEmpty }
         guard isEmpty else { return }
         throw OperatorError(
             .notFound,
             "\(cluster) has no delta log\(contents.outageNote)",
-            at: place,
+            at: series.place,
             remedy: spec.continuous.isEnabled
                 ? "it begins with the first change after a full backup; `describe` shows whether "
                     + "backups work"
@@ -63,14 +62,9 @@ package struct KeyLog {
         )
     }
 
-    /// - Parameter open: Opens new connections to the stores, because threads cannot share one.
-    package init(
-        _ record: ClusterRecord?,
-        _ ring: KeyRing,
-        open: () throws(OperatorError) -> BackupSeries
-    ) throws(OperatorError) {
-        let series = try open()
-        place = series.place
+    package init(_ record: ClusterRecord?, _ ring: KeyRing, _ series: BackupSeries)
+        throws(OperatorError)
+    {
         var contents = try storing { () throws(StoreError) in try series.contents() }
         contents.add(timelinesOf: record)
         let choice = contents.choice(record.map { .cluster($0.uid) } ?? .name)
@@ -78,13 +72,7 @@ package struct KeyLog {
         // A timeline may have a log before it is restorable.
         let newest = choice.timeline.map { contents.tip(of: $0) ?? $0 }
         timelines = newest?.line(among: contents.timelines).reversed() ?? []
-        var readers = [series]
-        while readers.count < SegmentSearch.readerCount { readers.append(try open()) }
-        // Each reader would wait for the unreachable store again.
-        if contents.outage != nil {
-            readers = readers.map { $0.reachable(in: contents).first?.series ?? $0 }
-        }
-        (search, self.contents) = (SegmentSearch(readers, ring), contents)
+        (self.series, self.ring, self.contents) = (series, ring, contents)
     }
 
     /// The time after which changes may be missing from the log. Nil if there is no log.
@@ -146,14 +134,18 @@ package struct KeyLog {
                 known.append(before)
                 hasBegun = true
             }
-            try search.find(keys, in: segments) { segment, changes in
+            let (reader, pace) = (series.readingAhead(segments), ProgressLimiter())
+            for (index, segment) in segments.enumerated() {
+                let changes = try storing { () throws(StoreError) in
+                    try reader.changes(of: keys, in: segment, ring)
+                }
                 let before = known.removeFirst()
                 if segment.first > before + 1 {
                     try emit(.note("the log lacks revisions \(before + 1) to \(segment.first - 1)"))
                 }
                 let found = changes.filter { $0.revision > before && $0.time >= start ?? $0.time }
                 if !found.isEmpty { try emit(.changes(found)) }
-                tell("read revision \(segment.last) of \(saved.revision)")
+                if let text = pace.text("reading", at: index, of: segments) { tell(text) }
             }
             if let end = reached ?? origin?.firstRevision, end < saved.revision {
                 try emit(.note("the log of timeline \(saved.timeline) ends at revision \(end)"))

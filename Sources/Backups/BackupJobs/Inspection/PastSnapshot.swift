@@ -320,9 +320,11 @@ package struct PastSnapshot {
         }
         // The target omits a damaged last segment, which has to be read to get marked.
         let segments = target?.gap == nil ? target?.deltas : contents.deltas(after: backup)
-        for part in (segments ?? []) + legs.flatMap(\.segments) {
-            tell("reading delta log segments up to revision \(part.last)")
-            _ = try storing { () throws(StoreError) in try series.fetch(part, ring) }
+        let needed = (segments ?? []) + legs.flatMap(\.segments)
+        let reader = series.readingAhead(needed)
+        for (index, segment) in needed.enumerated() {
+            if let text = pace.text("reading", at: index, of: needed) { tell(text) }
+            _ = try storing { () throws(StoreError) in try reader.fetch(segment, ring) }
         }
         try checkForGap()
         guard let users, let problem = users.problem else { return }

@@ -64,6 +64,39 @@ package final class TimedStore: ObjectStore, @unchecked Sendable {  // `queue` g
         }
     }
 
+    package func startRead(_ name: String, limit: Int) -> (any StartedRead)? {
+        // A store that fails here fails again in `read`, which reports it.
+        let started: TimedRead? = try? call { [self] store, _ throws(StoreError) in
+            store.startRead(name, limit: limit).map { TimedRead($0, in: self) }
+        }
+        return started
+    }
+
+    private final class TimedRead: StartedRead, Sendable {
+        /// Unchecked because `read` is used and released only on the store's queue.
+        private final class Holder: @unchecked Sendable {
+            var read: (any StartedRead)?
+        }
+
+        private let holder = Holder()
+        private let owner: TimedStore
+
+        init(_ read: any StartedRead, in owner: TimedStore) {
+            holder.read = read
+            self.owner = owner
+        }
+
+        deinit { owner.queue.async { [holder] in holder.read = nil } }
+
+        func finish(_ receive: ([UInt8]) -> Bool) throws(StoreError) -> Bool {
+            try owner.call { [holder] _, report throws(StoreError) in
+                try holder.read?.finish { report(Progress(piece: $0)) } ?? false
+            } onProgress: { step in
+                receive(step.piece)
+            }
+        }
+    }
+
     package func remove(_ name: String) throws(StoreError) {
         try call { store, _ throws(StoreError) in try store.remove(name) }
     }

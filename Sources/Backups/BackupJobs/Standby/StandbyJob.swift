@@ -260,17 +260,18 @@ package struct StandbyJob: Sendable {
             merged.authRows = copy.authRows
             (point.authRevision, point.hasOldUsers) = (users.authRevision, false)
         }
-        for segment in course.segments where size < Self.batchSize {
+        let (reader, pace) = (series.readingAhead(course.segments), ProgressLimiter())
+        for (index, segment) in course.segments.enumerated() where size < Self.batchSize {
             let delta: Delta
             do throws(OperatorError) {
-                delta = try storing { () throws(StoreError) in try series.delta(segment, ring) }
+                delta = try storing { () throws(StoreError) in try reader.delta(segment, ring) }
             } catch {
                 // Apply the earlier segments. The next fetch starts at this one, and reports the
                 // error.
                 if point == staged { throw error }
                 break
             }
-            place.tell("fetching the delta log up to revision \(segment.last)")
+            if let text = pace.text("fetching", at: index, of: course.segments) { place.tell(text) }
             let events = delta.events.filter { $0.kv.modRevision > point.revision }
             merged.events += events
             merged.leases += delta.leases

@@ -40,6 +40,7 @@ extension ClusterSpec.Backup.Store {
                 )
             }
             var store = try storing { () throws(StoreError) in try FolderStore(folder) }
+            store.offload = host.offload
             if usesReserve { return store }
             store.checkRoom = { (size: Int64) throws(DiskError) in
                 try FileDisk().checkRoom(for: size, to: "store backups in", folder, leaving: .store)

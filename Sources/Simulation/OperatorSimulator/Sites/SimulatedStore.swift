@@ -237,6 +237,24 @@ struct SimulatedStore: ObjectStore {
         _ = receive(object.bytes)
     }
 
+    func startRead(_ name: String, limit: Int) -> (any StartedRead)? {
+        // One in eight is throttled, which narrows the window.
+        let isThrottled = name.utf8.reduce(0) { $0 + Int($1) }.isMultiple(of: 8)
+        return EarlyRead(store: self, name: name, isThrottled: isThrottled)
+    }
+
+    private struct EarlyRead: StartedRead {
+        let store: SimulatedStore
+        let name: String
+        let isThrottled: Bool
+
+        func finish(_ receive: ([UInt8]) -> Bool) throws(StoreError) -> Bool {
+            try store.read(name, receive)
+            store.bucket.world.stage.count(.segmentReadAhead)
+            return isThrottled
+        }
+    }
+
     func remove(_ name: String) throws(StoreError) {
         try connect()
         site.checkRemoval(of: name, from: bucket)

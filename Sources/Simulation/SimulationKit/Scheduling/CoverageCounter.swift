@@ -230,6 +230,8 @@ package enum CoverageCounter: String, CaseIterable, Sendable {
     case stepUserChanged
     case stepDowngradeEnabled
     case segmentStored
+    /// A job used a segment that it had requested early.
+    case segmentReadAhead
     /// The second of two stores got a backup.
     case secondStoreWritten
     /// The data was checked after a requested restore.

@@ -1,11 +1,11 @@
-"""As much of S3 and STS as `Tests/Benchmarks/measure requests` needs. It checks no signatures."""
+"""As much of S3 and STS as benchmarks and read-ahead tests need. It checks no signatures."""
 
 import re
 import time
 import urllib.parse
 from xml.sax.saxutils import escape, unescape
 
-from mock_store import BUCKET, MockStore, Response, Stored, serve
+from mock_store import BUCKET, MockStore, Refusal, Response, Stored, serve
 
 
 def iso_date(seconds):
@@ -19,11 +19,12 @@ def element(name, content="", **fields):
 
 class S3(MockStore):
     def credentials(self):
-        return {"endpoint": self.url}
+        return {"endpoint": self.url, "credentials": "", "readOnlyCredentials": ""}
 
     def handle(self, request):
         if request.path == "/token/":
             return Response(200, self.assume_role().encode())
+        self.throttle(Refusal(Response(503, element("Error", Code="SlowDown").encode())))
         key = urllib.parse.unquote(request.path).removeprefix(f"/{BUCKET}").removeprefix("/")
         if not key:
             return Response(200, self.handle_bucket(request).encode())
@@ -39,7 +40,8 @@ class S3(MockStore):
         if request.method == "DELETE":
             del self.objects[key]
             return Response(204)
-        return Response(200, self.objects[key].content)
+        beyond = Refusal(Response(416, element("Error", Code="InvalidRange").encode()))
+        return self.download(self.objects[key].content, request.headers.get("Range"), beyond)
 
     def assume_role(self):
         keys = {"AccessKeyId": "a", "SecretAccessKey": "b", "SessionToken": "c"}

@@ -18,6 +18,14 @@ A POST of a JSON object to /_mock injects faults, and returns the requests since
     {"version": DATE}           Azure: refuse later API versions
     {"add": [KEY, ...]}         store objects of one byte
     {"ignoreConditions": true}  overwrite an object even if the request forbids it
+    {"put": {KEY: BASE64}}      store objects
+    {"remove": [KEY, ...]}      remove objects
+    {"delay": MS}               respond this late, as a distant store does
+    {"jitter": MS}              respond up to this much later still, and so out of order
+    {"hang": TEXT, "for": S}    hold the next request whose path has TEXT, then close its connection
+
+With {"show": "keys"} it returns the keys instead. With {"show": "load"} it returns the most
+requests that were in progress at once, and the connections that were opened, since the last POST.
 """
 
 import argparse
@@ -28,6 +36,7 @@ import hashlib
 import http.server
 import ipaddress
 import json
+import random
 import secrets
 import socketserver
 import ssl
@@ -128,6 +137,7 @@ class MockStore:
         self.tokens = {}
         self.settings = {"pageSize": 1000}
         self.log = []
+        self.in_progress = self.peak = self.connections = 0
 
     def control(self, request):
         changes = json.loads(request.body)
@@ -137,11 +147,19 @@ class MockStore:
             self.objects[changes.pop("hold")].is_held = True
         for key in changes.pop("add", []):
             self.objects[key] = Stored(b"x")
+        for key, content in changes.pop("put", {}).items():
+            self.objects[key] = Stored(base64.b64decode(content))
+        for key in changes.pop("remove", []):
+            del self.objects[key]
+        shown = {"keys": self.objects.names, "load": [str(self.peak), str(self.connections)]}.get(
+            changes.pop("show", "")
+        )
+        self.peak = self.connections = 0
         if changes.pop("revoke", False):
             self.tokens.clear()
         self.settings.update(changes)
         log, self.log = self.log, []
-        return json_response(log)
+        return json_response(log if shown is None else shown)
 
     def injects(self, fault):
         """Uses up one occurrence of a fault."""
@@ -195,12 +213,32 @@ class MockStore:
 class Handler(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
     disable_nagle_algorithm = True
+    is_new = True
+
+    def travel(self):
+        """Delays the request. Returns whether it is still to be served."""
+        store = self.server.store
+        with self.server.lock:
+            store.connections += self.is_new
+            store.in_progress += 1
+            store.peak = max(store.peak, store.in_progress)
+            settings = store.settings
+            hangs = "hang" in settings and settings["hang"] in self.path
+            if hangs:
+                del settings["hang"]
+        self.is_new = False
+        delay = settings.get("delay", 0) + random.uniform(0, settings.get("jitter", 0))
+        if seconds := settings["for"] if hangs else delay / 1000:
+            time.sleep(seconds)
+        with self.server.lock:
+            store.in_progress -= 1
+        return not hangs
 
     def respond(self):
         path, _, query = self.path.partition("?")
         size = int(self.headers.get("Content-Length", 0))
         body = self.rfile.read(size)
-        if len(body) < size:
+        if len(body) < size or (path != "/_mock" and not self.travel()):
             self.close_connection = True
             return
         parameters = dict(urllib.parse.parse_qsl(query, keep_blank_values=True))

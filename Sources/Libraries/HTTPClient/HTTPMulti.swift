@@ -1,0 +1,89 @@
+private import CLibCurl
+
+/// Sends many requests at once without threads, on reused connections that share one parsed copy of
+/// the trusted certificates. The requests make progress only while the caller waits for one.
+@safe
+package final class HTTPMulti {
+    /// A request in progress, which is aborted when this is released.
+    package final class Download {
+        private let multi: HTTPMulti
+        fileprivate let connection: HTTPConnection
+        fileprivate let transfer: HTTPConnection.Transfer
+        private let body: Body
+
+        fileprivate final class Body {
+            var bytes: [UInt8] = []
+        }
+
+        fileprivate init(_ request: HTTPRequest, limit: Int, _ multi: HTTPMulti) throws(HTTPError) {
+            let body = Body()
+            let connection = multi.idle.popLast() ?? HTTPConnection(multi.configuration)
+            transfer = try connection.prepareShared(request) { piece, _ in
+                if body.bytes.isEmpty { body.bytes.reserveCapacity(limit) }
+                body.bytes += piece
+                return body.bytes.count <= limit
+            }
+            (self.multi, self.connection, self.body) = (multi, connection, body)
+            multi.check(unsafe curl_multi_add_handle(multi.handle, connection.handle))
+        }
+
+        deinit {
+            unsafe curl_multi_remove_handle(multi.handle, connection.handle)
+            multi.results[connection.id] = nil
+            multi.idle.append(connection)
+        }
+
+        /// Blocks until the request has ended.
+        ///
+        /// - Returns: The part of a successful response's body that has arrived, even if the
+        ///   request failed later. The failure is `.stopped` if the body exceeds the limit.
+        package func wait() -> (body: [UInt8], result: Result<HTTPResponse, HTTPError>) {
+            let code = multi.run(until: connection.id)
+            let result = Result { () throws(HTTPError) in try connection.conclude(transfer, code) }
+            return (body.bytes, result)
+        }
+    }
+
+    private let handle: UnsafeMutableRawPointer
+    private let configuration: HTTPConnection.Configuration
+    /// Handles for reuse. The sockets belong to the multi handle.
+    private var idle: [HTTPConnection] = []
+    /// curl's codes for the transfers that have ended, by `HTTPConnection.id`.
+    private var results: [Int: UInt32] = [:]
+
+    /// Keeps at most `maxIdle` connections open between requests.
+    package init(_ configuration: HTTPConnection.Configuration, maxIdle: Int) {
+        curl_global_init(Int(CURL_GLOBAL_DEFAULT))
+        guard let handle = unsafe curl_multi_init() else { fatalError("cannot initialize libcurl") }
+        unsafe self.handle = handle
+        self.configuration = configuration
+        check(unsafe ccurl_multi_set_number(handle, CURLMOPT_MAXCONNECTS, maxIdle))
+    }
+
+    deinit { unsafe curl_multi_cleanup(handle) }
+
+    /// - Parameter limit: The request ends once more bytes of its body than this have arrived.
+    package func start(_ request: HTTPRequest, limit: Int) throws(HTTPError) -> Download {
+        try Download(request, limit: limit, self)
+    }
+
+    private func run(until id: Int) -> UInt32 {
+        while true {
+            // Even if that transfer has ended, because this sends the newest requests.
+            var count: Int32 = 0
+            check(unsafe curl_multi_perform(handle, &count))
+            while let message = unsafe curl_multi_info_read(handle, &count) {
+                let ended = unsafe Int(bitPattern: message.pointee.easy_handle)
+                results[ended] = unsafe message.pointee.data.result.rawValue
+            }
+            if let code = results[id] { return code }
+            check(unsafe curl_multi_poll(handle, nil, 0, 1000, nil))
+        }
+    }
+
+    /// These calls fail only for a bug, or when out of memory.
+    private func check(_ code: CURLMcode) {
+        guard code != CURLM_OK else { return }
+        fatalError("libcurl: \(unsafe String(cString: curl_multi_strerror(code)))")
+    }
+}
