@@ -88,12 +88,22 @@ struct Replay {
             }
         }
         if let jump { try add(try jump.encoded(), as: DeltaObject.prefix(startingAt: 0)) }
+        var batch: SegmentBatch?
+        func flush() throws(OperatorError) {
+            if let full = batch.take() { try add(try full.encoded(), as: full.fileName) }
+        }
         let (reader, pace) = (series.readingAhead(segments), ProgressLimiter())
         for (index, segment) in segments.enumerated() {
             if let text = pace.text("fetching", at: index, of: segments) { tell(text) }
             let content = try storing { () throws(StoreError) in try reader.fetch(segment, ring) }
-            try add(content, as: segment.fileName)
+            if batch?.add(segment, content) != true {
+                try flush()
+                batch = SegmentBatch(segment, content)
+            }
+            // A large segment must not stay in memory beside the next one.
+            if batch?.isFull == true { try flush() }
         }
+        try flush()
         // The name sorts after those of segments.
         if let users { try add(try users.encoded(), as: "users") }
         return folder

@@ -142,7 +142,9 @@ extension ClusterSpec.Backup {
         /// HTTP clients and servers resolve `.` and `..` in a URL's path, so such a key would
         /// address another object, or another bucket.
         package static func hasDotSegment(_ key: String) -> Bool {
-            key.split(separator: "/").contains { $0 == "." || $0 == ".." }
+            key.utf8.split(separator: UInt8(ascii: "/")).contains { segment in
+                segment.count <= 2 && segment.allSatisfy { $0 == UInt8(ascii: ".") }
+            }
         }
     }
 
