@@ -25,12 +25,12 @@ import Testing
     @Test func `Reasons.md lists every event and condition reason in the source`() throws {
         let page = try SourceFile(reading: "Sources/Documentation/Reasons.md").lines.joined()
         let listed = Set(page.split(separator: "`"))
-        // CamelCase words that are not reasons: systemd settings, gRPC codes, statuses, kinds.
+        // CamelCase words that are not reasons: systemd settings, gRPC codes, Kubernetes values.
         let others: Set<Substring> = [
             "Canceled", "Create", "Delegate", "Delete", "Update", "KillMode", "List",
             "PermissionDenied", "Restart",
             "Unauthenticated",
-            "Unavailable", "Unknown", "Unreadable",
+            "Unavailable", "Unknown", "Unreadable", "None", "Recycle", "Retain",
         ]
         let targets = [
             "ClusterModel", "Rules", "Controller", "Adapters", "ProcessesAndFiles", "BackupJobs",

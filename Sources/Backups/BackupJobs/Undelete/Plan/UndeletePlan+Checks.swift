@@ -21,7 +21,8 @@ extension UndeletePlan {
         {
             warn(
                 "the garbage collector will delete \(target) again, because its owner "
-                    + "\(owner.kind) \(owner.name) is deleted or has another UID; undelete that first"
+                    + "\(owner.kind) \(owner.name) is deleted or has another UID; undelete "
+                    + "that first"
             )
         }
     }
@@ -112,9 +113,9 @@ extension UndeletePlan {
                     : ("is encrypted with \(prefix), unlike all", "that key")
                 refuse(
                     .unreadable,
-                    "\(names) \(how) other \(resource), so kube-apiserver may fail to list them, or "
-                        + "to start; make sure that every kube-apiserver's EncryptionConfiguration "
-                        + "has \(provider), then add --allow unreadable"
+                    "\(names) \(how) other \(resource), so kube-apiserver may fail to list them, "
+                        + "or to start; make sure that every kube-apiserver's "
+                        + "EncryptionConfiguration has \(provider), then add --allow unreadable"
                 )
             } else if !prefix.isEmpty, live.isEmpty || prefix.hasPrefix("k8s:enc:kms:") {
                 warn(
@@ -137,8 +138,8 @@ extension UndeletePlan {
                 refuse(
                     .unreadable,
                     "\(names) is stored in version \(version), which its CRD lacks, so "
-                        + "kube-apiserver could not list \(key.name); add that version to the CRD's "
-                        + "spec.versions first, or add --allow unreadable"
+                        + "kube-apiserver could not list \(key.name); add that version to the "
+                        + "CRD's spec.versions first, or add --allow unreadable"
                 )
             } else if evidence.differences[key] != nil {
                 warn(
@@ -158,7 +159,8 @@ extension UndeletePlan {
                 guard let holder = holders[address] else { continue }
                 warn(
                     "Service \(service.key.qualifiedName) returns with \(address), which Service "
-                        + "\(holder.qualifiedName) has taken; delete one of them, and create it again"
+                        + "\(holder.qualifiedName) has taken; delete one of them, and create "
+                        + "it again"
                 )
             }
         }
