@@ -13,6 +13,10 @@ import Testing
             echo '{"metadata": {"name": "db", "namespace": "shop", "generation": 2},
                 "spec": {"backup": {"store": {"pvc": {"claimName": "backups"}}},
                 "restore": {"id": "old", "from": {"backup": "latest"}, "to": {"revision": 5}}}}' ;;
+        *" get etcdclusters.etcd-operator.dev/rejected "*)
+            echo '{"metadata": {"name": "rejected", "namespace": "shop", "generation": 1},
+                "status": {"conditions": [{"type": "Ready", "reason": "SpecRejected",
+                "observedGeneration": 1, "message": "remove spec.restore"}]}}' ;;
         *" get etcdclusters.etcd-operator.dev/leaky "*) cat "$0.cluster" ;;
         *"get pods --all-namespaces "*)
             echo '{"items": [{"spec": {"containers":
@@ -108,6 +112,14 @@ import Testing
                 parts.last?.contains(#""backup":null,"cluster":null,"file":"/var/lib/etcd/piped""#)
                     == true
             )
+
+            (text, calls) = try await run("restore rejected -n shop --from-file \(folder)/a.db", 4)
+            #expect(text.contains("remove spec.restore") && !calls.contains("exec"))
+            (text, calls) = try await run("restore db -n shop --from-file \(folder)", 2)
+            #expect(text.contains("etcd-member snapshot salvage"))
+            try Self.write("ETCDSEAL\n", to: "\(folder)/a.sealed")
+            (text, calls) = try await run("restore db -n shop --from-file \(folder)/a.sealed", 0)
+            #expect(calls.contains("--stored-name=\(folder)/a.sealed"))
 
             (text, calls) = try await run("restore db -n shop --from-file \(folder)/none.db", 3)
             #expect(calls.isEmpty)

@@ -51,6 +51,7 @@ struct WorkPodShell {
 
     /// A cluster without a backup store has a work Pod only while an annotation asks for it.
     func withPod(_ body: () throws -> Void) async throws {
+        try Self.checkIsAccepted(cluster)
         if cluster.hasStore { return try body() }
         let (kubectl, name) = (kubectl, cluster.name.name)
         let release: @Sendable () -> Void = {
@@ -95,7 +96,22 @@ struct WorkPodShell {
                 )
             }
             try await Task.sleep(for: .seconds(1))
+            try Self.checkIsAccepted(KubernetesCluster([cluster.name.name], kubectl))
         }
+    }
+
+    /// A new cluster whose spec is rejected never gets a work Pod.
+    private static func checkIsAccepted(_ cluster: KubernetesCluster) throws {
+        let ready = cluster.object.condition("Ready")
+        guard ready["reason"] == "SpecRejected",
+            ready["observedGeneration"] == cluster.object["metadata", "generation"],
+            try cluster.record() == nil
+        else { return }
+        throw CommandFailure(
+            .unsafe,
+            "\(cluster.name.argument) has no work Pod until its spec is corrected: "
+                + (ready["message"].stringValue ?? "")
+        )
     }
 }
 

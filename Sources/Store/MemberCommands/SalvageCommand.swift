@@ -20,7 +20,8 @@ enum SalvageCommand {
             Write a snapshot from a member's data directory after quorum loss, including WAL \
             entries not known to be committed. On the most up-to-date surviving member, these are \
             the entries that a new leader would commit. Needs no other member and no network. Run \
-            it on a copy: it modifies the directory, and no member can start from it afterwards.
+            it on a copy: it modifies the directory, and no member can start from it afterwards. \
+            It also reads the directory of upstream etcd.
             """,
         flags: [
             Flag("data-dir", .text, "", "Path to a copy of a member's data directory."),

@@ -108,7 +108,8 @@ package struct SnapshotContainer {
             return ("a tar archive", "extract the snapshot or data directory with `tar -xf` first")
         }
         if head.starts(with: EncryptionFormat.magic) {
-            return ("an encrypted backup", "decrypt it with `etcd-operator backup export`")
+            let remedy = "pass the file, as it was stored, to `etcd-operator restore --from-file`"
+            return ("an encrypted backup", remedy)
         }
         if head.starts(with: "SQLite format".utf8) {
             return ("an SQLite database", "use a snapshot of a cluster that runs etcd")

@@ -468,7 +468,7 @@ package struct RestoreJob: Sendable {
         return salvaged.hasHash
     }
 
-    /// The etcd binary that can read the data directory; nil if `etcd-member` wrote it.
+    /// The etcd binary that can read the data directory; nil to read it with `etcd-member`.
     private func etcd(for data: String, _ record: ClusterRecord?) throws(OperatorError) -> String? {
         let database = data + "/member/snap/db"
         let isEtcd = try onDisk { () throws(DiskError) in try cluster.disk.status(database) != nil }
@@ -480,12 +480,7 @@ package struct RestoreJob: Sendable {
         if case .etcd(_, let binary, _)? = try cluster.resource()?.spec.engine {
             return findProgram(binary) ?? binary
         }
-        throw OperatorError(
-            .refused,
-            "the data directory was written by etcd, but this cluster has no etcd binary",
-            at: data,
-            remedy: "restore from its database file instead: \(database)"
-        )
+        return nil
     }
 
     /// Checks for free space for `size` more bytes and for saving the current data. Running out

@@ -1,6 +1,6 @@
 import Adapters
 import Backup
-package import Controller
+import Controller
 import DiskIO
 
 /// A snapshot file that a user supplied, which may be compressed, damaged or no snapshot at all.
@@ -52,40 +52,10 @@ struct SnapshotInput {
         try onDisk { () throws(DiskError) in try checkSpace(written) }
     }
 
-    private static func failure(_ error: StoreError, _ name: String) -> OperatorError {
+    static func failure(_ error: StoreError, _ name: String) -> OperatorError {
         let code: OperatorError.Code = error.kind == .damaged ? .damaged : .state
         var failure = OperatorError(code, "cannot restore from \(name): \(error)")
         if error.kind == .full { failure.lacksSpace = true }
         return failure
-    }
-}
-
-/// Checks a local restore source as the operator will, so that a command can refuse it first.
-package enum RestoreSourceCheck {
-    /// Returns the path of the plain snapshot, or nil for a member's directory.
-    ///
-    /// - Parameter scratch: A directory for the decompressed copy.
-    package static func snapshot(
-        at path: String,
-        named name: String,
-        scratch: String
-    ) throws(OperatorError) -> String? {
-        let disk = FileDisk()
-        if case .data = try RestoreSource(path: path, on: disk) { return nil }
-        let file = try onDisk { () throws(DiskError) in try disk.open(path, .read) }
-        defer { file.close() }
-        let input = try SnapshotInput(file, named: name)
-        guard input.isCompressed else {
-            _ = try SnapshotTrailer.isThere(in: file, named: name)
-            return path
-        }
-        let plain = scratch + "/decompressed.db"
-        let target = try onDisk { () throws(DiskError) in try disk.open(plain, .create) }
-        defer { target.close() }
-        try input.extract(to: target) { _ throws(DiskError) in
-            try disk.checkRoom(for: 0, to: "decompress it in $TMPDIR,", scratch)
-        }
-        _ = try SnapshotTrailer.isThere(in: target, named: name)
-        return plain
     }
 }

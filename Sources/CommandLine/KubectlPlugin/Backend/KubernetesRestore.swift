@@ -176,8 +176,10 @@ private struct RestoreRun {
             throw CommandFailure(
                 .usage,
                 "\(path == "-" ? "standard input" : path) is not a snapshot file",
-                remedy:
-                    "use a file from `etcdctl snapshot save`, or a stopped member's member/snap/db"
+                remedy: status.st_mode & S_IFMT == S_IFDIR
+                    ? "make one from a copy of the data directory: `cp -a \(path.shellQuoted) copy "
+                        + "&& etcd-member snapshot salvage --data-dir copy --output saved.db`"
+                    : "pipe a file from `etcdctl snapshot save` into it"
             )
         }
         return descriptor
@@ -213,7 +215,11 @@ extension RestoreOptions {
         words.append("--to=\(toName)")
         if let time = goal.wanted.time { words.append("--time=\(time)") }
         if let revision = goal.wanted.revision { words.append("--revision=\(revision)") }
-        if fromFile != nil { words.append("--from-file=-") }
+        if let fromFile {
+            words.append("--from-file=-")
+            let names: [String] = fromFile == "-" ? [] : StoredNames.around(absolutePath(fromFile))
+            words += names.map { "--stored-name=\($0)" }
+        }
         if let fromUrl { words.append("--from-url=\(fromUrl)") }
         words += prefixes.prefix(1).map { "--only-prefix=\($0)" }
         words += prefixes.dropFirst().map { "--also-prefix=\($0)" }

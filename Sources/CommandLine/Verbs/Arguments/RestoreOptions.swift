@@ -27,12 +27,16 @@ package struct RestoreOptions: ParsableArguments {
 
     @Option(
         help: """
-            Restore from a snapshot file (plain, gzip, zlib, zstd or zip), from standard input \
-            (-), or on one machine from the directory of a stopped member.
+            Restore from a snapshot file (plain, gzip, zlib, zstd or zip), from an encrypted \
+            backup, from standard input (-), or on one machine from the data directory of a \
+            stopped etcd or member.
             """,
         completion: .file()
     )
     package var fromFile: String?
+
+    /// From the plugin, whose file is encrypted; see `StoredNames`.
+    @Option(help: .private) package var storedName: [String] = []
 
     @Option(help: "Restore from the snapshot file at this URL.")
     package var fromUrl: String?

@@ -106,7 +106,9 @@ extension EtcdCluster {
         add("spec.standby.encryption.keyFile", spec.standby?.keyFile, use: Self.standbyKeysPath)
         add("spec.backup.encryption.keyFile", backup.keyFile, use: Self.keysPath)
         if spec.restore?.file?.hasPrefix(Self.podVolumePath + "/") != true {
-            let other = "`kubectl etcd-operator restore --from-file`, or spec.restore.from.url"
+            let other =
+                "spec.restore.from.url, or remove spec.restore and then run `kubectl etcd-operator "
+                + "restore --from-file`"
             add("spec.restore.from.file", spec.restore?.file, use: other)
         }
         return found

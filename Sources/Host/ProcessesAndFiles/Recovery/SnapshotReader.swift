@@ -121,6 +121,12 @@ package struct SnapshotReader: SnapshotTools {
         _ = try await runner.run(program, arguments, log: output + ".log")
     }
 
+    /// Writes a snapshot from a copy of a data directory, which it changes.
+    package func salvage(_ copy: String, as output: String) async throws(OperatorError) {
+        let arguments = ["snapshot", "salvage", "--data-dir", copy, "--output", output]
+        _ = try await runner.run(program, arguments, log: output + ".log")
+    }
+
     /// Writes a snapshot without history and alarms, if it has an alarm or exceeds `limit` bytes.
     package func compact(_ path: String, above limit: Int64, as output: String)
         async throws(OperatorError)

@@ -62,6 +62,10 @@ private struct RestoreRun {
                 defer { snapshot.close() }
                 return try await restore(goal.wanted, from: snapshot, at: path, directory)
             }
+            let hasEtcd = try directory.resource()?.spec.isEmbedded == false
+            if !hasEtcd, let data = try RestoreSourceCheck.upstreamData(at: path) {
+                return try await restore(goal.wanted, fromUpstream: data, directory)
+            }
             (goal.wanted.backup, goal.wanted.file) = (nil, path)
         } else if let fromUrl = options.fromUrl {
             (goal.wanted.backup, goal.wanted.url) = (nil, fromUrl)
@@ -109,20 +113,10 @@ private struct RestoreRun {
         guard isatty(descriptor) == 0 else {
             throw CommandFailure(.usage, "\(name) is a terminal", remedy: "pipe a snapshot into it")
         }
-        let copy = KeptSnapshot(for: directory)
         try await withTemporaryDirectory { scratch in
             let received = scratch + "/received"
             try KeptSnapshot.receive(from: descriptor, to: received)
-            let snapshot = try await RestorePreflight.LocalSnapshot.read(
-                received,
-                named: name,
-                scratch: scratch
-            )
-            try schedule(request, from: copy, named: name, snapshot, directory) {
-                let source = try FileDisk().open(received, .read)
-                defer { source.close() }
-                try copy.keep(source)
-            }
+            try await restore(request, from: received, named: name, scratch, directory)
         }
     }
 
@@ -132,7 +126,6 @@ private struct RestoreRun {
         at path: String,
         _ directory: ClusterDirectory
     ) async throws {
-        let copy = KeptSnapshot(for: directory)
         try await withTemporaryDirectory { scratch in
             var readable = path
             // The tools that check the snapshot run as the state directory's owner.
@@ -140,31 +133,68 @@ private struct RestoreRun {
                 readable = scratch + "/received"
                 try onDisk { () throws(DiskError) in try FileDisk().copy(source, to: readable) }
             }
-            let snapshot = try await RestorePreflight.LocalSnapshot.read(
-                readable,
+            let names: [String] = Sudo.asRoot { StoredNames.around(path) }
+            try await restore(
+                request,
+                from: readable,
                 named: path,
-                scratch: scratch
+                storedAs: names,
+                scratch,
+                directory
             )
-            try schedule(request, from: copy, named: path, snapshot, directory) {
-                try copy.keep(source)
-            }
         }
     }
 
-    /// - Parameter keep: Makes the copy.
-    private func schedule(
+    /// Reads the directory now, so that data which cannot be read is refused at once.
+    private func restore(
         _ request: ClusterSpec.Restore,
-        from copy: KeptSnapshot,
+        fromUpstream data: String,
+        _ directory: ClusterDirectory
+    ) async throws {
+        try await withTemporaryDirectory { scratch in
+            let snapshot = try await RestoreSourceCheck.salvage(data, scratch: scratch)
+            try await restore(request, from: snapshot, named: data, scratch, directory)
+        }
+    }
+
+    /// Checks a snapshot file, and schedules the restore from a copy of it.
+    ///
+    /// - Parameter names: See `StoredNames`.
+    private func restore(
+        _ request: ClusterSpec.Restore,
+        from path: String,
         named name: String,
-        _ snapshot: RestorePreflight.LocalSnapshot,
-        _ directory: ClusterDirectory,
-        keep: () throws -> Void
-    ) throws {
+        storedAs names: [String] = [],
+        _ scratch: String,
+        _ directory: ClusterDirectory
+    ) async throws {
+        let plain = try RestoreSourceCheck.decrypted(
+            path,
+            named: name,
+            storedAs: names + options.storedName,
+            for: directory,
+            scratch: scratch
+        )
+        let snapshot = try await RestorePreflight.LocalSnapshot.read(
+            plain,
+            named: name,
+            scratch: scratch
+        )
+        if snapshot.size?.isMultiple(of: 512) == true {
+            Terminal.standardError.write(
+                "warning: \(name) is a bare database file, so it may lack the last writes, which "
+                    + "only the WAL has; use the whole data directory if you have it\n"
+            )
+        }
+        let copy = KeptSnapshot(for: directory)
         var wanted = request
         (wanted.backup, wanted.file) = (nil, copy.path)
         do {
             try schedule(wanted, from: name, nil, snapshot, directory) {
-                if !isPreview { try keep() }
+                if isPreview { return }
+                let source = try FileDisk().open(plain, .read)
+                defer { source.close() }
+                try copy.keep(source)
             }
         } catch let error as OperatorError where error.code == .refused {
             try copy.discard()

@@ -43,6 +43,24 @@ extension DataDirectory {
         logger.warning("converted etcd's data directory and kept the original", metadata: paths)
     }
 
+    /// Converts a copy of etcd's data directory, so that its WAL can be replayed.
+    static func convertCopy(_ path: String, on disk: any Disk) throws(Fatal) {
+        let size = try onDisk { () throws(DiskError) in
+            try disk.status(path + "/member/snap/db")?.size ?? 0
+        }
+        let mapSize = max(Quota.mapSize(configured: 0), Int(clamping: size) * 4)
+        let conversion = Conversion(dataDirectory: path, walDirectory: nil, on: disk) {
+            directory throws(BackendError) in
+            try LMDBBackend(directory: directory, mapSize: mapSize)
+        }
+        do throws(ConversionError) {
+            // No limit of learners can refuse a change that etcd has accepted.
+            _ = try conversion.run(maxLearners: .max, version: AnnouncedVersion.newest) { _ in }
+        } catch {
+            throw .salvage(error)
+        }
+    }
+
     private static func announce(_ plan: Conversion.Plan, _ paths: Logger.Metadata, _ log: Logger) {
         var metadata = paths
         metadata["database-bytes"] = "\(plan.databaseBytes)"
@@ -60,6 +78,26 @@ extension Fatal {
         let cause = reason(for: error)
         let what = "cannot convert etcd's data directory: \(cause.what)"
         return Fatal(cause.code, what, remedy: cause.remedy)
+    }
+
+    /// The remedies of a conversion assume a cluster that still runs.
+    fileprivate static func salvage(_ error: ConversionError) -> Fatal {
+        let cause = reason(for: error)
+        let useEtcd =
+            "start that version of etcd on a copy with --force-new-cluster, and use `etcdctl "
+            + "snapshot save`"
+        let remedy: String =
+            switch error {
+            case .v2Data: "to keep only the v3 keys, \(useEtcd)"
+            case .start(.versionTooLow): "use a later etcd-operator, or \(useEtcd)"
+            case .noLog: "copy the WAL there, if etcd had a --wal-dir"
+            case .tooLittleSpace, .originalExists, .start(.disk): cause.remedy
+            default:
+                "use another member's directory, or only member/snap/db, which may lack the last "
+                    + "writes"
+            }
+        let code: ExitCode = cause.code == .configuration ? .foreignData : cause.code
+        return Fatal(code, "cannot read etcd's data directory: \(cause.what)", remedy: remedy)
     }
 
     private static func reason(for error: ConversionError) -> Fatal {

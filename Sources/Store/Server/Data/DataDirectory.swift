@@ -55,7 +55,7 @@ package struct DataDirectory: Sendable {
         stamp: RetiredMarker,
         on disk: any Disk
     ) throws(Fatal) {
-        try Self.refuseUpstream(path, disk)
+        try Self.convertCopy(path, on: disk)
         try onDisk { () throws(DiskError) in
             guard try WAL.exists(on: disk, directory: path + "/member/wal") else {
                 // A copy still names the original's --wal-dir, which must not be changed.

@@ -11,6 +11,8 @@ package struct AnnouncedVersion: Hashable, Sendable {
     /// The oldest cluster version that a peer may have.
     package static let minimumCluster = ServerVersion(major: 3, minor: 5, patch: 0)
 
+    package static let newest = AnnouncedVersion(level: "3.7").client
+
     /// `level` is `3.4`, `3.5`, `3.6` or `3.7`.
     package init(level: String) {
         client =
