@@ -97,10 +97,11 @@ import Testing
     @Test(arguments: clouds)
     func `throttled requests share one pause, and broken ones resume`(cloud: String) async throws {
         try await with(cloud) { log in
-            try await log.server.inject(["after": 10, "throttle": 5, "cut": 3])
+            try await log.server.inject(["after": 10, "throttle": 5])
             #expect(log.read().revisions == all)
             #expect((1...5).contains(log.pauses().count { $0 == .seconds(7) }))
-            #expect(try await log.gets() == all.count + 8)
+            try await log.server.inject(["cut": 3, "uncut": 10])
+            #expect(log.read().revisions == all)
         }
     }
 
@@ -126,11 +127,23 @@ import Testing
         async throws
     {
         try await with(cloud) { log in
-            try await log.server.inject(["hang": log.segments[20].fileName, "for": 1])
+            try await log.server.inject(["hang": log.segments[20].fileName, "for": 3600])
             #expect(log.read().revisions == all)
             let hang: [String: Any] = ["hang": log.segments[20].fileName, "for": 3600]
             try await log.server.inject(hang.merging(["remove": [log.name(15)]]) { $1 })
             #expect(log.read().revisions == Array(all.prefix(15)))
+        }
+    }
+
+    @Test(arguments: [1, 16])
+    func `a server that queues connections over its limit does not stall the reading`(limit: Int)
+        async throws
+    {
+        try await with("s3") { log in
+            try await log.server.inject(["connections": limit, "delay": 5])
+            let store = log.open()
+            #expect(log.read(from: store).revisions == all)
+            #expect(try store.list("other").isEmpty && log.pauses().isEmpty)
         }
     }
 
@@ -165,9 +178,17 @@ import Testing
         (settings.stallTimeout, settings.usesProxy) = (.seconds(1), false)
         let multi = HTTPMulti(settings, maxIdle: 2)
         let silent = try multi.start(HTTPRequest(.get, server.address + "/silent"), limit: 1)
-        let error = #expect(throws: HTTPError.self) { try silent.wait().result.get() }
+        let error = #expect(throws: HTTPError.self) {
+            try silent.wait(patience: .seconds(600)).result.get()
+        }
         #expect(error?.kind == .timeout)
-        #expect(try multi.start(HTTPRequest(.get, server.address), limit: 1).wait().body == [1])
+        let late = try multi.start(HTTPRequest(.get, server.address + "/silent"), limit: 1)
+        let canceled = #expect(throws: HTTPError.self) {
+            try late.wait(patience: .zero).result.get()
+        }
+        #expect(canceled?.kind == .canceled)
+        let next = try multi.start(HTTPRequest(.get, server.address), limit: 1)
+        #expect(next.wait(patience: .seconds(600)).body == [1])
     }
 }
 
@@ -225,13 +246,13 @@ import Testing
 
     @Test func `throttling halves the window once for a burst, and it then grows again`() throws {
         store.throttled = 10..<40
-        try read([Int](repeating: 1, count: 500))
-        #expect([9, 40, 400].map { store.windows[$0]?.requests } == [32, 16, 32])
+        try read([Int](repeating: 1, count: 1000))
+        #expect([9, 40, 400, 900].map { store.windows[$0]?.requests } == [32, 16, 31, 32])
     }
 
-    @Test func `lasting throttling leaves one request`() throws {
+    @Test func `lasting throttling ends the reading ahead`() throws {
         store.throttled = 0..<200
         try read([Int](repeating: 1, count: 200))
-        #expect(store.windows[100]?.requests == 1)
+        #expect(store.windows[30] != nil && store.windows[100] == nil)
     }
 }

@@ -25,39 +25,51 @@ package final class HTTPMulti {
             }
             (self.multi, self.connection, self.body) = (multi, connection, body)
             multi.check(unsafe curl_multi_add_handle(multi.handle, connection.handle))
+            multi.running[connection.id] = connection
         }
 
         deinit {
-            unsafe curl_multi_remove_handle(multi.handle, connection.handle)
+            multi.end(connection.id, CURLE_ABORTED_BY_CALLBACK.rawValue)
             multi.results[connection.id] = nil
             multi.idle.append(connection)
         }
 
         /// Blocks until the request has ended.
         ///
+        /// - Parameter patience: If the response has not begun by then, this calls `disconnect`.
         /// - Returns: The part of a successful response's body that has arrived, even if the
         ///   request failed later. The failure is `.stopped` if the body exceeds the limit.
-        package func wait() -> (body: [UInt8], result: Result<HTTPResponse, HTTPError>) {
-            let code = multi.run(until: connection.id)
+        package func wait(patience: Duration) -> (
+            body: [UInt8], result: Result<HTTPResponse, HTTPError>
+        ) {
+            let code = multi.run(until: connection, deadline: .now + patience)
             let result = Result { () throws(HTTPError) in try connection.conclude(transfer, code) }
             return (body.bytes, result)
         }
     }
 
-    private let handle: UnsafeMutableRawPointer
+    private var handle: UnsafeMutableRawPointer
+    private let maxIdle: Int
     private let configuration: HTTPConnection.Configuration
     /// Handles for reuse. The sockets belong to the multi handle.
     private var idle: [HTTPConnection] = []
+    /// By `HTTPConnection.id`.
+    private var running: [Int: HTTPConnection] = [:]
     /// curl's codes for the transfers that have ended, by `HTTPConnection.id`.
     private var results: [Int: UInt32] = [:]
 
     /// Keeps at most `maxIdle` connections open between requests.
     package init(_ configuration: HTTPConnection.Configuration, maxIdle: Int) {
         curl_global_init(Int(CURL_GLOBAL_DEFAULT))
-        guard let handle = unsafe curl_multi_init() else { fatalError("cannot initialize libcurl") }
-        unsafe self.handle = handle
-        self.configuration = configuration
-        check(unsafe ccurl_multi_set_number(handle, CURLMOPT_MAXCONNECTS, maxIdle))
+        unsafe handle = Self.newHandle(maxIdle: maxIdle)
+        (self.configuration, self.maxIdle) = (configuration, maxIdle)
+    }
+
+    private static func newHandle(maxIdle: Int) -> UnsafeMutableRawPointer {
+        guard let handle = unsafe curl_multi_init(),
+            unsafe ccurl_multi_set_number(handle, CURLMOPT_MAXCONNECTS, maxIdle) == CURLM_OK
+        else { fatalError("cannot initialize libcurl") }
+        return unsafe handle
     }
 
     deinit { unsafe curl_multi_cleanup(handle) }
@@ -67,17 +79,36 @@ package final class HTTPMulti {
         try Download(request, limit: limit, self)
     }
 
-    private func run(until id: Int) -> UInt32 {
+    /// Closes all connections. The requests in progress fail with `.canceled`.
+    package func disconnect() {
+        for id in running.keys { end(id, CURLE_ABORTED_BY_CALLBACK.rawValue) }
+        unsafe curl_multi_cleanup(handle)
+        unsafe handle = Self.newHandle(maxIdle: maxIdle)
+    }
+
+    private func end(_ id: Int, _ code: UInt32) {
+        guard let connection = running.removeValue(forKey: id) else { return }
+        check(unsafe curl_multi_remove_handle(handle, connection.handle))
+        results[id] = code
+    }
+
+    private func run(until connection: HTTPConnection, deadline: ContinuousClock.Instant) -> UInt32
+    {
+        // The caller is about to repeat a failed request, and new ones would compete with that.
+        let isSuccess = (200..<300).contains(unsafe ccurl_status(connection.handle))
+        if let code = results[connection.id], !isSuccess { return code }
         while true {
-            // Even if that transfer has ended, because this sends the newest requests.
+            // Even if that transfer has succeeded, because this sends the newest requests.
             var count: Int32 = 0
             check(unsafe curl_multi_perform(handle, &count))
             while let message = unsafe curl_multi_info_read(handle, &count) {
                 let ended = unsafe Int(bitPattern: message.pointee.easy_handle)
-                results[ended] = unsafe message.pointee.data.result.rawValue
+                end(ended, unsafe message.pointee.data.result.rawValue)
             }
-            if let code = results[id] { return code }
-            check(unsafe curl_multi_poll(handle, nil, 0, 1000, nil))
+            let hasBegun = unsafe ccurl_status(connection.handle) != 0
+            if results[connection.id] == nil, !hasBegun, .now > deadline { disconnect() }
+            if let code = results[connection.id] { return code }
+            check(unsafe curl_multi_poll(handle, nil, 0, 100, nil))
         }
     }
 

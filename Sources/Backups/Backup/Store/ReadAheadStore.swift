@@ -6,7 +6,7 @@ package protocol StartedRead {
     /// Does what `ObjectStore.read` does, with the started request as its first attempt. Call this
     /// at most once.
     ///
-    /// - Returns: Whether the store refused that attempt for now, as it does when it throttles.
+    /// - Returns: Whether that attempt was throttled, dropped or kept waiting.
     func finish(_ receive: ([UInt8]) -> Bool) throws(StoreError) -> Bool
 }
 
@@ -20,6 +20,8 @@ package final class ReadAheadStore: ObjectStore {
     package static let maxBytes = 4 << 20
     /// After throttling has halved the window, it grows by one request for this many reads.
     private static let readsPerStep = 16
+    /// The same at the size that was throttled, because each such try may cost a pause.
+    private static let readsPerProbe = 512
 
     private let store: any ObjectStore
     private let count: Int
@@ -29,6 +31,8 @@ package final class ReadAheadStore: ObjectStore {
     /// The objects from `position` on. A read is nil if the store has not started it.
     private var window: [(name: String, bytes: Int, read: (any StartedRead)?)] = []
     private var limit = maxRequests
+    /// The size of the window when it was last throttled.
+    private var throttledAt = Int.max
     private var readsSinceStep = 0
     /// The requests before this index were sent before the window last narrowed.
     private var narrowedUpTo = 0
@@ -60,11 +64,18 @@ package final class ReadAheadStore: ObjectStore {
             adapt(isThrottled: try read.finish(receive))
         } else {
             try store.read(name, receive)
+            adapt(isThrottled: false)
         }
         hasSucceeded = true
     }
 
     private func fillWindow() {
+        // One request is not worth another connection.
+        if window.isEmpty {
+            guard limit > 1, position + 1 < count,
+                object(position).bytes <= Self.maxBytes - object(position + 1).bytes
+            else { return }
+        }
         var bytes = window.reduce(0) { $0 + $1.bytes }
         while window.count < limit, position + window.count < count {
             let next = object(position + window.count)
@@ -76,10 +87,15 @@ package final class ReadAheadStore: ObjectStore {
 
     private func adapt(isThrottled: Bool) {
         if isThrottled, position > narrowedUpTo {
-            (limit, readsSinceStep, narrowedUpTo) = (max(limit / 2, 1), 0, position + window.count)
-        } else if !isThrottled {
-            readsSinceStep = (readsSinceStep + 1) % Self.readsPerStep
-            if readsSinceStep == 0 { limit = min(limit + 1, Self.maxRequests) }
+            (throttledAt, narrowedUpTo) = (max(limit, 2), position + window.count)
+            (limit, readsSinceStep) = (max(limit / 2, 1), 0)
+        } else if !isThrottled, limit < Self.maxRequests {
+            readsSinceStep += 1
+            let isProbe = limit + 1 == throttledAt
+            guard readsSinceStep >= (isProbe ? Self.readsPerProbe : Self.readsPerStep) else {
+                return
+            }
+            (limit, readsSinceStep) = (limit + 1, 0)
         }
     }
 

@@ -20,8 +20,10 @@ final class StoreConnection<Failure: ServiceFailure> {
     private let connection: HTTPConnection
     private let pool: HTTPPool
     private let settings: HTTPConnection.Configuration
-    /// For reads ahead, from the first one on.
-    private var multi: HTTPMulti?
+    /// The reads ahead own this, so that its connections close with the last of them.
+    private weak var multi: HTTPMulti?
+    /// How long the last download took.
+    private var latency = Duration.zero
     private var readsAhead = true
     /// How often a read ahead has failed. A pause or new credentials followed each time.
     private var setbacks = 0
@@ -155,7 +157,9 @@ final class StoreConnection<Failure: ServiceFailure> {
         to receive: ([UInt8]) -> Bool,
         build: (Fields) throws(StoreError) -> HTTPRequest
     ) throws(StoreError) {
+        let start = ContinuousClock.now
         try download(name, from: 0, after: nil, to: receive, build: build)
+        latency = .now - start
     }
 
     /// - Parameter first: How a first attempt that was made elsewhere has failed.
@@ -259,13 +263,16 @@ final class StoreConnection<Failure: ServiceFailure> {
         let build: (Fields) throws(StoreError) -> HTTPRequest
 
         func finish(_ receive: ([UInt8]) -> Bool) throws(StoreError) -> Bool {
-            let (body, result) = started.wait()
+            // A proxy queues connections over its limit, behind idle ones that are also ours.
+            let (body, result) = started.wait(patience: .seconds(1) + connection.latency * 8)
             if !body.isEmpty, !receive(body) { return false }
             if case .success(let response) = result, response.isSuccess { return false }
             let failure = connection.countedFailure(result)
             // The requests of one window fail together, and one pause serves them all.
             let isNew = failure != nil && setbacks == connection.setbacks
             if isNew { connection.setbacks += 1 }
+            // The other connections may be dead too, or leave the server no room for the retry.
+            if case .failure? = failure { connection.multi?.disconnect() }
             do throws(StoreError) {
                 try connection.download(
                     name,
@@ -277,8 +284,10 @@ final class StoreConnection<Failure: ServiceFailure> {
             } catch {
                 throw explain(error)
             }
-            guard case .success(let response)? = failure else { return failure != nil }
-            return Failure(response).isTransient
+            return switch result {
+            case .success(let response): Failure(response).isTransient
+            case .failure(let error): error.kind != .stopped
+            }
         }
     }
 
@@ -287,8 +296,6 @@ final class StoreConnection<Failure: ServiceFailure> {
         -> Result<HTTPResponse, StoreError>?
     {
         guard case .failure(let error) = result else { return result.mapError(storeError) }
-        // Its idle connections may be dead too.
-        if error.kind == .timeout { multi = nil }
         // Reads ahead trust the system's bundle, but not its directory of certificates.
         if error.kind == .untrusted { readsAhead = false }
         return [.timeout, .unreachable].contains(error.kind) ? .failure(storeError(error)) : nil

@@ -8,6 +8,7 @@ A POST of a JSON object to /_mock injects faults, and returns the requests since
     {"throttle": N}             refuse the next N requests, with Retry-After: 7
     {"throttle": N, "after": M} the same, after M more requests have been served
     {"cut": N}                  break the next N downloads halfway
+    {"cut": N, "uncut": M}      the same, after M more downloads
     {"corrupt": N}              change a byte of the next N uploaded bodies
     {"truncate": N}             GCS: keep only 256 KiB of the next N chunks
     {"archive": KEY}            Azure: move a blob to the archive tier
@@ -22,6 +23,7 @@ A POST of a JSON object to /_mock injects faults, and returns the requests since
     {"remove": [KEY, ...]}      remove objects
     {"delay": MS}               respond this late, as a distant store does
     {"jitter": MS}              respond up to this much later still, and so out of order
+    {"connections": N}          keep further new connections waiting, as HAProxy's maxconn does
     {"hang": TEXT, "for": S}    hold the next request whose path has TEXT, then close its connection
 
 With {"show": "keys"} it returns the keys instead. With {"show": "load"} it returns the most
@@ -31,6 +33,7 @@ requests that were in progress at once, and the connections that were opened, si
 import argparse
 import base64
 import bisect
+import contextlib
 import datetime
 import hashlib
 import http.server
@@ -157,6 +160,8 @@ class MockStore:
         self.peak = self.connections = 0
         if changes.pop("revoke", False):
             self.tokens.clear()
+        if "connections" in changes:
+            changes["slots"] = threading.Semaphore(changes.pop("connections"))
         self.settings.update(changes)
         log, self.log = self.log, []
         return json_response(log if shown is None else shown)
@@ -206,7 +211,7 @@ class MockStore:
             response.body = content[start : int(last) + 1 if last else None]
             end = start + len(response.body) - 1
             response.headers["Content-Range"] = f"bytes {start}-{end}/{len(content)}"
-        response.is_cut = self.injects("cut")
+        response.is_cut = not self.injects("uncut") and self.injects("cut")
         return response
 
 
@@ -214,6 +219,10 @@ class Handler(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
     disable_nagle_algorithm = True
     is_new = True
+
+    def handle(self):
+        with self.server.store.settings.get("slots") or contextlib.nullcontext():
+            super().handle()
 
     def travel(self):
         """Delays the request. Returns whether it is still to be served."""
