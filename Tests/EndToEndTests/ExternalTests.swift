@@ -118,6 +118,7 @@ extension EndToEndTests {
             let query = ["get", "--prefix", "/registry/", "--print-value-only"]
             let values = try await site.etcdctl(query, endpoint: etcd.client)
             #expect(values.output == "\(live)\nold\nnew\nold\nnew\n")
+            try await Self.checkWayBack(at: site, etcd.client, after: Int64(writes.count + 1))
             await site.stop()
             try await etcd.kill()
         }
@@ -207,6 +208,49 @@ extension EndToEndTests {
             await standby.stop()
             await site.stop()
             try await etcd.kill()
+        }
+
+        /// The printed command deletes only unchanged keys, and none while a later volume exists.
+        private static func checkWayBack(
+            at site: RunningCluster,
+            _ url: String,
+            after revision: Int64
+        )
+            async throws
+        {
+            func etcdctl(_ words: String...) async throws -> String {
+                try await site.etcdctl(words, endpoint: url).output
+            }
+            let claims = "/registry/persistentvolumeclaims/other/"
+            for name in ["a b", "edited"] { _ = try await etcdctl("put", claims + name, "old") }
+            _ = try await etcdctl("del", "--prefix", claims)
+            // The undelete before this took one revision.
+            try await site.awaitLog(revision + 4, timeline: 1)
+            let done = try await site.operatorCommand(
+                "undelete",
+                "outside",
+                "namespace",
+                "other",
+                "--to=\(revision + 3)",
+                "--controllers-stopped"
+            )
+            let line = try #require(
+                done.errors.firstMatch(of: /(exec outside .*)/),
+                "\(done.errors)"
+            )
+            func goBack() async throws -> Int32 {
+                let command = "\(builtPrograms())/etcd-operator \(line.1)"
+                return try await Program.run("/bin/sh", ["-c", command]).status
+            }
+            _ = try await etcdctl("put", claims + "edited", "new")
+            _ = try await etcdctl("put", "/registry/persistentvolumes/disk", "new")
+            #expect(try await goBack() == 4)
+            #expect(
+                try await etcdctl("get", "--prefix", claims, "--print-value-only") == "old\nnew\n"
+            )
+            _ = try await etcdctl("del", "/registry/persistentvolumes/disk")
+            #expect(try await goBack() == 0)
+            #expect(try await etcdctl("get", "--prefix", claims, "--print-value-only") == "new\n")
         }
 
         private static func expectRefusals(

@@ -228,6 +228,9 @@ import Testing
         #expect(try await cluster.plan(shop).messages.contains(advice + " earlier deletion"))
         try await cluster.undelete(shop, to: point)
         #expect(cluster.objects == before)
+        cluster.wait(100)
+        delete(shop)
+        #expect(try await cluster.plan(shop).notes.isEmpty)
     }
 
     @Test func `a deletion that was undone is not offered as the original`() async throws {

@@ -190,8 +190,9 @@ private struct UndeleteRun {
             Terminal.standardError.write(wayBack)
         }
         let objects = plan.written
+        let names = objects.map(\.key)
         let outcome = try await keys.apply(objects) { outcome in
-            wayBack = describeWayBack(from: outcome.creations)
+            wayBack = describeWayBack(from: outcome.creations, of: names)
             lastWord.withLock { $0 = wayBack + interruption }
             line.show("\(outcome)")
         }
@@ -202,14 +203,14 @@ private struct UndeleteRun {
         }
     }
 
-    private func describeWayBack(from revisions: [Int64]) -> String {
+    private func describeWayBack(from revisions: [Int64], of keys: [RegistryKey]) -> String {
         guard !revisions.isEmpty else { return "" }
         // The plugin's `exec` needs kube-apiserver.
         let (place, runner) =
             options.attached
             ? (" where etcdctl reaches this etcd", "")
-            : ("", "etcd-operator exec \(clusterArguments) -- ")
+            : (" with etcdctl installed", "etcd-operator exec \(clusterArguments) -- ")
         return "note: to go back, run this\(place). It deletes the keys that this run created, if "
-            + "they are unchanged:\n  \(runner)\(WayBack.command(undoing: revisions))\n"
+            + "they are unchanged:\n  \(runner)\(WayBack.command(undoing: revisions, of: keys))\n"
     }
 }

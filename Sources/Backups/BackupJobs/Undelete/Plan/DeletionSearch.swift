@@ -12,6 +12,8 @@ package struct DeletionSearch {
         var end: Position
         /// Whether the same object came back, as opposed to a new one with its name.
         var isUndone = false
+        /// Nil if the log has no readable value of the object.
+        var uid: String?
     }
 
     /// Changes that are more seconds apart count as unrelated.
@@ -76,22 +78,22 @@ package struct DeletionSearch {
     ) {
         defer { if change != .delete { lastValue = value } }
         let object = RegistryObject(value, of: target)
+        let uid = lastValue.flatMap { RegistryObject($0, of: target).uid }
         if change == .delete {
-            if !isTerminating { begin(at: candidate ?? sweepStart(reaching: position)) }
+            if !isTerminating { begin(at: candidate ?? sweepStart(reaching: position), uid: uid) }
             deletions[deletions.count - 1].end = position
             reset()
         } else if change == .create || object.isTerminating == false {
             sawCreation = sawCreation || change == .create
             if let last = deletions.last, !hasReturned {
                 let isOlder = object.createdSeconds ?? .max < last.start.seconds - Self.pause
-                let uid = lastValue.flatMap { RegistryObject($0, of: target).uid }
                 let isSame = value == lastValue || uid != nil && uid == object.uid
                 deletions[deletions.count - 1].isUndone = change != .create || isOlder || isSame
                 hasReturned = true
             }
             reset()
         } else if object.isTerminating == true {
-            if !isTerminating { begin(at: position) }
+            if !isTerminating { begin(at: position, uid: object.uid) }
             isTerminating = true
         } else if target.isContainer {
             if let candidate, sweep != nil || position.seconds - candidate.seconds <= Self.pause {
@@ -101,8 +103,8 @@ package struct DeletionSearch {
         }
     }
 
-    private mutating func begin(at start: Position) {
-        deletions.append(Deletion(start: start, end: start))
+    private mutating func begin(at start: Position, uid: String?) {
+        deletions.append(Deletion(start: start, end: start, uid: uid))
         hasReturned = false
     }
 

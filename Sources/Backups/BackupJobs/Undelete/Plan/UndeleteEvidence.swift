@@ -82,7 +82,10 @@ package struct UndeleteEvidence {
         }
         guard accident != nil else { throw search.notFound(target, in: source, command: command) }
         retained = search.retained
-        for deletion in search.deletions.dropLast().filter({ !$0.isUndone }).suffix(5) {
+        // If this object was deleted before, the later ones with its name are no originals.
+        let uid = own?.past?.uid
+        let older = search.deletions.dropLast().prefix { uid == nil || $0.uid != uid }
+        for deletion in older.filter({ !$0.isUndone }).suffix(5) {
             earlier.append(try Accident(deletion, of: target, in: source).start())
         }
     }

@@ -44,6 +44,10 @@ extension UndeletePlan {
         var left: Set<RegistryKey> = []
         for (key, removal) in accident.removals
         where accident.isNear(removal.position) && !planned.contains(key) && key != target {
+            // kube-apiserver registers the APIService of a CRD's group itself.
+            if key.resource.hasPrefix("apiservices."), target.resource == RegistryKey.definitions {
+                continue
+            }
             let object = evidence.differences[key]
             // Without a difference, an object is in the same state as at the point.
             let isDeleted = object?.isDeleted ?? (removal.position.revision <= evidence.revision)

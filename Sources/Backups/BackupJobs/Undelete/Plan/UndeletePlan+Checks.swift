@@ -77,7 +77,8 @@ extension UndeletePlan {
         guard claim.isReadable else { return ("is encrypted", nil) }
         guard claim.uid == uid else { return ("is a new one, with another UID", nil) }
         if claim.isTerminating == true { return ("is being deleted", key) }
-        return keepsOwner(claim, of: key, live) ? nil : ("has lost its owner", nil)
+        return keepsOwner(claim, of: key, live)
+            ? nil : ("has lost its owner, which you can undelete first", nil)
     }
 
     /// An object's state once the plan is written.

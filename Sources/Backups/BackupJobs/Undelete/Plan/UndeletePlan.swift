@@ -129,6 +129,8 @@ package struct UndeletePlan {
             guard let lost else { continue }
             steps[index].action = .skip
             restored.remove(steps[index].object.key)
+            // The refusal of a terminating target has better advice.
+            if lost == target, evidence.own?.isRecreated != true { continue }
             warn(
                 lost == target
                     ? "\(lost) is being deleted; run this command again once it is gone"
