@@ -13,6 +13,9 @@ import Testing
             echo '{"metadata": {"name": "db", "namespace": "shop", "generation": 2},
                 "spec": {"backup": {"store": {"pvc": {"claimName": "backups"}}},
                 "restore": {"id": "old", "from": {"backup": "latest"}, "to": {"revision": 5}}}}' ;;
+        *" get etcdclusters.etcd-operator.dev/stopped "*)
+            echo '{"metadata": {"name": "stopped", "namespace": "shop"},
+                "spec": {"replicas": 0, "backup": {"store": {"pvc": {"claimName": "b"}}}}}' ;;
         *" get etcdclusters.etcd-operator.dev/rejected "*)
             echo '{"metadata": {"name": "rejected", "namespace": "shop", "generation": 1},
                 "status": {"conditions": [{"type": "Ready", "reason": "SpecRejected",
@@ -97,6 +100,13 @@ import Testing
             #expect(text.contains("expand PVC a to 8Gi: in progress"))
             let (json, _) = try await run("plan leaky -n shop -o json", 0)
             #expect(json.contains(#""objects""#))
+        }
+    }
+
+    @Test func `backup create does not wait for a stopped cluster`() async throws {
+        try await withPlugin { _, run in
+            let (text, calls) = try await run("backup create stopped -n shop", 1)
+            #expect(text.contains("raise spec.replicas") && !calls.contains("create"))
         }
     }
 

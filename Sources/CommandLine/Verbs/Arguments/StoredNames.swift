@@ -33,8 +33,8 @@ package enum StoredNames {
             guard let bytes = try? disk.read("\(folder)/\(name)", maxSize: 1 << 20),
                 let found = try? JSON.decode(Manifest.self, from: bytes)
             else { return nil }
-            return
-                "\(found.namespace)/\(found.cluster)/\(found.uid)-\(found.incarnation)/\(found.name)"
+            let timeline = "\(found.uid)-\(found.incarnation)"
+            return "\(found.namespace)/\(found.cluster)/\(timeline)/\(found.name)"
         }
         return [path] + Set(names).sorted()
     }

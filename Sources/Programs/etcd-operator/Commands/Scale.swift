@@ -36,7 +36,9 @@ struct Scale: ParsableCommand {
     @OptionGroup var file: SpecFileEdit
 
     func run() throws {
+        var losesMembers = false
         try file.set(.replicas(replicas)) { edit, path in
+            losesMembers = replicas > 0 && replicas < edit.before.replicas
             guard let currentReplicas, currentReplicas != edit.before.replicas else { return }
             throw CommandFailure(
                 .unsafe,
@@ -46,5 +48,10 @@ struct Scale: ParsableCommand {
         } story: { edit in
             "scaled from \(edit.before.replicas) to \(replicas)"
         }
+        guard losesMembers else { return }
+        Terminal.standardError.write(
+            "note: any member may leave, and its port closes; `etcd-operator endpoints` then has "
+                + "the URLs for clients\n"
+        )
     }
 }
