@@ -48,6 +48,37 @@ import Testing
         }
     }
 
+    @Test func `Troubleshooting keeps the sections that released alerts link to`() throws {
+        let released: Set = [
+            "a-certificate-is-expiring", "a-disk-is-stalled", "a-majority-is-lost",
+            "a-member-is-not-scraped", "a-member-is-unresponsive", "a-standby-is-behind",
+            "backups-or-drills-fail", "clients-need-a-restart", "data-has-diverged",
+            "database-space-exceeded", "elections-are-frequent-or-the-disk-is-slow",
+            "first-commands", "the-operator-is-absent", "the-operator-is-blocked",
+            "there-is-no-quorum",
+        ]
+        let page = try SourceFile(reading: "Sources/Documentation/Troubleshooting.md")
+        #expect(released.subtracting(anchors(of: page)).isEmpty)
+    }
+
+    @Test func `each runbook has a scenario, or else Trust.md says that none follows it`() throws {
+        let scenarios = try SourceFile(reading: "Tests/System/runbooks/scenarios.py").lines
+        var followed = Set(scenarios.compactMap { $0.firstMatch(of: /@runbook\("(.*?)"/)?.1 })
+        let listed = try SourceFile(reading: "Sources/Documentation/Trust.md").lines
+            .drop { $0 != "## Runbooks that no test follows" }
+        for name in ["Troubleshooting.md", "ManualRecovery.md"] {
+            for line in try SourceFile(reading: "Sources/Documentation/" + name).lines
+            where line.hasPrefix("## ")
+                && !["## First commands", "## What not to do"].contains(line)
+            {
+                let heading = line.dropFirst(3)
+                let isListed = listed.contains { $0.hasPrefix("- [\(heading)](\(name)#") }
+                #expect((followed.remove(heading) != nil) != isListed, "\(name): \(heading)")
+            }
+        }
+        #expect(followed.isEmpty)
+    }
+
     private func anchors(of page: SourceFile) -> [String] {
         page.lines.filter { $0.hasPrefix("#") }.map { heading in
             heading.lowercased().drop { $0 == "#" || $0 == " " }

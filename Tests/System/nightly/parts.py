@@ -247,6 +247,12 @@ PARTS = (
     ),
     system("package", 180, f"{HOSTS} Tests/System/previous-release {MANUAL}/Install.md", lab=True),
     system("service", 60, f"{HOSTS} {MANUAL}/Install.md", lab=True),
+    system(
+        "runbooks", 60,
+        f"{PROGRAMS} Tests/System/vm-lab Tests/System/runbooks Manifests/systemd "
+        f"{MANUAL}/Troubleshooting.md {MANUAL}/ManualRecovery.md",
+        lab=True,
+    ),
     Part("static-stores", STATIC_STORES, 30, f"{PACKAGE} {END_TO_END}"),
     system("static-openssl", 30, PACKAGE),
     platforms("distributions", 60, "debian-11 debian-13 glibc-2.34 image"),

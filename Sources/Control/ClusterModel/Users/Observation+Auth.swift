@@ -22,7 +22,8 @@ extension Observation {
         let last =
             hasExtraFlags
             ? "revert a flag in spec.settings.extraArgs that breaks logins"
-            : "as a last resort restore a backup, which rolls back every write since"
+            : "as a last resort restore a backup, which rolls back every write since, until "
+                + "`restore --undo` returns them"
         return "authentication is on, and the operator's passwords are lost or rejected: put its "
             + "saved passwords back, \(remedy), name a root user in \(credentialsField), "
             + "or \(last)"

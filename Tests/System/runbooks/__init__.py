@@ -1,0 +1,1 @@
+"""Follows the runbooks of the manual on one machine; see Tests/System/test-runbooks."""
