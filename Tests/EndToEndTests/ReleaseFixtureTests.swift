@@ -352,6 +352,11 @@ extension EndToEndTests {
                     #expect(restores.count == 1)
                     #expect(try fixture.memberNames(name) == seeds)
 
+                    // A restore that is nearly done can end before the edited spec is read.
+                    try await eventually("the store has its new path", within: .seconds(60)) {
+                        let yaml = try await fixture.run("get", name, "-o=yaml")
+                        return yaml.contains("path: \(fixture.directory.path)/")
+                    }
                     var safety = ""
                     try await eventually("the replaced data is saved", within: .seconds(60)) {
                         let list = try await fixture.run("backup", "list", name)
