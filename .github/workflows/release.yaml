@@ -64,6 +64,10 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/prepare
+      # The image has glibc, expat and zlib from the day when it was built.
+      - run: apt-get update -qq --error-on=any && apt-get upgrade -y -qq --with-new-pkgs
+        env:
+          DEBIAN_FRONTEND: noninteractive
       - run: .ci/release packages built
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         with:
