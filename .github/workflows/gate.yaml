@@ -7,6 +7,11 @@ on:
     branches: ["**"]
   pull_request:
   workflow_call:
+    inputs:
+      clean:
+        description: Build from scratch, and neither read nor write the cache.
+        type: boolean
+        default: true
 
 permissions:
   contents: read
@@ -29,9 +34,12 @@ jobs:
     runs-on: ${{ vars.LAB_RUNNER }}
     timeout-minutes: 120
     steps:
+      # This deletes the .build that an earlier job left on the runner.
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
+      - if: ${{ !inputs.clean }}
+        uses: ./.github/actions/cache-build
       - run: .ci/run
 
   hosted:
@@ -50,4 +58,6 @@ jobs:
         with:
           persist-credentials: false
       - uses: ./.github/actions/prepare
+      - if: ${{ !inputs.clean }}
+        uses: ./.github/actions/cache-build
       - run: KUBE_LAB_TESTS='' .ci/run

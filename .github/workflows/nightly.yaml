@@ -28,6 +28,7 @@ jobs:
           # The upgrade part builds the previous release.
           fetch-depth: 0
           persist-credentials: false
+      - uses: ./.github/actions/cache-build
       - run: .ci/nightly
       - if: failure()
         uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
@@ -70,6 +71,10 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - uses: ./.github/actions/prepare
+      - uses: ./.github/actions/cache-build
+        with:
+          # A key is written once, and some parts build nothing. This one is short, and builds all.
+          save: ${{ matrix.part == 'crd' }}
       - run: .ci/nightly "$PART"
         env:
           PART: ${{ matrix.part }}

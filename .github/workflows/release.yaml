@@ -27,6 +27,9 @@ jobs:
   gate:
     needs: check
     uses: ./.github/workflows/gate.yaml
+    with:
+      # No job of a release uses a cache, which other workflows can write.
+      clean: true
 
   image:
     needs: gate
