@@ -25,6 +25,61 @@ extension EndToEndTests {
             }
         }
 
+        /// The mock stands in for the proxy. It refuses a tunnel, but only after the handshake.
+        @Test func `an HTTPS proxy is verified against the system's bundle, whatever caFile says`()
+            async throws
+        {
+            try await CloudStoreServer.with(.azure, usesTLS: true) { server in
+                let directory = try TemporaryDirectory("proxy")
+                defer { directory.remove() }
+                func write(_ name: String, _ text: String) throws -> String {
+                    let (path, mode) = (
+                        "\(directory.path)/\(name)", FileAttributeKey.posixPermissions
+                    )
+                    let data = Data(text.utf8)
+                    try #require(
+                        FileManager.default.createFile(
+                            atPath: path,
+                            contents: data,
+                            attributes: [mode: 0o600]
+                        )
+                    )
+                    return path
+                }
+                let authority = try write("ca.crt", server.certificate)
+                let spec = """
+                    apiVersion: etcd-operator.dev/v1alpha1
+                    kind: EtcdCluster
+                    metadata: {name: orders}
+                    spec:
+                      backup:
+                        store:
+                          azure:
+                            account: \(CloudStoreServer.account)
+                            container: \(CloudStoreServer.bucket)
+                            endpoint: "\(server.endpoint)"
+                            credentialsFile: \(try write("credentials", server.credentials))
+                            caFile: \(authority)
+                    """
+                let file = try write("orders.yaml", spec)
+                func errors(bundle: String) async throws -> String {
+                    try await Program.run(
+                        "\(builtPrograms())/etcd-operator",
+                        ["backup", "list", "orders", "--filename", file],
+                        environment: [
+                            "https_proxy": server.url, "no_proxy": "", "NO_PROXY": "",
+                            "SSL_CERT_FILE": bundle,
+                        ],
+                        within: .seconds(120)
+                    ).errors
+                }
+                let refusal = try await errors(bundle: "")
+                #expect(refusal.contains("the HTTPS proxy is not trusted"))
+                #expect(!refusal.contains("caFile"))
+                #expect(try await errors(bundle: authority).contains("CONNECT"))
+            }
+        }
+
         /// With a `credentialsFile`, no store looks for credentials anywhere else.
         private static func check(
             _ kind: String,

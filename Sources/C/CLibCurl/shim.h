@@ -88,6 +88,13 @@ static inline CURLcode ccurl_set_progress(CURL *handle, ccurl_progress function,
     return curl_easy_setopt(handle, CURLOPT_XFERINFOFUNCTION, function);
 }
 
+/* Whether the certificate of an HTTPS proxy failed its verification. */
+static inline bool ccurl_rejected_proxy(CURL *handle) {
+    long result = 0;
+    curl_easy_getinfo(handle, CURLINFO_PROXY_SSL_VERIFYRESULT, &result);
+    return result != 0;
+}
+
 static inline long ccurl_status(CURL *handle) {
     long status = 0;
     curl_easy_getinfo(handle, CURLINFO_RESPONSE_CODE, &status);

@@ -222,17 +222,17 @@ package final class HTTPConnection {
     }
 
     private func setCertificates(_ request: HTTPRequest) throws(HTTPError) {
+        // On macOS, curl asks the keychain.
+        #if os(Linux)
+        if let bundle = unsafe ctls_system_bundle() {
+            unsafe ccurl_set_text(handle, CURLOPT_CAINFO, bundle)
+            unsafe ccurl_set_text(handle, CURLOPT_PROXY_CAINFO, bundle)
+        }
+        #endif
         if let file = configuration.trustedCertificates {
             unsafe ccurl_set_text(handle, CURLOPT_CAINFO, file)
             // Otherwise the system's CAs would be trusted too.
             unsafe ccurl_set_pointer(handle, CURLOPT_CAPATH, nil)
-        } else {
-            // On macOS, curl asks the keychain.
-            #if os(Linux)
-            if let bundle = unsafe ctls_system_bundle() {
-                unsafe ccurl_set_text(handle, CURLOPT_CAINFO, bundle)
-            }
-            #endif
         }
         var codes: [CURLcode] = []
         if let text = configuration.trustedCertificatesPEM {
@@ -268,6 +268,8 @@ package final class HTTPConnection {
     private func failure(_ code: CURLcode, _ transfer: Transfer) -> HTTPError {
         let (request, reception) = (transfer.request, transfer.reception)
         let unread = transfer.transmission.failure
+        let isProxyUntrusted =
+            unsafe code == CURLE_PEER_FAILED_VERIFICATION && ccurl_rejected_proxy(handle)
         let kind: HTTPError.Kind =
             switch code {
             case CURLE_WRITE_ERROR: reception.isTooLarge ? .tooLarge : .stopped
@@ -275,7 +277,7 @@ package final class HTTPConnection {
             case CURLE_OPERATION_TIMEDOUT: .timeout
             case CURLE_PEER_FAILED_VERIFICATION, CURLE_SSL_CACERT_BADFILE,
                 CURLE_SSL_ISSUER_ERROR:
-                .untrusted
+                isProxyUntrusted ? .other : .untrusted
             case CURLE_COULDNT_RESOLVE_HOST, CURLE_COULDNT_RESOLVE_PROXY, CURLE_COULDNT_CONNECT,
                 CURLE_SSL_CONNECT_ERROR, CURLE_SEND_ERROR, CURLE_RECV_ERROR, CURLE_GOT_NOTHING,
                 CURLE_PARTIAL_FILE, CURLE_HTTP2, CURLE_HTTP2_STREAM:
@@ -285,6 +287,11 @@ package final class HTTPConnection {
         var text = unsafe String(cString: transfer.reason)
         if text.isEmpty { text = unsafe String(cString: curl_easy_strerror(code)) }
         if reception.isTooLarge { text = "the response body is too large" }
+        if isProxyUntrusted {
+            text =
+                "the HTTPS proxy is not trusted (\(text)); check its name, and add its CA to the "
+                + "system's bundle or to the file that SSL_CERT_FILE names"
+        }
         if kind == .canceled { text = "canceled" }
         if let unread { text = "cannot read the request body: \(unread)" }
         let what = "\(request.method.rawValue) \(request.address)"
