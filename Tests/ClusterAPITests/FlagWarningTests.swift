@@ -24,6 +24,22 @@ import YAML
         return problems.map(\.message)
     }
 
+    @Test(arguments: ["LoadBalancer", "NodePort"])
+    func `a Service outside the cluster causes a warning without TLS or a login`(type: String)
+        throws
+    {
+        let service = "service: {type: \(type)}"
+        let open = "\(EtcdCluster.openAccessWarning) the \(type) Service"
+        func isWarned(_ fields: String) throws -> Bool {
+            try warnings("", with: fields, on: .kubernetes).contains { $0.hasPrefix(open) }
+        }
+        #expect(try isWarned(service))
+        #expect(try isWarned("\(service), tls: {mode: Auto, client: {allowPlaintext: true}}"))
+        #expect(try !isWarned("\(service), tls: {mode: Auto}"))
+        #expect(try !isWarned("\(service), auth: {enabled: true}"))
+        #expect(try warnings("", with: "service: {type: ClusterIP}", on: .kubernetes).isEmpty)
+    }
+
     @Test(arguments: [
         ("'http://127.0.0.1:2381'", "port"), ("'http://[::1]:2381'", "port"),
         ("'http://127.0.0.1:0, http://[::1]:2381 '", "port"),

@@ -15,11 +15,18 @@ extension EtcdCluster {
     ///
     /// - Parameter source: The tree that the cluster was decoded from, for line numbers.
     package func warnings(on runtime: RuntimeKind, source: FieldTree? = nil) -> [SpecProblem] {
-        guard runtime == .machine, let message = listenerProblem else { return [] }
-        let path = Self.flagsPath
+        let (path, problem) =
+            runtime == .machine
+            ? (Self.flagsPath, listenerProblem) : ("spec.service.type", exposureProblem)
+        guard let message = problem else { return [] }
         var node = source
         for name in FieldPath(parsing: path).names { node = node?[name] }
         return [SpecProblem(severity: .warning, path: path, message: message, mark: node?.mark)]
+    }
+
+    private var exposureProblem: String? {
+        guard let type = spec.service.type, type != "ClusterIP" else { return nil }
+        return plaintextWarning(reaching: "the \(type) Service")
     }
 
     /// The operator manages every other flag that opens a listener. Members inherit its working
