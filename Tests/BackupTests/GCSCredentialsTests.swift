@@ -47,7 +47,7 @@ import Testing
             try stores.write(plain, to: "/credentials")
             try stores.write("expired", to: "/token")
             let store = stores.open()
-            expectFailure(.denied, "invalid_grant") { try store.list("a") }
+            expectFailure(.denied, "“invalid_grant") { try store.list("a") }
             try stores.write(token + "\n", to: "/token")
             #expect(try store.list("a").isEmpty)
             expectFailure(.denied, "permissions") { try store.create("a/1", []) }

@@ -53,7 +53,7 @@ extension LifecycleTests {
         let records = makeRecords()
         let runtime = makeRuntime(records)
         let refused = try await pendingActions(runtime, records, record)
-        #expect(refused == ["expand PVC db-0-u1 to 8Gi (the spec asks for it): not expandable"])
+        #expect(refused == ["expand PVC db-0-u1 to 8Gi (the spec asks for it): “not expandable”"])
 
         volume["spec", "resources", "requests", "storage"] = "8Gi"
         server.put(.claims, volume)

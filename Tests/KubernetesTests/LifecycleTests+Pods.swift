@@ -43,7 +43,7 @@ extension LifecycleTests {
                 let state = await runtime.volumes.reader.state(of: "db-0", in: record)
                 let work = await WorkPodBackups(runtime).absence()
                 let message: String = name == "db-0" ? "\(state)" : (work?.message ?? "")
-                #expect(message.contains("keeps failing (the node is low on disk)"))
+                #expect(message.contains("keeps failing (“the node is low on disk”)"))
                 advance(seconds: 1)
                 await runtime.maintain(record)
             }

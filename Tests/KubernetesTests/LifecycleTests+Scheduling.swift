@@ -53,7 +53,7 @@ extension LifecycleTests {
         let (runtime, record) = (makeRuntime(makeRecords()), moving(to: "old"))
         server.state.withLock { $0.dryRunError = APIError(status: 403, message: "no account") }
         await runtime.maintain(record)
-        let refusal = UnavailableReason("no account", isTransient: false)
+        let refusal = UnavailableReason("“no account”", isTransient: false)
         #expect(runtime.volumes.storage.successorRefusal == refusal)
         server.state.withLock { $0.dryRunError = nil }
         await runtime.maintain(record)

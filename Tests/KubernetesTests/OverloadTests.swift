@@ -78,7 +78,7 @@ import Testing
             let error = await #expect(throws: APIError.self) {
                 try await client.send(request, refusal: { "no lease" })
             }
-            #expect(error?.message == "no lease")
+            #expect(error?.description.hasSuffix("no lease") == true)
             await #expect(throws: APIError.self) { try await client.send(request) }
             _ = try await client.send(request)
             #expect(server.requests.count == 2)

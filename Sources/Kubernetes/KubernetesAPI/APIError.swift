@@ -1,4 +1,4 @@
-import ClusterAPI
+package import ClusterAPI
 
 package struct APIError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The HTTP status, or 0 without a usable response: a write may then have been applied.
@@ -6,14 +6,14 @@ package struct APIError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The server's reason, such as `AlreadyExists`; empty if it gave none.
     package let reason: String
     /// The server's message, or the cause of the failure.
-    package let message: String
+    package let message: Quotation
     /// The failed request, such as `get pods default/orders-0`.
     package var request = ""
 
     package init(status: Int, reason: String = "", message: String) {
         self.status = status
         self.reason = reason
-        self.message = message
+        self.message = Quotation(message)
     }
 
     package var isNotFound: Bool { status == 404 }
@@ -30,7 +30,8 @@ package struct APIError: Error, Hashable, Sendable, CustomStringConvertible {
     }
 
     package var description: String {
-        let cause = status == 0 ? message : "\(Quotation(message)) (HTTP \(status))"
+        // Without a response, the words are our own.
+        let cause = status == 0 ? message.text : "\(message) (HTTP \(status))"
         return request.isEmpty ? cause : "cannot \(request): \(cause)"
     }
 }

@@ -123,7 +123,7 @@ package final class StatusKeeper: APIServer {
                 return response
             } catch {
                 let count = gaps.count
-                for gap in SchemaGap.all(in: error.message) {
+                for gap in SchemaGap.all(in: error.message.text) {
                     if !gaps.contains(gap), gap.removed(from: status) != status { gaps.append(gap) }
                 }
                 if gaps.count == count {

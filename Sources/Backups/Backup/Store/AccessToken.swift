@@ -49,7 +49,7 @@ struct AccessToken: Codable {
             var reason = failure.summary
             if let refusal = try? decoder.decode(Refusal.self, from: body) {
                 let line = refusal.errorDescription?.prefix { !$0.isNewline }
-                reason = refusal.error + (line.map { ": \($0)" } ?? "")
+                reason = "\(Quotation(refusal.error + (line.map { ": \($0)" } ?? "")))"
             }
             let message = "\(what) from \(request.address): \(reason)"
             if failure.isTransient { throw StoreError(.unavailable, message) }

@@ -4,14 +4,14 @@ import HTTPClient
 struct AzureFailure: ServiceFailure {
     private let status: Int
     private let code: String
-    private let message: String
+    private let message: Quotation
 
     init(_ response: HTTPResponse) {
         let document = XMLTree(response.body)
         status = response.status
         code = response.headers["x-ms-error-code"] ?? document?["Code"] ?? ""
         // The other lines are a request ID and a time, which would make every error differ.
-        message = String((document?["Message"] ?? "").prefix { !$0.isNewline })
+        message = Quotation((document?["Message"] ?? "").prefix { !$0.isNewline })
     }
 
     var isTransient: Bool {
@@ -33,7 +33,7 @@ struct AzureFailure: ServiceFailure {
     func error(in place: String, object name: String?) -> StoreError {
         let location = name.map { "\(place)/\($0)" } ?? place
         let title = code.isEmpty ? "HTTP status \(status)" : code
-        let what = "\(location): \(title)" + (message.isEmpty ? "" : ": \(Quotation(message))")
+        let what = "\(location): \(title)" + (message.isEmpty ? "" : ": \(message)")
         if isTransient { return StoreError(.unavailable, what) }
         if isMissingBlob { return StoreError(.notFound, what) }
         if isImmutable {

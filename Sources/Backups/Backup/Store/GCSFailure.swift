@@ -14,7 +14,7 @@ struct GCSFailure: ServiceFailure {
 
     private let status: Int
     private let reason: String
-    private let message: String
+    private let message: Quotation
 
     init(_ response: HTTPResponse) {
         let body = (try? JSONDecoder().decode(Document.self, from: Data(response.body)))?.error
@@ -23,7 +23,7 @@ struct GCSFailure: ServiceFailure {
         // Downloads report errors as plain text.
         let text = String(decoding: response.body.prefix(400), as: UTF8.self)
         let isPlain = !text.hasPrefix("<") && !text.hasPrefix("{")
-        message = body?.message ?? (isPlain ? String(text.prefix { !$0.isNewline }) : "")
+        message = Quotation(body?.message ?? (isPlain ? String(text.prefix { !$0.isNewline }) : ""))
     }
 
     var isTransient: Bool { status == 408 || status == 429 || (status >= 500 && status != 501) }
@@ -47,7 +47,7 @@ struct GCSFailure: ServiceFailure {
     }
 
     var summary: String {
-        "HTTP status \(status)" + (message.isEmpty ? "" : ": \(Quotation(message))")
+        "HTTP status \(status)" + (message.isEmpty ? "" : ": \(message)")
     }
 
     func error(in place: String, object name: String?) -> StoreError {

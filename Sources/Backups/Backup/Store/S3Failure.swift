@@ -6,7 +6,7 @@ struct S3Failure: ServiceFailure {
     private let status: Int
     /// Empty if the response has no error document, as for HEAD.
     let code: String
-    private let message: String
+    private let message: Quotation
     private let bucketRegion: String?
 
     private static let transientCodes: Set<String> = [
@@ -21,7 +21,7 @@ struct S3Failure: ServiceFailure {
         let document = root?.name == "ErrorResponse" ? root?.child("Error") : root
         status = response.status
         code = document?["Code"] ?? ""
-        message = document?["Message"] ?? ""
+        message = Quotation(document?["Message"] ?? "")
         bucketRegion = response.headers["x-amz-bucket-region"]
     }
 
@@ -43,7 +43,7 @@ struct S3Failure: ServiceFailure {
 
     var summary: String {
         let name = code.isEmpty ? "HTTP status \(status)" : code
-        return message.isEmpty ? name : "\(name): \(Quotation(message))"
+        return message.isEmpty ? name : "\(name): \(message)"
     }
 
     /// A missing KMS permission is a plain AccessDenied, which only the message tells apart.

@@ -8,11 +8,16 @@ package struct Quotation: Hashable, Sendable, CustomStringConvertible {
     private static let opening: Unicode.Scalar = "“"
     private static let closing: Unicode.Scalar = "”"
 
-    private let text: String
+    /// For code that must recognize it. A message takes the quotation itself.
+    package let text: String
 
     package init(_ text: some StringProtocol) {
         self.text = String(text)
     }
+
+    package var isEmpty: Bool { text.isEmpty }
+
+    package func contains(_ words: String) -> Bool { text.contains(words) }
 
     /// Marks within the text become single ones, so that it cannot end the quotation.
     package var description: String {

@@ -53,7 +53,8 @@ package struct ClaimView: Hashable, Sendable {
         requestedSize = Self.size(claim["spec", "resources", "requests", "storage"])
         capacity = Self.size(claim["status", "capacity", "storage"])
         expansionError = ["ControllerResizeError", "NodeResizeError"].map(claim.condition)
-            .first { $0["status"] == "True" }.map { $0["message"].stringValue ?? "see its events" }
+            .first { $0["status"] == "True" }
+            .map { $0["message"].stringValue.map { "\(Quotation($0))" } ?? "see its events" }
         isBound = phase == "Bound"
         isUnbound = claim["spec", "volumeName"].isNull && phase == "Pending"
         isLost = phase == "Lost"

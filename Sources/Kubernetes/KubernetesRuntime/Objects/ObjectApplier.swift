@@ -147,7 +147,7 @@ package final class ObjectApplier: Sendable {
         // A trashed member's Pod must not be deleted while its PVC lacks the label.
         case .trashClaim: OperatorError(.state, error.description)
         case .expandClaim where error.status == 403 || error.status == 422:
-            OperatorError(.refused, error.message)
+            OperatorError(.refused, "\(error.message)")
         default: error.isConflict ? nil : OperatorError(.state, error.description)
         }
     }

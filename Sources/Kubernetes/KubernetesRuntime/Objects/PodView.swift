@@ -60,7 +60,7 @@ package struct PodView: Hashable, Sendable {
     let hasEnded: Bool
     let isReady: Bool
     /// Why the Pod terminated or was evicted.
-    let message: String?
+    let message: Quotation?
     let schedulingFailure: String?
     let scheduledTime: Timestamp?
     let container: Container
@@ -88,7 +88,7 @@ package struct PodView: Hashable, Sendable {
         claimName = volume["persistentVolumeClaim", "claimName"].stringValue
         hasEnded = phase == "Failed" || phase == "Succeeded"
         isReady = !hasEnded && pod.condition("Ready")["status"].stringValue == "True"
-        message = pod["status", "message"].stringValue
+        message = pod["status", "message"].stringValue.map { Quotation($0) }
         let scheduling = pod.condition("PodScheduled")
         schedulingFailure = scheduling["message"].stringValue
         scheduledTime = scheduling["lastTransitionTime"].stringValue.flatMap { Timestamp($0) }

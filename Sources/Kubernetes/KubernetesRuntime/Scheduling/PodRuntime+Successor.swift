@@ -116,7 +116,7 @@ extension PodRuntime {
             if let amended = ClusterObjects.amend(pod, after: error) {
                 return try await dryRun(amended)
             }
-            let message = error.message.replacing(renamed.name, with: pod.name)
+            let message = "\(error.message)".replacing(renamed.name, with: pod.name)
             let isTransient = ![400, 403, 422].contains(error.status)
             return (nil, UnavailableReason(message, isTransient: isTransient))
         }
