@@ -189,6 +189,18 @@ final class LifecycleServer: APIServer {
         #expect(pods == ["db-3"])
         #expect(leftovers.rebuilt == nil)
         #expect(leftovers.descriptions.last?.contains("Pod db-3 is not running") == true)
+        #expect(leftovers.remedy == nil)
+    }
+
+    @Test func `PVCs that are left without a record get a command only if none has a volume`() async
+    {
+        var unbound = claim(of: "db-0")
+        (unbound["spec", "volumeName"], unbound["status", "phase"]) = (.null, "Pending")
+        server.put(.claims, unbound)
+        let alone = await makeRuntime(makeRecords()).volumes.reader.leftovers()
+        #expect(alone.remedy == .deleteUnboundClaims([unbound.name]))
+        server.put(.claims, claim(of: "db-1"))
+        #expect(await makeRuntime(makeRecords()).volumes.reader.leftovers().remedy == nil)
     }
 
     @Test func `a Service is applied again only after it has changed`() async throws {

@@ -320,6 +320,17 @@ import Testing
             let seen = try #require(desk.cluster.observedBackups(spec))
             #expect(seen.missingKey == nil && seen.oldest?.name == new.name)
             #expect(seen.keyWarning?.contains(old.name) == true)
+            #expect(seen.unencrypted == nil)
+        }
+    }
+
+    @Test func `backups from before encryption was turned on are named`() async throws {
+        try await withMembers(1) { desk in
+            var spec = try #require(try desk.cluster.record()).accepted.spec.backup
+            let old = try await desk.job().run(BackupJob.BackupOptions())
+            #expect(desk.cluster.observedBackups(spec)?.unencrypted == nil)
+            spec.keyFile = desk.keyFile
+            #expect(desk.cluster.observedBackups(spec)?.unencrypted?.hasSuffix(old.name) == true)
         }
     }
 
@@ -369,6 +380,14 @@ import Testing
             try FileDisk().createDirectory(desk.store)
             try job.look()
             #expect(try desk.complaint().contains("is missing data that this operator wrote"))
+            // The advice to take over ends with the first check after the disk's return.
+            await #expect(throws: OperatorError.self) { try await job.run(Self.scheduled) }
+            try FileDisk().removeAll(desk.store)
+            try FileDisk().rename(desk.store + ".away", to: desk.store)
+            try job.look()
+            let spec = try #require(try desk.cluster.record()).accepted.spec.backup
+            let seen = try #require(desk.cluster.observedBackups(spec))
+            #expect(seen.failure == nil && seen.failures == 0 && seen.unusable == nil)
         }
     }
 

@@ -146,10 +146,24 @@ import Testing
         #expect(RolloutProgress(seen.known, early, isCurrent: true) == .waiting(message))
 
         let late = report(seen, overdue: .rollingOut)
-        #expect(late.condition(.stalled)?.message == message)
+        let stall = "\(message); see Troubleshooting.md#an-edit-does-not-finish"
+        #expect(late.condition(.stalled)?.message == stall)
         #expect(late.plan?.blockedBy == "MemberUnreachable")
         #expect(late.plan?.waitingFor == nil)
-        #expect(RolloutProgress(seen.known, late, isCurrent: true) == .stalled(message))
+        #expect(RolloutProgress(seen.known, late, isCurrent: true) == .stalled(stall))
+    }
+
+    @Test func `the advice to replace a member ends once that is requested, unless refused`() throws
+    {
+        var seen = Orders.pods()
+        let id = try #require(seen.known.members[1].id)
+        let remedy = Remedy.replace("orders-1")
+        #expect(seen.advised("down", remedy).hasSuffix("replace orders-1`"))
+        seen.replacement = ReplacementStatus(request: "\(id)/1")
+        #expect(seen.advised("down", remedy) == "down")
+        #expect(seen.advised("down", .replace("orders-2")) != "down")
+        seen.replacement?.refusal = "no quorum"
+        #expect(seen.advised("down", remedy) != "down")
     }
 
     @Test
@@ -160,13 +174,17 @@ import Testing
         let ids = seen.known.members.compactMap { $0.id?.description }
         seen = seen.unscheduled(1, .declareLost("orders-1", id: ids[1]))
         let minority = try #require(report(seen, overdue: .memberUnreachable).condition(.stalled))
-        #expect(minority.message.hasSuffix("replace orders-1`"))
+        #expect(minority.message.contains("replace orders-1`"))
 
         seen = seen.unscheduled(2, .declareLost("orders-2", id: ids[2]))
         seen.memberList = nil
         let majority = try #require(report(seen, overdue: .memberUnreachable).condition(.stalled))
         let advice = "add \(ids[1]) to the annotation etcd-operator.dev/lost-members"
-        #expect(majority.message.hasSuffix(advice))
+        #expect(
+            majority.message.hasSuffix(
+                "\(advice); see Troubleshooting.md#a-majority-is-unreachable"
+            )
+        )
     }
 
     @Test func `a stored rollout with the obsolete replacesMembers field still decodes`()

@@ -341,7 +341,8 @@ import Testing
         #expect(
             report.condition(.stalled)?.message
                 == "orders-0, orders-1, orders-2 do not serve the operator with the current "
-                + "\(Self.field); if that is the cause, revert or correct the setting"
+                + "\(Self.field); if that is the cause, revert or correct the setting; see "
+                + "Troubleshooting.md#a-setting-keeps-members-from-serving"
         )
         #expect(!report.conditions.contains { $0.message.contains("restore") })
     }

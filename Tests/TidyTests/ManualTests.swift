@@ -61,8 +61,33 @@ import Testing
         #expect(released.subtracting(anchors(of: page)).isEmpty)
     }
 
+    @Test func `each alert, each remedy and each reason that needs action names a runbook`() throws
+    {
+        let runbooks = anchors(
+            of: try SourceFile(reading: "Sources/Documentation/Troubleshooting.md")
+        )
+        func check(_ items: [some StringProtocol], _ link: Regex<(Substring, Substring)>) {
+            #expect(!items.isEmpty)
+            for item in items.map({ String($0) }) {
+                let anchor = item.firstMatch(of: link).map { String($0.1) }
+                #expect(anchor.map(runbooks.contains) == true, "\(item)")
+            }
+        }
+        let link = /Troubleshooting\.md#([a-z-]+)/
+        let alerts = try SourceFile(reading: "Manifests/monitoring/alerts.yaml").lines
+        check(Array(alerts.joined().split(separator: "- alert: ").dropFirst()), link)
+        let reasons = try SourceFile(reading: "Sources/Documentation/Reasons.md").lines
+            .drop { $0 != "## Reasons that need action" }.prefix { $0 != "## Conditions" }
+        check(reasons.filter { $0.hasPrefix("| `") }, link)
+        // The compiler checks that `runbook` has every case.
+        let remedies = try SourceFile(reading: "Sources/Control/ClusterModel/Status/Remedy.swift")
+        let lines = remedies.lines.drop { !$0.contains("var runbook") }
+        check(lines.filter { $0.contains("\"") }, /"(.*)"/)
+    }
+
     @Test func `each runbook has a scenario, or else Trust.md says that none follows it`() throws {
-        let scenarios = try SourceFile(reading: "Tests/System/runbooks/scenarios.py").lines
+        let scenarios = try SourceTree.files(in: "Tests/System/runbooks", endingIn: ".py")
+            .flatMap(\.lines)
         var followed = Set(scenarios.compactMap { $0.firstMatch(of: /@runbook\("(.*?)"/)?.1 })
         let listed = try SourceFile(reading: "Sources/Documentation/Trust.md").lines
             .drop { $0 != "## Runbooks that no test follows" }

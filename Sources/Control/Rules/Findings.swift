@@ -48,6 +48,16 @@ package struct Findings {
         return .refuse(reason, because: message)
     }
 
+    /// Like `refuse`, with the advice in the plan's reason too.
+    mutating func refuse(
+        _ reason: Reason,
+        _ what: String,
+        advising remedy: Remedy?,
+        _ seen: Observation
+    ) -> Proposal {
+        refuse(reason, seen.advised(what, remedy), remedy: remedy)
+    }
+
     mutating func waitIfIdle(_ wait: Proposal) {
         idleWait = idleWait ?? wait
     }

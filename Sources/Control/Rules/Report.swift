@@ -154,7 +154,7 @@ extension ClusterView {
             // After a revert, no other cluster is meant to have the clients, so it stays ready.
             let isReverted = seen.backups?.succession?.isReverted == true
             var note = Note(isReverted ? .advice : .unmet, .superseded, message)
-            note.needsUser = true
+            (note.needsUser, note.remedy) = (true, .takeOverOrDeleteCluster)
             findings.add(note)
         }
         return []

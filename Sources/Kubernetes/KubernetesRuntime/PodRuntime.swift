@@ -149,8 +149,9 @@ package final class PodRuntime: Runtime {
         let trashed = reader.cachedClaims(of: record).count { $0.isTrashed && !$0.isTerminating }
         guard trashed > 0 else { return text }
         let selector = "\(MetadataKey.cluster)=\(record.name),\(MetadataKey.trash)=true"
-        return "\(text); the trash holds \(counted(trashed, "PVC")): raise the quota, or if their "
-            + "data is not needed, run `kubectl delete pvc -n \(namespace) -l \(selector)`"
+        let what = "\(text); the trash holds \(counted(trashed, "PVC"))"
+        return Remedy.deleteTrashedClaims(selector: selector)
+            .appended(to: what, for: record.cluster, onKubernetes: true)
     }
 
     /// Reads, plans and applies once. A failure becomes the reason why its Pod is unreachable.

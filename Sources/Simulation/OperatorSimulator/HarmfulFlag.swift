@@ -59,6 +59,11 @@ extension Plan {
         return nil
     }
 
+    var advisedRecovery: String? {
+        for case .approveRecovery(let id)? in notes.map(\.remedy) { return id }
+        return nil
+    }
+
     package var correctsSettings: Bool {
         if case .correctSettings = steps.first { true } else { false }
     }

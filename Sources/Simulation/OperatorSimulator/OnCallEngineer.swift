@@ -21,9 +21,7 @@ final class OnCallEngineer {
     /// - Parameter declare: Rewrites the spec.
     func approveRecoveries(by declare: @escaping () -> Void) {
         world.stage.repeatEvery(60_000_000) { [unowned self] in
-            if let status = world.status, let id = status.clusterID, id != consent,
-                status.plan?.reason.says(.approveRecovery) == true
-            {
+            if let id = world.advisedRecovery, id != consent, world.status?.plan?.blockedBy != nil {
                 world.note(.ask, "the user approves the recovery of cluster \(id)")
                 world.stage.count(.consented)
                 consent = id

@@ -48,6 +48,8 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
     var lockout: Lockout?
     /// The process that the last plan advised to stop.
     private(set) var advisedStop: Int32?
+    /// The ID of the cluster whose recovery the last plan asked to approve.
+    private(set) var advisedRecovery: String?
     /// Ports in use by unrelated processes.
     var strangePorts: Set<Int> = []
     var addresses = MachineAddresses()
@@ -273,6 +275,7 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
         // The fake backup has no store to run jobs on.
         if site == nil { plan.jobs.removeAll { $0.kind != .fetching } }
         advisedStop = plan.advisedStop
+        advisedRecovery = plan.advisedRecovery
         site?.decides(plan, seen)
         checker.decides(plan, seen)
         checker.checkExit(plan, seen)

@@ -19,7 +19,12 @@ extension BackupJob {
         do throws(OperatorError) {
             let (series, contents) = try list(record, &memory, readsSegments: true)
             listed = (series, contents)
-            // Keep the error of a failed backup: its cause may persist.
+            // The cause of a failed backup may persist, unless the listing was what failed.
+            if let failure = memory.failure, before.unusable?.hasSuffix(failure) == true,
+                memory.unusable == nil
+            {
+                memory.failures = 0
+            }
             if memory.failures == 0 { memory.failure = nil }
         } catch {
             memory.tried = host.clocks.wallNow()

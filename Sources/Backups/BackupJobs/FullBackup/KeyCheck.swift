@@ -2,7 +2,7 @@ import Backup
 import ClusterAPI
 import ClusterModel
 
-/// Which saved data cannot be restored, because its encryption key has left the spec.
+/// Which saved data does not match the spec's encryption keys.
 struct KeyCheck {
     private let missing: Set<String>
     /// The backups that need those keys.
@@ -11,6 +11,8 @@ struct KeyCheck {
     private let logged: [String: Int64]
     /// The last revision of the current timeline that needs one of them; 0 if none does.
     let lastUnreadable: Int64
+    /// The backups without encryption, if the spec asks for it.
+    private let plain: [Backup]
 
     /// - Parameter current: The backups of the current timeline.
     init(
@@ -30,6 +32,7 @@ struct KeyCheck {
         logged = used.filter { missing.contains($0.key) }
         let revisions = current.filter(needsMissingKey).map(\.revision) + logged.values
         lastUnreadable = revisions.max() ?? 0
+        plain = hasKeyFile ? memory.backups.filter { $0.keyID == nil } : []
     }
 
     func canRead(_ backup: Backup) -> Bool { backup.keyID.map(missing.contains) != true }
@@ -37,6 +40,13 @@ struct KeyCheck {
     /// The ID of a missing key that this backup or the delta log after it needs.
     func missingKey(for backup: Backup) -> String? {
         canRead(backup) ? logged.filter { $0.value > backup.revision }.keys.min() : backup.keyID
+    }
+
+    var unencrypted: String? {
+        guard let newest = plain.last else { return nil }
+        let others = plain.count > 1 ? " and \(plain.count - 1) older" : ""
+        return "the store still has unencrypted backups, with any delta log after them: "
+            + "\(newest.name)\(others)"
     }
 
     var warning: String? {

@@ -71,6 +71,19 @@ package struct BackupDirectory: Sendable {
         return names?.contains { $0.hasSuffix(".json") } ?? false
     }
 
+    /// Throws if the store lacks what the operator wrote there, as when its volume is not mounted.
+    package func checkNotEmptied(
+        _ series: BackupSeries,
+        _ contents: BackupSeries.Contents,
+        of spec: ClusterSpec.Backup
+    ) throws(StoreError) {
+        // One of two stores is refilled from the other.
+        guard series.secondary == nil, let fence = memory().forStores(of: spec).fence else {
+            return
+        }
+        try fence.check(in: contents, series, place: fence.place)
+    }
+
     /// The newest backup, for messages.
     package var last: String? {
         memory().backups.last.map { "\($0.name), at revision \($0.revision)" }
@@ -323,9 +336,9 @@ extension ClusterDirectory {
         let unreadable = problems.last { $0.value.says(.unreadable) }
         seen.unreadable = unreadable.map { "\($0.key): \($0.value)" } ?? backups.denial
         seen.problems = problems.filter { !$0.value.says(.unreadable) }.map { name, problem in
-            let command = "etcd-operator backup delete \(self.name.argument) \(name)"
-            let remedy = name.hasPrefix("full-") ? "; to accept the loss, run `\(command)`" : ""
-            return "\(name): \(problem)\(remedy)"
+            let remedy: Remedy = name.hasPrefix("full-") ? .deleteDamagedBackup(name) : .asStated
+            // The work Pod's reader adds `kubectl`.
+            return remedy.appended(to: "\(name): \(problem)", for: self.name, onKubernetes: false)
         }
         seen.warnings = memory.warnings
         let staged = 2 * (last?.snapshot.size ?? 0)
@@ -352,6 +365,7 @@ extension ClusterDirectory {
         let keys = KeyCheck(memory, of: ofIncarnation, seen.log, hasKeyFile: spec.keyFile != nil)
         seen.missingKey = last.flatMap(keys.missingKey)
         seen.keyWarning = keys.warning
+        seen.unencrypted = keys.unencrypted
         // The log starts at the oldest backup that retention has kept. Backups from before a loss
         // in the log, or a missing key, cannot be replayed to the present.
         let start = max(memory.firstLost ?? 0, keys.lastUnreadable)

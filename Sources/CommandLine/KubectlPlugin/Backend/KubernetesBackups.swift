@@ -69,6 +69,13 @@ struct KubernetesBackupCreator: KubectlBackend, BackupCreator {
         if takingOver {
             return try shell.run(["backup", "create"], ["--take-over"], showsProgress: true)
         }
+        guard shell.cluster.object["spec", "paused"] != true else {
+            throw CommandFailure(
+                .failed,
+                "\(shell.cluster.name.argument) is paused, so the operator takes no backup",
+                remedy: "set spec.paused to false first"
+            )
+        }
         try await create(of: shell.cluster.name, within: limit)
     }
 

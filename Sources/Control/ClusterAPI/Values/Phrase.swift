@@ -33,7 +33,6 @@ package enum Phrase: String, CaseIterable, Sendable, CustomStringConvertible {
     case disksReverted = "were reverted to an earlier state"
     case futurePoint = "was in the future"
     case unusableRevisions = "cannot be used"
-    case approveRecovery = "To recover the cluster from the most up-to-date surviving member"
     case onlyACopy = "which holds only a copy"
     case unlessDataIsNeeded = "if you do not need the earlier member's data in it"
     case blankVolume = "its volume is blank"

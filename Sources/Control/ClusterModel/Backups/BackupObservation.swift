@@ -94,6 +94,8 @@ package struct BackupObservation: Hashable, Sendable, Codable {
     package var missingKey: String?
     /// Names the backups that need a key that the spec lacks.
     package var keyWarning: String?
+    /// Names the backups from before encryption was turned on.
+    package var unencrypted: String?
     /// The last timeline that this operator has claimed in the store, and may write.
     package var claimed: String?
     /// True for a clone without automatic backups whose store has refused that claim.

@@ -33,38 +33,28 @@ package struct SuccessionObservation: Hashable, Sendable, Codable {
 }
 
 extension Observation {
-    private var program: String {
-        if case .read(let record) = record, record.isOnKubernetes { return "kubectl etcd-operator" }
-        return "etcd-operator"
-    }
-
-    private var takeOverCommand: String {
-        "`\(program) backup create \(name.argument) --take-over`"
-    }
-
     /// A replaced cluster keeps serving and backing up: the promotion may have been a drill.
     package var supersession: String? {
         backups?.succession?.replacement.map { what in
-            "\(what); standbys and new clusters do not take this cluster's data; if it is the "
-                + "right data, run \(takeOverCommand), and otherwise delete this cluster"
+            let effect = "standbys and new clusters do not take this cluster's data"
+            return advised("\(what); \(effect)", .takeOverOrDeleteCluster)
         }
     }
 
     var leftoverWarnings: [String] {
         (backups?.succession?.leftovers ?? []).map { earlier in
             let size = Quantity(bytes: earlier.bytes).rounded
-            return "the store keeps \(counted(earlier.count, "backup")) (\(size)) of the earlier "
-                + "cluster \(earlier.uid) for good, because \(earlier.why); if that cluster is "
-                + "gone and you do not need them, run `\(program) backup delete "
-                + "\(name.argument) \(earlier.uid)`"
+            let what =
+                "the store keeps \(counted(earlier.count, "backup")) (\(size)) of the earlier "
+                + "cluster \(earlier.uid) for good, because \(earlier.why)"
+            return advised(what, .deleteBackupsOfEarlierCluster(uid: earlier.uid))
         }
     }
 
     var successionWarning: String? {
         backups?.succession?.conflict.map { what in
-            "a new cluster could not restore this one's data as the latest backup: \(what); if "
-                + "this cluster has the right data, delete the other one if it still exists, and "
-                + "run \(takeOverCommand)"
+            let effect = "a new cluster could not restore this one's data as the latest backup"
+            return advised("\(effect): \(what)", .takeOverFromOtherCluster)
         }
     }
 }

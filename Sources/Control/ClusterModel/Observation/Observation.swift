@@ -12,6 +12,8 @@ package struct Observation: Hashable, Sendable {
     package var members: [MemberObservation] = []
     /// Traces of the cluster other than its record: directories, trash, processes.
     package var leftovers: [String] = []
+    /// Set if those traces hold no data.
+    package var leftoverRemedy: Remedy?
     /// Trash that the runtime has kept long enough, oldest first.
     package var expiredTrash: [DiskSpace.Trash] = []
     /// The data that a restore moved to the trash and has yet to back up.

@@ -149,7 +149,8 @@ extension ClusterStatus {
         guard let ready = condition(.ready) else { return }
         let now = seen.now.wall
         if let overdue {
-            let message = seen.advised(overdue.message, overdue.remedy)
+            let runbook = overdue.remedy.runbook.map { "; see Troubleshooting.md#\($0)" } ?? ""
+            let message = seen.advised(overdue.message, overdue.remedy) + runbook
             return markStalled(reason: overdue.cause.reason.rawValue, message: message, at: now)
         }
         if ready.status == .true || isAtRest {

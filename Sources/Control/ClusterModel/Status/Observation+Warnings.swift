@@ -25,6 +25,9 @@ extension Observation {
         if let room = backups?.roomWarning { warnings.append(room) }
         warnings += leftoverWarnings
         if let keys = backups?.keyWarning { warnings.append(keys) }
+        if let plain = backups?.unencrypted {
+            warnings.append(advised(plain, .deleteUnencryptedBackups))
+        }
         if let stopNote { warnings.append(stopNote.message) }
         if !usersInDoubt.isEmpty {
             warnings.append(

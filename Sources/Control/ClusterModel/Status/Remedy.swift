@@ -1,5 +1,3 @@
-package import ClusterAPI
-
 /// What a user can do to end a wait.
 package enum Remedy: Hashable, Sendable, Codable {
     /// The wait's message already states the remedy.
@@ -40,85 +38,64 @@ package enum Remedy: Hashable, Sendable, Codable {
     /// Nothing more is known.
     case investigate
 
-    /// The message, followed by advice with the commands of the cluster's runtime.
-    package func appended(to message: String, for cluster: ClusterName, onKubernetes: Bool)
-        -> String
-    {
-        guard let advice = advice(for: cluster, onKubernetes: onKubernetes),
-            !message.hasSuffix(advice)
-        else { return message }
-        // The message may have the command in other words.
-        if case .replace = self, let start = advice.firstIndex(of: "`"),
-            message.contains(advice[start...])
-        {
-            return message
-        }
-        return "\(message); \(advice)"
-    }
+    // The rest delete or give up data.
 
-    private func advice(for cluster: ClusterName, onKubernetes: Bool) -> String? {
-        let program = onKubernetes ? "kubectl etcd-operator" : "etcd-operator"
-        func replace(_ member: String) -> String {
-            let name = ClusterName(namespace: cluster.namespace, name: member)
-            return "run `\(program) replace \(name.argument)`"
-        }
-        return switch self {
+    /// The policy leaves the recovery of this cluster to a user.
+    case approveRecovery(clusterID: String)
+    /// Only a learner's copy is left.
+    case recoverFromLearner(clusterID: String)
+    /// An unmanaged voter is silent.
+    case recoverWithoutVoter(clusterID: String)
+    /// An unmanaged voter responds, and may have the newest data.
+    case restoreFromVoter
+    /// Only unmanaged voters have data.
+    case restoreFromVoters(clusterID: String)
+    /// An unmanaged voter would outlive a restore.
+    case removeVoter(id: String, clusterID: String)
+    /// No member has data.
+    case restoreOrRecreate(backup: String?)
+    /// A member runs on deleted files.
+    case saveDeletedFiles
+    /// The operator is locked out. The last resort is a restore, unless flags may be the cause.
+    case providePassword(credentialsField: String, isAuthWanted: Bool, hasExtraFlags: Bool)
+    /// The record is missing, and data may be left.
+    case findRecordOrStartOver
+    /// The record is missing, and only these PVCs without a volume are left.
+    case deleteUnboundClaims([String])
+    case deleteTrash(paths: [String], size: String)
+    case deleteTrashedClaims(selector: String)
+    case deleteDamagedBackup(String)
+    case deleteUnencryptedBackups
+    case deleteBackupsOfEarlierCluster(uid: String)
+    /// Another cluster has replaced this one.
+    case takeOverOrDeleteCluster
+    /// Another cluster has an equal claim to the name.
+    case takeOverFromOtherCluster
+
+    /// The anchor of the section in Troubleshooting.md; nil if only the wait's reason has one.
+    package var runbook: String? {
+        switch self {
         case .asStated: nil
-        case .correctSpec(let field): "correct \(field)"
-        case .revertSettings: "if that is the cause, revert or correct the setting"
-        case .stopMember(let member, let processID):
-            "to restart it anyway, at the risk of an outage, run "
-                + (onKubernetes
-                    ? "`kubectl delete pod \(member) -n \(cluster.namespace)`"
-                    : "`kill \(processID)`")
-        case .addCapacity:
-            "add a node or a volume that fits the Pod, or correct spec.pod or spec.storage"
-        case .addNodeOrShare:
-            "each member needs its own node: add one, or set spec.pod.antiAffinity: Preferred"
-        case .addNodeOrShareZone:
-            "each member needs its own node and zone: add a node in its zone, or set both "
-                + "spec.pod.antiAffinity and spec.zoneSpread to Preferred"
-        case .addNodeOrLeaveZone:
-            "its zone has no node for it: add one, or set spec.zoneSpread: Preferred"
-        case .addNodeForRestore:
-            "add a node, set spec.pod.priorityClassName to a class above the other workloads, or "
-                + "remove spec.restore"
-        case .raiseQuotaForRestore: "raise the quota, or remove spec.restore"
-        case .uncordon(let node): "run `kubectl uncordon \(node)`, or add a node"
-        case .provideVolume(let name?):
-            "check that storage class \"\(name)\" exists and has a volume for it, or correct "
-                + "spec.storage.storageClassName"
-        case .provideVolume(nil):
-            "there is no default storage class: set spec.storage.storageClassName"
-        case .makeRoom(let member):
-            "add a node that fits the Pod, or to remove \(member) first, \(replace(member))"
-        case .deleteUnusedClaim(let claim):
-            "its unused volume is on a node that does not fit: run `kubectl delete pvc \(claim) "
-                + "-n \(cluster.namespace)`"
-        case .placeWorkPod: "add a node that fits the Pod and its PVCs, or set spec.workPod"
-        case .admitPod: "provide what the Pod lacks, or correct spec.pod"
-        case .inspectPod(let pod):
-            "see `kubectl describe pod \(pod) -n \(cluster.namespace)`, and provide what it lacks "
-                + "or correct spec.pod"
-        case .declareLost(let member, let id):
-            "bring \(member) back, or if it is stopped and its data is lost for good, add \(id) "
-                + "to the annotation etcd-operator.dev/lost-members"
-        case .replace(let member): "to give up on \(member), \(replace(member))"
-        case .investigate: "see `\(program) describe \(cluster.argument)` and the members' logs"
-        }
-    }
-}
-
-extension Observation {
-    func advised(_ message: String, _ remedy: Remedy?) -> String {
-        remedy?.appended(to: message, for: name, onKubernetes: isOnKubernetes) ?? message
-    }
-
-    /// A note's message before its deadline. It has no advice if the operator may yet help itself.
-    package func earlyMessage(of note: Note) -> String {
-        switch note.remedy {
-        case .replace, .investigate: note.message
-        default: note.weight == .underway ? note.message : advised(note.message, note.remedy)
+        case .investigate: "first-commands"
+        case .correctSpec, .addCapacity, .addNodeOrShare, .addNodeOrShareZone, .addNodeOrLeaveZone,
+            .addNodeForRestore, .raiseQuotaForRestore, .uncordon, .provideVolume, .makeRoom,
+            .deleteUnusedClaim, .placeWorkPod, .admitPod, .inspectPod:
+            "an-edit-does-not-finish"
+        case .revertSettings, .stopMember: "a-setting-keeps-members-from-serving"
+        case .declareLost: "a-majority-is-unreachable"
+        case .replace: "a-member-is-unresponsive"
+        case .approveRecovery, .recoverFromLearner, .recoverWithoutVoter, .restoreFromVoter,
+            .restoreFromVoters, .removeVoter:
+            "a-majority-is-lost"
+        case .restoreOrRecreate: "all-data-is-lost"
+        case .saveDeletedFiles: "files-deleted-under-running-members"
+        case .providePassword: "keys-or-passwords-are-lost"
+        case .findRecordOrStartOver, .deleteUnboundClaims: "the-record-is-lost-or-outdated"
+        case .deleteTrash, .deleteTrashedClaims: "the-disk-is-full"
+        case .deleteDamagedBackup: "a-backup-is-damaged"
+        case .deleteBackupsOfEarlierCluster: "the-backup-store-is-full"
+        case .deleteUnencryptedBackups, .takeOverOrDeleteCluster, .takeOverFromOtherCluster:
+            "backups-or-drills-fail"
         }
     }
 }

@@ -12,21 +12,18 @@ extension Observation {
         return (healthyVoters(record).first ?? denying)?.clientURL
     }
 
-    /// What to do about an operator that knows no valid password; nil if it knows one.
-    package var lockout: String? {
+    /// Nil if the operator knows a valid password.
+    package var lockout: Note? {
         guard auth?.isLockedOut == true else { return nil }
-        let remedy =
-            spec.auth.enabled == true
-            ? "set spec.auth.rootPassword to root's current password"
-            : "set spec.auth.enabled to true and spec.auth.rootPassword to root's current password"
-        let last =
-            hasExtraFlags
-            ? "revert a flag in spec.settings.extraArgs that breaks logins"
-            : "as a last resort restore a backup, which rolls back every write since, until "
-                + "`restore --undo` returns them"
-        return "authentication is on, and the operator's passwords are lost or rejected: put its "
-            + "saved passwords back, \(remedy), name a root user in \(credentialsField), "
-            + "or \(last)"
+        let remedy = Remedy.providePassword(
+            credentialsField: credentialsField,
+            isAuthWanted: spec.auth.enabled == true,
+            hasExtraFlags: hasExtraFlags
+        )
+        let what = "authentication is on, and the operator's passwords are lost or rejected"
+        var note = Note(.degraded, .loginFailed, advised(what, remedy))
+        note.remedy = remedy
+        return note
     }
 
     /// The members may run with extra flags, which can lock the operator out too.

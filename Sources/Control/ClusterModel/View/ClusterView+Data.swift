@@ -74,13 +74,12 @@ extension MemberView {
     }
 }
 
-/// A user approves a recovery with this annotation. Its value is the ID of the lost cluster, so it
-/// approves only one.
-private let approval = "etcd-operator.dev/recover-cluster"
-
 extension ClusterRecord {
-    package var isRecoveryApproved: Bool { accepted.metadata.annotations[approval] == clusterID }
+    /// A user approves a recovery with this annotation. Its value is the ID of the lost cluster, so
+    /// it approves only one.
+    static let approvalAnnotation = "etcd-operator.dev/recover-cluster"
 
-    /// For messages: what to set.
-    package var approvalText: String { "the annotation \(approval) to \"\(clusterID)\"" }
+    package var isRecoveryApproved: Bool {
+        accepted.metadata.annotations[Self.approvalAnnotation] == clusterID
+    }
 }

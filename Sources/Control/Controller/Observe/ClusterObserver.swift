@@ -70,6 +70,7 @@ final class ClusterObserver {
         guard case .read(let record) = seen.record else {
             let leftovers = await volumes.leftovers()
             seen.leftovers = leftovers.descriptions
+            seen.leftoverRemedy = leftovers.remedy
             seen.rebuilt = leftovers.rebuilt
             return Report(seen: seen)
         }

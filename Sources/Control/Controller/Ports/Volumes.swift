@@ -67,6 +67,8 @@ package struct VolumeObservation: Hashable, Sendable, Codable {
 /// Traces of a cluster without a record. Any of them forbids a bootstrap (safety rule 11).
 package struct Leftovers: Hashable, Sendable {
     package var descriptions: [String] = []
+    /// See `Observation.leftoverRemedy`.
+    package var remedy: Remedy?
     /// The record as the members' copies have it, if they agree.
     package var rebuilt: ClusterRecord?
 

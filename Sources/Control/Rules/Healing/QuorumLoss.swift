@@ -16,16 +16,18 @@ extension ClusterView {
             let others = record.startedUnmanagedVoters.map(\.summary).joined(separator: ", ")
             let why =
                 "the data of \(lost.names) is lost, but unmanaged voters may have all of it "
-                + "(\(others)): save a snapshot of each \(saveSnapshot), stop them, set "
-                + "spec.restore.from.file to the snapshot with the highest revision, and set "
-                + record.approvalText
-            return [findings.refuse(.everythingLost, why)]
+                + "(\(others))"
+            let remedy = Remedy.restoreFromVoters(clusterID: record.clusterID)
+            return [findings.refuse(.everythingLost, why, advising: remedy, seen)]
         }
         let isLeaderless = !survivors.isEmpty && survivors.allSatisfy(\.isLeaderless)
         guard hasLostQuorum else {
             if let move = followNetwork(&findings) { return [move] }
-            let why = missingUnmanagedVoter(presumed, isLeaderless) ?? missingAdoptedVoters(lost)
-            return why.map { [findings.refuse(.quorumLost, $0)] } ?? []
+            if let why = missingUnmanagedVoter(presumed, isLeaderless) {
+                let remedy = Remedy.recoverWithoutVoter(clusterID: record.clusterID)
+                return [findings.refuse(.quorumLost, why, advising: remedy, seen)]
+            }
+            return missingAdoptedVoters(lost).map { [findings.refuse(.quorumLost, $0)] } ?? []
         }
         var causes: [String] = []
         if !lost.isEmpty {
@@ -50,7 +52,7 @@ extension ClusterView {
             // An edit may be what lets its Pod run again.
             return repairConfiguration(findings) + [refuse(forUnknown: unknown, why, &findings)]
         }
-        if let refusal = refuseToStopLastCopy(what) { return [refusal] }
+        if let refusal = refuseToStopLastCopy(what, &findings) { return [refusal] }
         if survivors.isEmpty { return [handleTotalLoss(what, &findings)] }
         let why = "\(what), and the remaining voters cannot form a quorum"
         return [beginRecovery(because: why, awaiting: returnOfData, &findings)]
@@ -78,11 +80,10 @@ extension ClusterView {
         }
         let learner = members.first { $0.isJoining && $0.record.hasLog && $0.directory == .intact }
         if let learner {
-            let why =
-                "\(what). Learner \(learner.name) has a copy that may be incomplete: to recover "
-                + "from it, set \(record.approvalText)"
-            return record.isRecoveryApproved
-                ? .act(.beginRecovery, because: why) : .refuse(.quorumLost, because: why)
+            let why = "\(what). Learner \(learner.name) has a copy that may be incomplete"
+            if record.isRecoveryApproved { return .act(.beginRecovery, because: why) }
+            let remedy = Remedy.recoverFromLearner(clusterID: record.clusterID)
+            return findings.refuse(.quorumLost, why, advising: remedy, seen)
         }
         // Until the store is known to be empty, it is too early to advise giving up.
         if spec.backup.store.isThere, seen.backups?.isUnread == true {
@@ -93,19 +94,11 @@ extension ClusterView {
             findings.note(.degraded, .everythingLost, what)
             return .wait(for: "the backup store to be read", because: what)
         }
-        let isLocal = !record.isOnKubernetes
-        let command =
-            isLocal ? "`etcd-operator restore \(record.cluster.argument)`" : "spec.restore"
-        let restore =
-            seen.backups?.last.map { "restore backup \($0.name) with \(command)" }
-            ?? "name a backup in spec.restore"
-        // On Kubernetes, the record outlives the EtcdCluster.
-        let remains = isLocal ? "" : " with its ConfigMaps, Secret and PVCs"
         let why =
             "\(what), so no member is left to recover from. The operator does not start an empty "
-            + "cluster, which would look healthy: put the data back, \(restore), or delete the "
-            + "cluster\(remains) and recreate it"
-        return findings.refuse(.everythingLost, why)
+            + "cluster, which would look healthy"
+        let remedy = Remedy.restoreOrRecreate(backup: seen.backups?.last?.name)
+        return findings.refuse(.everythingLost, why, advising: remedy, seen)
     }
 
     /// Nil unless the voters have their data, but too few can listen at their old addresses.
@@ -125,30 +118,30 @@ extension ClusterView {
             return refuse(forUnknown: unknown, why, &findings)
         }
         if let why = dataInUse { return findings.refuse(.foreignProcess, why) }
-        if let refusal = refuseToStopLastCopy(what) { return refusal }
+        if let refusal = refuseToStopLastCopy(what, &findings) { return refusal }
         let effect = record.revokesLeases ? ", and revokes all leases" : ""
         let why = "\(what); a recovery moves the cluster to the new one\(effect)"
         return beginRecovery(because: why, awaiting: "the old address to return", &findings)
     }
 
     /// A recovery would begin by stopping the only process that holds the data.
-    private func refuseToStopLastCopy(_ what: String) -> Proposal? {
+    private func refuseToStopLastCopy(_ what: String, _ findings: inout Findings) -> Proposal? {
         guard
             let last = members.first(where: \.runsOnDeletedFiles)
                 ?? members.first(where: \.observed.lacksDatabase)
         else { return nil }
         let why =
             "\(what), and \(last.name) holds the remaining data in files that were deleted "
-            + "while it was running: save it before the process exits (`etcdctl snapshot "
-            + "save`; for real etcd, copy the deleted `db` that the process holds open) and "
-            + "restore from the copy"
-        return .refuse(.dataVanished, because: why)
+            + "while it was running"
+        return findings.refuse(.dataVanished, why, advising: .saveDeletedFiles, seen)
     }
 
     private func beginRecovery(because why: String, awaiting: String, _ findings: inout Findings)
         -> Proposal
     {
-        if let blocker = recoveryBlocker { return findings.refuse(.quorumLost, why + blocker) }
+        if let (blocker, remedy) = recoveryBlocker {
+            return findings.refuse(.quorumLost, why + blocker, advising: remedy, seen)
+        }
         findings.note(.degraded, .quorumLost, why)
         let policy = spec.healing.quorumLoss
         let delay = policy.after - elapsed(since: seen.quorumLostSince ?? seen.now.monotonic)
@@ -159,25 +152,22 @@ extension ClusterView {
     }
 
     /// The rest of the message, if the recovery needs a user.
-    private var recoveryBlocker: String? {
+    private var recoveryBlocker: (String, Remedy?)? {
         // Adopted members may hold acknowledged writes, and their data cannot be read at rest.
         if record.activity.isAdopting {
-            return "; adoption is incomplete, so save a snapshot of each remaining member "
-                + saveSnapshot
+            let advice = "save a snapshot of each remaining member \(saveSnapshot)"
+            return ("; adoption is incomplete, so \(advice)", nil)
         }
         if let voter = record.startedUnmanagedVoters.first, !record.isRecoveryApproved {
-            let advice =
+            let remedy: Remedy =
                 seen.unmanagedProbes[voter.id] == nil
-                ? "restart it, or to recover without it, set \(record.approvalText)"
-                : "save a snapshot of it \(saveSnapshot) and set spec.restore.from.file to that "
-                    + "file"
-            return ". Unmanaged voter \(voter.summary) may have newer data: \(advice)"
+                ? .recoverWithoutVoter(clusterID: record.clusterID) : .restoreFromVoter
+            return (". Unmanaged voter \(voter.summary) may have newer data", remedy)
         }
         return switch spec.healing.quorumLoss.policy {
-        case .never: "; spec.healing.quorumLoss.policy is Never"
+        case .never: ("; spec.healing.quorumLoss.policy is Never", nil)
         case .manual where !record.isRecoveryApproved:
-            ". \(Phrase.approveRecovery), set "
-                + record.approvalText
+            ("", .approveRecovery(clusterID: record.clusterID))
         case .manual, .automatic: nil
         }
     }
@@ -201,7 +191,7 @@ extension ClusterView {
             })
         else { return nil }
         return "the cluster has no leader, and unmanaged voter \(silent.summary) is not "
-            + "responding: restart it, or to recover without it, set \(record.approvalText)"
+            + "responding"
     }
 
     /// An adoption has no quorum without original members that have long been silent. Only the

@@ -75,9 +75,13 @@ extension ClusterView {
         if disk.trash.isEmpty { return "Free up space; the cluster's trash has nothing to delete" }
         let redundant = redundantTrash(in: disk.trash)
         guard redundant.isEmpty else {
-            let paths = redundant.map { $0.path.shellQuoted }.joined(separator: " ")
-            return "All members are healthy and their data hashes match, so the data of removed "
-                + "members is not needed: `rm -r \(paths)` frees \(size(redundant))"
+            let why =
+                "All members are healthy and their data hashes match, so the data of removed "
+                + "members is not needed"
+            return seen.advised(
+                why,
+                .deleteTrash(paths: redundant.map(\.path), size: size(redundant))
+            )
         }
         if !disk.hasRoom(for: -disk.trash.reduce(0) { $0 + $1.bytes }) {
             return "Free up space elsewhere; deleting the trash would not be enough"

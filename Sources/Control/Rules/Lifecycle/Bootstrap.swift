@@ -11,12 +11,15 @@ func create(_ seen: Observation, _ findings: inout Findings) -> Plan {
         return Proposal.act(.rebuildRecord(rebuilt), because: why).plan
     }
     guard seen.leftovers.isEmpty else {
-        let why =
-            "cannot bootstrap: the cluster record is missing, but "
-            + "\(seen.leftovers.joined(separator: ", ")); an empty cluster could lose data. "
-            + "Put the record back (check that its storage is available). To start over and lose "
-            + "the old data, stop any process named here, and remove what is left of the data"
-        return findings.refuse(.bootstrapRefused, why).plan
+        let (traces, remedy) = (seen.leftovers.joined(separator: ", "), seen.leftoverRemedy)
+        let risk = remedy == nil ? "; an empty cluster could lose data" : ""
+        let why = "cannot bootstrap: the cluster record is missing, but \(traces)\(risk)"
+        return findings.refuse(
+            .bootstrapRefused,
+            why,
+            advising: remedy ?? .findRecordOrStartOver,
+            seen
+        ).plan
     }
     guard seen.missing == nil else {
         let why = "no spec file declares the cluster, and it was never created"

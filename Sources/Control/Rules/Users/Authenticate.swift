@@ -38,7 +38,7 @@ extension ClusterView {
         if let problem = auth.problem, isWanted || auth.isEnabled == true {
             findings.note(.unmet, .passwordUnusable, problem)
         }
-        if let lockout = seen.lockout { return findings.note(.degraded, .loginFailed, lockout) }
+        if let lockout = seen.lockout { return findings.add(lockout) }
         if let failure = auth.failure { return findings.note(.degraded, .stepFailed, failure) }
         if record.activity.isAdopting, !record.activity.permits(.users) { return }
         let unchecked = auth.isEnabled == nil && !seen.serving.isEmpty

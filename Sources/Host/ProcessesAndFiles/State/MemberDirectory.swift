@@ -232,7 +232,7 @@ package struct MemberDirectory: Sendable {
         do throws(DiskError) {
             if let link = try danglingLink() {
                 if try isTargetLost(link, record.uid) { return .gone }
-                return .unknown("\(link) is a dangling link; mount the disk that it points to")
+                return .unknown(try advice(onDangling: link, in: record))
             }
             guard let status = try disk.status(path) else {
                 // An aside name is never a member's name, so the recursion stops there.
@@ -280,6 +280,21 @@ package struct MemberDirectory: Sendable {
             if try disk.list(place.parent).contains(place.lastComponent) { return place }
         }
         return nil
+    }
+
+    /// Only a user can know that a copy is current, and an older one would undo writes.
+    private func advice(onDangling link: String, in record: ClusterRecord) throws(DiskError)
+        -> String
+    {
+        let advice = "\(link) is a dangling link; mount the disk that it points to"
+        guard link == path else { return advice }
+        for directory in record.accepted.spec.storage.paths {
+            let copy = "\(directory)/etcd-operator-\(record.uid)/\(member)"
+            guard try disk.status(copy) != nil else { continue }
+            return "\(advice), or if you copied that disk after the member last ran, run "
+                + "`ln -sfn \(copy.shellQuoted) \(link.shellQuoted)`"
+        }
+        return advice
     }
 
     private func isAside(_ record: ClusterRecord) -> Bool {

@@ -19,7 +19,12 @@ extension PodReader {
             leftovers.descriptions = ["PVCs of the cluster may exist (\(error))"]
             return leftovers
         }
-        leftovers.descriptions = claims.map { "PVC \($0.name) exists" }
+        leftovers.descriptions = claims.map {
+            "PVC \($0.name) exists\($0.isUnbound ? " without a volume" : "")"
+        }
+        if !claims.isEmpty, claims.allSatisfy(\.isUnbound) {
+            leftovers.remedy = .deleteUnboundClaims(claims.map(\.name))
+        }
         // An empty cluster would look healthy (safety rule 11).
         if claims.isEmpty, let clusterID = runtime.records.publisher.latest?.clusterID {
             let remedy = "to start over, delete the EtcdCluster and apply it again"

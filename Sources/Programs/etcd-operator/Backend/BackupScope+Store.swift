@@ -26,6 +26,12 @@ extension BackupScope: BackupSource {
         let check = try directory()?.backups.segmentCheck ?? SegmentCheck(reads: true)
         let contents = try storing { () throws(StoreError) in try series.contents(checking: check) }
         warn(of: contents.outage)
+        if contents.backups.isEmpty, let known = try directory()?.backups {
+            let spec = try spec
+            try storing { () throws(StoreError) in
+                try known.checkNotEmptied(series, contents, of: spec)
+            }
+        }
         let label = Terminal.standardError.paint("warning:", .yellow)
         for (name, problem) in contents.problems.sorted(by: { $0.key < $1.key }) {
             Terminal.standardError.write("\(label) backup \(name) is unusable: \(problem)\n")
@@ -169,6 +175,7 @@ extension BackupScope: BackupSource {
                 if undo { try copy.restoreDeleted(backup) } else { try copy.delete(backup) }
             }
         }
+        refreshStatus()
         Terminal.standardOutput.write("\(backup.name) \(what)\n")
     }
 

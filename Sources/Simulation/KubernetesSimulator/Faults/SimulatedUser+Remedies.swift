@@ -61,6 +61,13 @@ extension SimulatedUser {
         // `declareLostMembers` handles lost members.
         // A full quota ends with the faults.
         case .declareLost, .raiseQuotaForRestore, .asStated, .investigate: return
+        // This user gives up no data.
+        case .approveRecovery, .recoverFromLearner, .recoverWithoutVoter, .restoreFromVoter,
+            .restoreFromVoters, .removeVoter, .restoreOrRecreate, .saveDeletedFiles,
+            .providePassword, .findRecordOrStartOver, .deleteUnboundClaims, .deleteTrash,
+            .deleteTrashedClaims, .deleteDamagedBackup, .deleteUnencryptedBackups,
+            .deleteBackupsOfEarlierCluster, .takeOverOrDeleteCluster, .takeOverFromOtherCluster:
+            return
         }
     }
 

@@ -140,9 +140,10 @@ extension ClusterView {
         guard let voter = started.first, !record.isRecoveryApproved,
             list != nil || VoterSet.isMajority(started.count, of: total)
         else { return nil }
-        return "unmanaged voter \(voter.summary) would keep running with the old data; remove it "
-            + "(`etcdctl member remove \(voter.id)`), or stop it permanently and set "
-            + record.approvalText
+        return seen.advised(
+            "unmanaged voter \(voter.summary) would keep running with the old data",
+            .removeVoter(id: "\(voter.id)", clusterID: record.clusterID)
+        )
     }
 
     private var unreadableDirectory: String? {
