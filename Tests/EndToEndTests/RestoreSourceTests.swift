@@ -5,6 +5,7 @@ extension EndToEndTests {
     /// `restore --from-file` with what a user has left after a disaster.
     @Suite(.enabled(if: Etcdctl.isThere, Etcdctl.missing), .timeLimit(.minutes(10)))
     struct RestoreSourceTests {
+        @discardableResult
         private func shell(_ script: String, in cluster: RunningCluster) async throws
             -> Program.Outcome
         {
@@ -56,6 +57,40 @@ extension EndToEndTests {
             let damaged = try await shell("rm \(etcd.name)/member/wal/*; \(command)", in: cluster)
             #expect(damaged.status != 0)
             #expect(damaged.errors.contains("if etcd had a --wal-dir"), "\(damaged.errors)")
+            await cluster.stop()
+        }
+
+        @Test func `an etcd-member's directory is checked and copied before the spec is edited`()
+            async throws
+        {
+            let cluster = try await RunningCluster.start()
+            let member = Machine(
+                .ours,
+                number: 0,
+                ports: freePorts(2)[...],
+                folder: cluster.folder.path,
+                flags: []
+            )
+            try member.start("\(member.name)=\(member.peer)", state: "new")
+            try await member.waitUntilServing()
+            try await shell("etcdctl --endpoints=\(member.client) put key last", in: cluster)
+            func expectRefusal(of path: String, saying words: String) async throws {
+                let done = try await shell("op restore quickstart --from-file \(path)", in: cluster)
+                #expect(done.status != 0 && done.errors.contains(words), "\(done.errors)")
+            }
+            try await expectRefusal(of: member.name, saying: "locked by another")
+            try await member.kill()
+            try await expectRefusal(of: member.name + "/member", saying: "contains `member`")
+
+            let copies = """
+                cp -a \(member.name) damaged; cp -a \(member.name) bare; rm -r bare/member/wal
+                printf XXXX | dd of=$(echo damaged/member/wal/*.wal) bs=1 seek=40 conv=notrunc
+                ln -s \(member.name) link
+                """
+            try #require(try await shell(copies, in: cluster).status == 0)
+            try await expectRefusal(of: "damaged", saying: "use another member's directory")
+            try await expectRefusal(of: "bare", saying: "--wal-dir")
+            try await restore("link; rm -r \(member.name)", expecting: "last", in: cluster)
             await cluster.stop()
         }
 

@@ -15,7 +15,7 @@ enum RestoreInput {
         return Int32(String(path.dropFirst(prefix.count)))
     }
 
-    /// Nil for a directory, which the operator reads where it is.
+    /// Nil for a directory.
     static func openSnapshot(_ path: String) throws -> (any DiskFile)? {
         let file: (any DiskFile)?
         do throws(DiskError) {
@@ -38,7 +38,7 @@ enum RestoreInput {
         throw CommandFailure(
             .unsafe,
             "the operator's user cannot read \(path)",
-            remedy: "run `sudo cp -r \(path.shellQuoted) \(copy) && sudo chown -R \(geteuid()) "
+            remedy: "run `sudo cp -rL \(path.shellQuoted) \(copy) && sudo chown -R \(geteuid()) "
                 + "\(copy)`, and restore from that copy"
         )
     }

@@ -104,7 +104,7 @@ struct RestorePreflight {
         }
     }
 
-    private static func warn(_ message: String) {
+    static func warn(_ message: String) {
         Terminal.standardError.write("warning: \(message)\n")
     }
 }

@@ -82,7 +82,11 @@ enum SalvageCommand {
                 }
             )
         } catch {
-            throw .start(error)
+            let cause = Fatal.start(error)
+            guard cause.code == .corruption else { throw cause }
+            // The remedy of a failed start assumes a cluster that still runs.
+            let remedy = "use another member's directory, or a backup"
+            throw Fatal(cause.code, cause.what, remedy: remedy)
         }
     }
 

@@ -30,17 +30,27 @@ enum RestoreSource {
 
     /// A snapshot file, a member's directory or its data directory.
     init(path: String, on disk: any Disk) throws(OperatorError) {
-        self = try onDisk { () throws(DiskError) -> RestoreSource in
-            guard try disk.status(path)?.isDirectory == true else { return .file(path) }
-            let isMember = try disk.status(path + "/data")?.isDirectory == true
-            let data = isMember ? path + "/data" : path
-            // Any other directory would be copied in full before it is found to be unusable.
-            guard try disk.status(data + "/member/wal")?.isDirectory == true else {
-                let reason = "not a member data directory"
-                throw DiskError(.notFound, "restore from", data, reason: reason)
-            }
-            return .data(data)
+        func isDirectory(_ path: String) throws(OperatorError) -> Bool {
+            try onDisk { () throws(DiskError) in try disk.status(path)?.isDirectory == true }
         }
+        guard try isDirectory(path) else {
+            self = .file(path)
+            return
+        }
+        let data = try isDirectory(path + "/data") ? path + "/data" : path
+        // Any other directory would be copied in full before it is found to be unusable.
+        guard try isDirectory(data + "/member/wal") else {
+            throw OperatorError(
+                .state,
+                "cannot restore from: not a member data directory, because it has no member/wal",
+                at: data,
+                remedy: try isDirectory(data + "/member")
+                    ? "copy the WAL there if etcd had a --wal-dir, or if it is lost, name the file "
+                        + "member/snap/db"
+                    : "name the directory that contains `member`, or one snapshot or backup file"
+            )
+        }
+        self = .data(data)
     }
 }
 

@@ -77,14 +77,18 @@ package enum RestoreSourceCheck {
         return plain
     }
 
-    /// The data directory at `path`, if upstream etcd wrote it.
-    package static func upstreamData(at path: String) throws(OperatorError) -> String? {
+    /// The data directory at `path`, to `salvage`. Nil if the operator reads it with upstream etcd,
+    /// in which case this only checks that no process uses it.
+    package static func dataToSalvage(at path: String, hasEtcd: Bool) throws(OperatorError)
+        -> String?
+    {
         let disk = FileDisk()
         guard case .data(let data) = try RestoreSource(path: path, on: disk) else { return nil }
+        try DataClaim(data: data, on: disk).release()
         let database = try onDisk { () throws(DiskError) in
             try disk.status(data + "/member/snap/db")
         }
-        return database == nil ? nil : data
+        return hasEtcd && database != nil ? nil : data
     }
 
     /// Makes a snapshot from a data directory with its WAL, which stay unchanged. Returns its path.
@@ -95,7 +99,8 @@ package enum RestoreSourceCheck {
         let claim = try DataClaim(data: data, on: disk)
         defer { claim.release() }
         do throws(DiskError) {
-            try disk.checkRoom(for: try disk.size(of: data), to: "copy it to $TMPDIR,", scratch)
+            let needed = 3 * (try disk.size(of: data))
+            try disk.checkRoom(for: needed, to: "copy it to $TMPDIR,", scratch)
             try await disk.copy(data, to: copy)
         } catch {
             throw OperatorError(state: error)

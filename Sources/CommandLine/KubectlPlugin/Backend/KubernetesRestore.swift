@@ -177,8 +177,9 @@ private struct RestoreRun {
                 .usage,
                 "\(path == "-" ? "standard input" : path) is not a snapshot file",
                 remedy: status.st_mode & S_IFMT == S_IFDIR
-                    ? "make one from a copy of the data directory: `cp -a \(path.shellQuoted) copy "
-                        + "&& etcd-member snapshot salvage --data-dir copy --output saved.db`"
+                    ? "make one from a copy of the data directory: `mkdir copy && cp -aL "
+                        + "\(path.shellQuoted)/. copy && etcd-member snapshot salvage --data-dir "
+                        + "copy --output saved.db`"
                     : "pipe a file from `etcdctl snapshot save` into it"
             )
         }

@@ -63,9 +63,14 @@ private struct RestoreRun {
                 return try await restore(goal.wanted, from: snapshot, at: path, directory)
             }
             let hasEtcd = try directory.resource()?.spec.isEmbedded == false
-            if !hasEtcd, let data = try RestoreSourceCheck.upstreamData(at: path) {
-                return try await restore(goal.wanted, fromUpstream: data, directory)
+            if let data = try RestoreSourceCheck.dataToSalvage(at: path, hasEtcd: hasEtcd),
+                try await restore(goal.wanted, fromData: data, directory)
+            {
+                return
             }
+            Terminal.standardError.write(
+                "note: the operator will read \(path); keep it until the restore has finished\n"
+            )
             (goal.wanted.backup, goal.wanted.file) = (nil, path)
         } else if let fromUrl = options.fromUrl {
             (goal.wanted.backup, goal.wanted.url) = (nil, fromUrl)
@@ -145,15 +150,24 @@ private struct RestoreRun {
         }
     }
 
-    /// Reads the directory now, so that data which cannot be read is refused at once.
+    /// Reads the directory now, so that data which cannot be read is refused at once. Returns false
+    /// if this command lacks the room or the tool, which the operator may have.
     private func restore(
         _ request: ClusterSpec.Restore,
-        fromUpstream data: String,
+        fromData data: String,
         _ directory: ClusterDirectory
-    ) async throws {
+    ) async throws -> Bool {
         try await withTemporaryDirectory { scratch in
-            let snapshot = try await RestoreSourceCheck.salvage(data, scratch: scratch)
+            let snapshot: String
+            do throws(OperatorError) {
+                snapshot = try await RestoreSourceCheck.salvage(data, scratch: scratch)
+            } catch {
+                guard error.lacksSpace == true || error.code == .binaryMissing else { throw error }
+                RestorePreflight.warn("cannot inspect \(data): \(error)")
+                return false
+            }
             try await restore(request, from: snapshot, named: data, scratch, directory)
+            return true
         }
     }
 

@@ -92,6 +92,7 @@ extension Fatal {
             case .start(.versionTooLow): "use a later etcd-operator, or \(useEtcd)"
             case .noLog: "copy the WAL there, if etcd had a --wal-dir"
             case .tooLittleSpace, .originalExists, .start(.disk): cause.remedy
+            case .snapshot: "use another member's directory, or a backup"
             default:
                 "use another member's directory, or only member/snap/db, which may lack the last "
                     + "writes"
