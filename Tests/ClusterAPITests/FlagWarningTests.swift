@@ -37,6 +37,10 @@ import YAML
         #expect(try isWarned("\(service), tls: {mode: Auto, client: {allowPlaintext: true}}"))
         #expect(try !isWarned("\(service), tls: {mode: Auto}"))
         #expect(try !isWarned("\(service), auth: {enabled: true}"))
+        let anonymous = "\(service), tls: {mode: Auto, client: {requireCertificate: false}}"
+        #expect(try warnings("", with: anonymous, on: .kubernetes).count == 1)
+        let login = "\(anonymous), auth: {enabled: true}"
+        #expect(try warnings("", with: login, on: .kubernetes).isEmpty)
         #expect(try warnings("", with: "service: {type: ClusterIP}", on: .kubernetes).isEmpty)
     }
 

@@ -26,7 +26,11 @@ extension EtcdCluster {
 
     private var exposureProblem: String? {
         guard let type = spec.service.type, type != "ClusterIP" else { return nil }
-        return plaintextWarning(reaching: "the \(type) Service")
+        if let warning = plaintextWarning(reaching: "the \(type) Service") { return warning }
+        guard spec.tls.isEnabled, !spec.tls.client.requireCertificate, spec.auth.enabled != true
+        else { return nil }
+        return "without client certificates and authentication, any client that can reach the "
+            + "\(type) Service can read and modify all data; set spec.auth.enabled to true"
     }
 
     /// The operator manages every other flag that opens a listener. Members inherit its working
