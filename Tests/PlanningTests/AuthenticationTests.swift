@@ -90,6 +90,7 @@ import Testing
         let degraded = report(seen).condition(.degraded)
         #expect(degraded?.reason == "LoginFailed")
         #expect(degraded?.message.contains("spec.auth.rootPassword") == true)
+        #expect(seen.refusal?.hasSuffix("): \(degraded?.message ?? "")") == true)
         // With root's password, the operator repairs its user although every member denies it.
         seen.auth?.isLockedOut = false
         #expect(plan(seen).steps == [.updateRootUsers])

@@ -169,7 +169,7 @@ extension Observation {
     package var refusal: String? {
         members.first { $0.probe.verdict == .denied }.map { member in
             let denial = "\(member.name) denied the operator access (\(member.probe.message))"
-            if let lockout { return "\(denial): \(lockout)" }
+            if let lockout { return "\(denial): \(lockout.message)" }
             let tls = certificates == nil ? "" : "the condition CertificatesValid, and "
             let user =
                 spec.auth.enabled == true && !spec.auth.hasCredentials
