@@ -182,8 +182,9 @@ package final class PodRuntime: Runtime {
             context.warn("cannot maintain the Pod or PVC of \(name)", error)
         }
         for name in wanted {
-            let rejection = outcome.rejections[name]
-            let message = described(failures[name] ?? blocker, rejection, in: record)
+            let failure = failures[name] ?? blocker
+            let rejection = failure?.code == .foreign ? .nameTaken : outcome.rejections[name]
+            let message = described(failure, rejection, in: record)
             agents.update(name) { ($0.upkeepFailure, $0.rejection) = (message, rejection) }
         }
         return outcome

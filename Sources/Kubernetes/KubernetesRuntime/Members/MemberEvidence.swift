@@ -187,6 +187,7 @@ package struct MemberEvidence: Sendable {
             // Unlike Pods, PVCs do not free their quota without a user's action.
             if rejection == .claimQuota { absence.needsUser = true }
             if rejection == .podQuota || rejection == .refusedPod { absence.remedy = .admitPod }
+            if rejection == .nameTaken { absence.remedy = .asStated }
             return absence
         }
         if let pod { return absence(of: pod, at: now) }

@@ -88,6 +88,8 @@ enum Rejection: Sendable {
     case refusedPod
     /// The API server or a webhook has failed, which says nothing about the Pod.
     case serverError
+    /// An object that the Pod needs has its name taken by one that is not the cluster's.
+    case nameTaken
 
     init?(_ error: APIError, of change: ObjectAction.Change) {
         switch change {
