@@ -87,10 +87,11 @@ import Testing
 
     @Test func `plan lists the pending changes to Pods and PVCs`() async throws {
         try await withPlugin { folder, run in
+            // The API server drops `members` once it is empty.
             let cluster = """
                 {"metadata": {"name": "leaky", "namespace": "shop", "generation": 1}, "spec": {},
                 "status": {"phase": "Running", "observedGeneration": 1, "incarnation": 1,
-                "updated": "2026-01-01T00:00:00Z", "conditions": [], "members": [],
+                "updated": "2026-01-01T00:00:00Z", "conditions": [],
                 "replicas": 3, "readyReplicas": 3, "endpoints": [],
                 "plan": {"reason": "r", "objects": ["expand PVC a to 8Gi: in progress"]}}}
                 """

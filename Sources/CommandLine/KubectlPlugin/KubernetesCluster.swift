@@ -3,6 +3,7 @@ import ClusterAPI
 import ClusterModel
 import Controller
 import KubernetesAPI
+import KubernetesModel
 import Verbs
 
 /// An EtcdCluster as the API server returned it, with access to the objects that belong to it.
@@ -68,7 +69,7 @@ struct KubernetesCluster: ClusterHandle {
         let isDefault = object["status", "observedGeneration"].intValue == -1
         if object["status"].isNull || isDefault { return nil }
         do {
-            return try JSON.decode(ClusterStatus.self, from: object["status"].json.utf8)
+            return try ClusterStatus(served: object["status"])
         } catch {
             throw CommandFailure(
                 .failed,

@@ -46,7 +46,7 @@ package enum KubernetesMetrics {
             cluster.spec.storage.quota = parsed
         }
         // A new EtcdCluster has no status, and no metrics yet.
-        cluster.status = try? JSON.decode(ClusterStatus.self, from: resource["status"].json.utf8)
+        cluster.status = try? ClusterStatus(served: resource["status"])
         return cluster
     }
 }

@@ -90,7 +90,7 @@ final class StatusPublisher: Sendable {
 
     init(resource: Object, api: any APIServer, clocks: Clocks, logger: Logger) {
         // A status that cannot be decoded is only a loss of history.
-        let stored = try? JSON.decode(ClusterStatus.self, from: resource["status"].json.utf8)
+        let stored = try? ClusterStatus(served: resource["status"])
         state = Mutex(State(latest: stored))
         self.resource = resource
         self.api = api
