@@ -299,6 +299,16 @@ struct DeltaSession: Sendable {
         return true
     }
 
+    /// Ends early after a new full backup, which shows that the store works again. Until the next
+    /// upload, the status has the old failure and its advice.
+    private func waitForStore(atMost pause: Duration) async {
+        let newest = cluster.backups.memory().backups.last?.name
+        for _ in 0..<pause.components.seconds where !Task.isCancelled {
+            await host.sleep(.seconds(1), nil)
+            if cluster.backups.memory().backups.last?.name != newest { return }
+        }
+    }
+
     /// Uploads the queued segments.
     private func send() async -> End {
         var pause = Duration.seconds(1)
@@ -315,7 +325,7 @@ struct DeltaSession: Sendable {
                 // failures.
                 if pause >= .seconds(15), isSuperseded() { return .changed }
                 pause = min(pause * 2, .seconds(15))
-                await host.sleep(pause, nil)
+                await waitForStore(atMost: pause)
             case .superseded:
                 // A user has made this operator take the store over again.
                 if cluster.backups.memory().fence != writer.fence { return .changed }

@@ -97,6 +97,8 @@ package struct BackupDirectory: Sendable {
         SegmentCheck(known: memory().unreadableSegments, reads: true)
     }
 
+    package var isLogFailing: Bool { LogDirectory(of: self).observation()?.failure != nil }
+
     /// Problems in the backup store that did not stop the last backup.
     package var warnings: [String] {
         let memory = memory()

@@ -143,6 +143,7 @@ extension BackupScope: BackupSource {
         let what = undo ? "recovered" : "deleted; use --undo within 24 hours to recover it"
         if contents.backups.contains(where: { $0.uid == name }) {
             let count = try setDeleted(!undo, earlierCluster: name, in: series, contents)
+            requestReconcile()
             let hint = count > 0 ? "; use --undo within 24 hours to recover them" : ""
             let done = undo ? "recovered" : "deleted\(hint)"
             Terminal.standardOutput.write("\(counted(count, "backup")) of \(name) \(done)\n")
@@ -162,10 +163,12 @@ extension BackupScope: BackupSource {
             }
             // This can fail while another backup is running, but the backup is deleted regardless.
             _ = try? forgetMissingBackup(name, isDiscarded: true)
+            requestReconcile()
             Terminal.standardOutput.write("\(name) permanently deleted\n")
             return
         }
         if !undo, try forgetMissingBackup(name) {
+            requestReconcile()
             Terminal.standardOutput.write("\(name) is no longer reported as missing\n")
             return
         }

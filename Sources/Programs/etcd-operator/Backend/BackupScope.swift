@@ -83,5 +83,12 @@ struct BackupScope: LocalBackend {
     func refreshStatus(memberBinary: String? = nil) {
         guard (try? spec.store.isThere) == true, let cluster = try? directory() else { return }
         try? BackupJob(of: cluster, memberBinary: memberBinary) { _ in }.look()
+        requestReconcile()
+    }
+
+    /// An idle operator's status would otherwise keep its old advice for some seconds.
+    func requestReconcile() {
+        guard filename == nil else { return }
+        _ = try? state.open().requestReport(afterReconciling: name)
     }
 }

@@ -46,6 +46,10 @@ struct LocalBackupCreator: LocalBackend, BackupCreator {
         order.seizes = takingOver
         // The operator retries its own jobs.
         let backup = try await scheduled ? job.run(order) : job.runWhenFree(order)
+        // The delta log resumes a moment after a takeover, and until then its failure advises one.
+        for _ in 0..<50 where takingOver && directory.cluster(name).backups.isLogFailing {
+            try await Task.sleep(for: .milliseconds(100))
+        }
         // Without a response, the status shows the backup after the next periodic reconcile.
         if !scheduled { _ = directory.requestReport(afterReconciling: name) }
         line.end()
