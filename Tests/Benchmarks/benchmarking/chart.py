@@ -89,7 +89,7 @@ def load_titles(results: Results) -> dict[str, str]:
     chosen = {name: titles[name] for name in TYPICAL}
     if rates:
         _, worst = min(rates)
-        chosen[worst] = "Worst: " + titles[worst].removesuffix(" (h2load)")
+        chosen[worst] = "Worst in this run: " + titles[worst].removesuffix(" (h2load)")
     return chosen
 
 
