@@ -59,7 +59,7 @@ IMAGE = ".ci/image .ci/packaging/components .ci/packaging/copy-executable.c Mani
 PACKAGE = (
     f"{PROGRAMS} {IMAGE} .ci/package .ci/packaging/generate-man .ci/version LICENSE "
     ".ci/packaging/build-curl .ci/packaging/link-static .ci/packaging/no-modules.c "
-    "Manifests/monitoring Manifests/samples Manifests/systemd"
+    ".ci/packaging/debian-archive Manifests/monitoring Manifests/samples Manifests/systemd"
 )
 HOSTS = f"{PACKAGE} Tests/System/vm-lab Tests/System/record-writes"
 LAB = (
@@ -247,10 +247,10 @@ PARTS = (
     ),
     system("package", 180, f"{HOSTS} Tests/System/previous-release {MANUAL}/Install.md", lab=True),
     system("service", 60, f"{HOSTS} {MANUAL}/Install.md", lab=True),
-    system(
-        "runbooks", 60,
-        f"{PROGRAMS} Tests/System/vm-lab Tests/System/runbooks Manifests/systemd "
-        f"{MANUAL}/Troubleshooting.md {MANUAL}/ManualRecovery.md",
+    Part(
+        "runbooks", "Tests/System/test-runbooks\n.ci/kubernetes runbooks", 90,
+        f"{HOSTS} {LAB} Tests/System/test-runbooks Tests/System/runbooks Tests/System/walk "
+        f"{MANUAL}/OneMachine.md {MANUAL}/Troubleshooting.md {MANUAL}/ManualRecovery.md",
         lab=True,
     ),
     Part("static-stores", STATIC_STORES, 30, f"{PACKAGE} {END_TO_END}"),

@@ -1,1 +1,1 @@
-"""Follows the runbooks of the manual on one machine; see Tests/System/test-runbooks."""
+"""Follows the manual's runbooks; see Tests/System/test-runbooks and `.ci/kubernetes runbooks`."""

@@ -4,13 +4,14 @@ import json
 import os
 import shutil
 import signal
-import subprocess
-import time
-from collections.abc import Callable
+import uuid
 from pathlib import Path
 from typing import Any
 
 import yaml  # type: ignore[import-untyped]
+
+from .runbook import Runbook
+from .shell import attempt, run, wait
 
 Json = dict[str, Any]
 
@@ -20,37 +21,10 @@ CLUSTER = STATE / "clusters/default/quickstart"
 STORE = Path("/var/backups/etcd")
 DISKS = Path("/srv/etcd")
 WORK = Path("/root/work")
-
-
-class Failed(Exception):
-    pass
-
-
-def attempt(command: str) -> subprocess.CompletedProcess[str]:
-    return subprocess.run(
-        ["bash", "--norc", "-euo", "pipefail", "-c", command],
-        stdin=subprocess.DEVNULL,
-        capture_output=True,
-        text=True,
-        cwd=WORK,
-        timeout=600,
-        check=False,
-    )
-
-
-def run(command: str) -> str:
-    result = attempt(command)
-    if result.returncode != 0:
-        raise Failed(f"{command}\nexited with {result.returncode}: {result.stdout}{result.stderr}")
-    return result.stdout
-
-
-def wait(what: str, holds: Callable[[], object], seconds: int = 180) -> None:
-    deadline = time.monotonic() + seconds
-    while not holds():
-        if time.monotonic() > deadline:
-            raise Failed(f"timed out waiting until {what}")
-        time.sleep(0.5)
+SHELL = f"""\
+kubectl() {{ PYTHONPATH={Path(__file__).parents[1]} python3 -B -m runbooks.kubectl "$@"; }}
+CLUSTER={CLUSTER}
+"""
 
 
 def merged(base: Json, patch: Json) -> Json:
@@ -105,32 +79,48 @@ def power_off() -> None:
     wait("all processes have ended", lambda: attempt("pkill -9 -u etcd-operator").returncode == 1)
 
 
+def await_service() -> None:
+    wait("the operator runs", lambda: attempt("ss -Hltn sport = 9379").stdout)
+
+
+def become_another() -> None:
+    """After `power_off`, starts the service on a machine that has only the specs and the store."""
+    Path("/etc/machine-id").write_text(f"{uuid.uuid4().hex}\n")
+    run(f"rm -r {STATE}; systemctl start etcd-operator")
+
+
 def mount(path: Path, size: str) -> None:
     path.mkdir(parents=True, exist_ok=True)
     run(f"mount -t tmpfs -o size={size},mode=700 tmpfs {path} && chown etcd-operator: {path}")
 
 
-def install(spec: Json) -> None:
-    """Starts over with a new cluster, whose store and disks are small volumes of their own."""
+def prepare() -> None:
+    """Starts over as the guide does. The store and the disks are small volumes of their own."""
     shutil.rmtree(WORK, ignore_errors=True)
     WORK.mkdir()
+    os.chdir(WORK)
     power_off()
-    run(f"umount -q {STORE} {DISKS} || true; rm -rf {STATE} {SPEC.parent}; mkdir {SPEC.parent}")
+    for path in STORE, DISKS:
+        run(f"while umount -q {path}; do :; done")
+    run(f"rm -rf {STATE} {SPEC.parent}/*")
     mount(STORE, "256m")
     mount(DISKS, "2g")
-    drop_in = Path("/etc/systemd/system/etcd-operator.service.d/paths.conf")
+    drop_in = Path("/etc/systemd/system/etcd-operator.service.d/disks.conf")
     drop_in.parent.mkdir(exist_ok=True)
-    drop_in.write_text(f"[Service]\nReadWritePaths={STORE} {DISKS}\n")
+    drop_in.write_text(f"[Service]\nReadWritePaths={DISKS}\n")
+    Runbook("Prepare the store and the key").follow(1)
+    Runbook("Configure the service").follow(1)
+    await_service()
+
+
+def install(changes: Json) -> None:
+    """Declares the guide's cluster, with shorter timers."""
+    prepare()
+    guide = yaml.safe_load(Runbook("Declare the cluster").blocks("yaml")[0])
     waits = {"after": "10s"}
-    base = {
-        "replicas": 3,
+    timers = {
         "healing": {"unhealthyAfter": "5s", "quorumLoss": waits, "dataLoss": waits},
-        "backup": {
-            "store": {"file": {"path": str(STORE)}},
-            "schedule": "@yearly",
-            "continuous": {"enabled": True, "flushInterval": "1s"},
-        },
+        "backup": {"continuous": {"flushInterval": "1s"}},
     }
-    head = {"apiVersion": "etcd-operator.dev/v1alpha1", "kind": "EtcdCluster"}
-    edit({**head, "metadata": {"name": "quickstart"}, "spec": merged(base, spec)})
-    run("systemctl daemon-reload && systemctl start etcd-operator")
+    cluster = merged(guide, {"metadata": {"name": "quickstart"}, "spec": timers})
+    edit(merged(cluster, {"spec": changes}))

@@ -3,19 +3,9 @@
 import re
 from pathlib import Path
 
-from .machine import CLUSTER, Failed, attempt, run, wait
+from .shell import Failed, attempt, run, wait
 
-SYSTEM = Path(__file__).resolve().parents[1]
-MANUAL = SYSTEM.parents[1] / "Sources/Documentation"
-SHELL = f"""\
-kubectl() {{ PYTHONPATH={SYSTEM} python3 -B -m runbooks.kubectl "$@"; }}
-CLUSTER={CLUSTER}
-"""
-
-
-def describe() -> str:
-    result = attempt("COLUMNS=1000 etcd-operator describe quickstart")
-    return result.stdout + result.stderr
+MANUAL = Path(__file__).resolve().parents[3] / "Sources/Documentation"
 
 
 def pattern(sample: str) -> str:
@@ -25,8 +15,10 @@ def pattern(sample: str) -> str:
 
 
 class Runbook:
-    def __init__(self, heading: str) -> None:
-        for page in "Troubleshooting.md", "ManualRecovery.md":
+    def __init__(self, heading: str, shell: str = "") -> None:
+        """`shell` has definitions that the commands need."""
+        self.shell = shell
+        for page in "Troubleshooting.md", "ManualRecovery.md", "OneMachine.md":
             if text := (MANUAL / page).read_text().partition(f"\n## {heading}\n")[2]:
                 self.text = text.partition("\n## ")[0]
                 return
@@ -34,6 +26,14 @@ class Runbook:
 
     def blocks(self, language: str) -> list[str]:
         return re.findall(rf"^ *```{language}\n(.*?)^ *```$", self.text, re.DOTALL | re.MULTILINE)
+
+    def describe(self) -> str:
+        result = attempt(f"{self.shell}COLUMNS=1000 kubectl etcd-operator describe quickstart")
+        return result.stdout + result.stderr
+
+    def advised(self, start: str) -> list[str]:
+        """The commands that `describe` shows in backticks."""
+        return sorted(set(re.findall(f"`({start}[^`]*)`", self.describe())))
 
     def expect(self, output: str | None = None) -> None:
         """Checks a command's output for the first sample, or waits until `describe` shows it."""
@@ -47,16 +47,17 @@ class Runbook:
             )
 
         if output is None:
-            wait(f"describe shows:\n{sample}", lambda: shows(describe()))
+            wait(f"describe shows:\n{sample}", lambda: shows(self.describe()))
         elif not shows(output):
             raise Failed(f"the output lacks:\n{sample}\n{output}")
 
-    def follow(self, number: int, **placeholders: object) -> str:
-        """Runs a block of commands, counted from 1. `MEMBER` stands for the page's member."""
-        commands = self.blocks("sh")[number - 1].replace("quickstart-0", "MEMBER")
+    def follow(self, *numbers: int, **placeholders: object) -> str:
+        """Runs blocks of commands, counted from 1. `MEMBER` stands for the page's member."""
+        commands = "".join(self.blocks("sh")[number - 1] for number in numbers)
+        commands = commands.replace("quickstart-0", "MEMBER")
         for name, value in placeholders.items():
             commands = re.sub(rf"\b{name}\b", str(value), commands)
         print(commands, end="")
-        output = run(f"{SHELL}{{ {commands}\n}} 2>&1")
+        output = run(f"{self.shell}{{ {commands}\n}} 2>&1")
         print(output, end="")
         return output

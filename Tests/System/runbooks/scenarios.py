@@ -1,10 +1,11 @@
-"""The faults, each with the runbook that is followed after it.
+"""The faults on one machine, each with the runbook that is followed after it.
 
 usage: python3 -m runbooks.scenarios [NAME...]
 """
 
 import contextlib
 import json
+import os
 import re
 import signal
 import socket
@@ -13,11 +14,11 @@ import time
 import uuid
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from pathlib import Path
 
-from . import machine
-from .machine import CLUSTER, DISKS, STATE, STORE, Failed, Json, attempt, run, wait
-from .runbook import Runbook, describe
+from . import guide, machine
+from .machine import CLUSTER, DISKS, SHELL, STATE, STORE, Json
+from .runbook import Runbook
+from .shell import Failed, attempt, run, wait
 from .writer import ETCDCTL, Writer
 
 # The times between which acknowledged writes may be lost.
@@ -61,6 +62,14 @@ def take_away(members: list[str], command: str) -> None:
         machine.kill(name)
 
 
+def expect_no_advice(words: str, seconds: int) -> None:
+    def is_gone() -> bool:
+        status = machine.status()
+        return bool(status) and words not in json.dumps(status)
+
+    wait(f"the status no longer says {words}", is_gone, seconds)
+
+
 def without_operator(command: str) -> None:
     run(f"systemctl stop etcd-operator; {command}; systemctl start etcd-operator")
 
@@ -73,6 +82,15 @@ def majority_lost(page: Runbook, _: Writer) -> Loss:
     page.expect()
     page.follow(1, CLUSTER_ID=old)
     wait("the cluster is rebuilt", lambda: machine.status().get("clusterID", old) != old)
+    return loss
+
+
+@runbook("All data is lost", healing={"dataLoss": {"policy": "Manual"}})
+def all_data_lost(page: Runbook, _: Writer) -> Loss:
+    take_away(names(), "rm -r data")
+    loss = last_seconds()
+    page.expect()
+    page.follow(1)
     return loss
 
 
@@ -118,6 +136,27 @@ def data_comes_back(page: Runbook, _: Writer) -> Loss:
     return None
 
 
+@runbook("A disk was replaced by a copy", storage={"paths": [f"{DISKS}"]})
+def disk_copied(page: Runbook, _: Writer) -> Loss:
+    moved, old = names(), machine.status()["clusterID"]
+    (home,) = DISKS.glob("**/etcd-operator-*")
+    copy = DISKS / uuid.uuid4().hex
+    machine.power_off()
+    run(f"install -d -o etcd-operator {copy}; cp -a {home} {copy}; rm -r {home}")
+    run("systemctl start etcd-operator")
+    page.expect()
+    machine.edit({"spec": {"storage": {"paths": [str(copy)]}}})
+    wait("each member has a command", lambda: len(page.advised("ln ")) == len(moved))
+    first, *others = page.advised("ln ")
+    uid = home.name.removeprefix("etcd-operator-")
+    page.follow(1, NEW_PATH=copy, UID=uid, MEMBER=first.rpartition("/")[2])
+    run("; ".join(others))
+    wait("the members are back", lambda: machine.is_true("Ready"))
+    if machine.status()["clusterID"] != old:
+        raise Failed("the cluster was rebuilt")
+    return None
+
+
 @runbook("Files deleted under running members")
 def files_deleted(page: Runbook, writer: Writer) -> Loss:
     run(f"rm -r {CLUSTER}/members/*/data")
@@ -138,12 +177,14 @@ def record_damaged(page: Runbook, _: Writer) -> Loss:
 @runbook("A backup is damaged")
 def backup_damaged(page: Runbook, _: Writer) -> Loss:
     name = machine.status()["backup"]["last"]
-    run(f"dd if=/dev/zero of=$(echo {STORE}/*/*/*/{name}.db.zst) seek=40 bs=1 count=9 conv=notrunc")
+    file = f"$(echo {STORE}/*/*/*/{name}.db.*)"
+    run(f"dd if=/dev/zero of={file} seek=400 bs=1 count=9 conv=notrunc")
     if attempt(f"etcd-operator backup verify quickstart {name}").returncode == 0:
         raise Failed("the damage was not found")
     page.expect()
     page.follow(1)
     page.follow(2, BACKUP=name)
+    expect_no_advice("backup delete", seconds=5)
     return None
 
 
@@ -166,12 +207,41 @@ def store_full(page: Runbook, _: Writer) -> Loss:
     return None
 
 
+@runbook("The store was emptied")
+def store_emptied(page: Runbook, _: Writer) -> Loss:
+    run(f"rm -r {STORE}/default")
+    page.expect()
+    page.expect(attempt("etcd-operator backup list quickstart").stderr)
+    page.follow(1)
+    expect_no_advice("--take-over", seconds=5)
+    return None
+
+
+@runbook("Backups or drills fail")
+def store_unmounted(page: Runbook, _: Writer) -> Loss:
+    machine.mount(STORE, "256m")
+    attempt("etcd-operator backup create quickstart")
+    page.expect()
+    run(f"umount {STORE}")
+    expect_no_advice("--take-over", seconds=120)
+    page.follow(1)
+    return None
+
+
+@runbook("Clients cannot connect")
+def client_without_tls(page: Runbook, _: Writer) -> Loss:
+    urls = run("etcd-operator endpoints quickstart").strip().replace("https:", "http:")
+    page.expect(attempt(f"etcdctl --endpoints {urls} --command-timeout=2s get key").stderr)
+    if "is healthy" not in page.follow(1):
+        raise Failed("the page's client does not work either")
+    return None
+
+
 @runbook("The site is lost")
 def site_lost(page: Runbook, _: Writer) -> Loss:
     machine.power_off()
     loss = last_seconds()
-    Path("/etc/machine-id").write_text(f"{uuid.uuid4().hex}\n")
-    run(f"rm -r {STATE}; systemctl start etcd-operator")
+    machine.become_another()
     page.expect()
     page.follow(1)
     return loss
@@ -209,7 +279,7 @@ def keys_deleted(page: Runbook, _: Writer) -> Loss:
     return None
 
 
-@runbook("Keys or passwords are lost", auth={"enabled": True})
+@runbook("Keys or passwords are lost")
 def passwords_lost(page: Runbook, writer: Writer) -> Loss:
     writer.stop()
     machine.power_off()
@@ -219,7 +289,7 @@ def passwords_lost(page: Runbook, writer: Writer) -> Loss:
     return None
 
 
-@runbook("The CA is lost", tls={"mode": "Auto"})
+@runbook("The CA is lost", auth=None)
 def ca_lost(page: Runbook, _: Writer) -> Loss:
     def client() -> str:
         urls = run("etcd-operator endpoints quickstart").strip()
@@ -281,7 +351,7 @@ def follow(name: str) -> None:
         for number in 1, 2:
             begin = time.monotonic()
             writer.start()
-            loss = scenario.fault(Runbook(scenario.heading), writer)
+            loss = scenario.fault(Runbook(scenario.heading, SHELL), writer)
             writer.start()
             run("etcd-operator rollout status quickstart")
             wait("all is healthy again", lambda: machine.is_true("Ready", "BackupHealthy"))
@@ -294,14 +364,21 @@ def follow(name: str) -> None:
 
 
 def main(wanted: list[str]) -> None:
-    if unknown := set(wanted) - SCENARIOS.keys():
-        sys.exit(f"no scenario is named {min(unknown)}; use some of {', '.join(SCENARIOS)}")
+    known = ["guide", *SCENARIOS]
+    if unknown := set(wanted).difference(known):
+        sys.exit(f"no scenario is named {min(unknown)}; use some of {', '.join(known)}")
+    os.chdir("/root")
+    Runbook("Install the package").follow(1)
     failed = []
-    for name in wanted or SCENARIOS:
+    for name in wanted or known:
         try:
-            follow(name)
+            if name == "guide":
+                guide.follow()
+            else:
+                follow(name)
         except Failed as error:
-            print(f"== {name} failed: {error}\n{describe()}")
+            state = attempt("COLUMNS=1000 etcd-operator describe").stdout
+            print(f"== {name} failed: {error}\n{state}")
             failed.append(name)
     if failed:
         sys.exit(f"test-runbooks: failed: {', '.join(failed)}")

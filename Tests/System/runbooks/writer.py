@@ -4,7 +4,7 @@ import itertools
 import threading
 import time
 
-from .machine import Failed, attempt, run, wait
+from .shell import Failed, attempt, run, wait
 
 ETCDCTL = "etcd-operator exec quickstart -- etcdctl --command-timeout=2s"
 
