@@ -14,10 +14,10 @@ package struct RestoreJob: Sendable {
     let cluster: ClusterDirectory
     private let clocks: Clocks
     let tools: any RecoveryTools
-    private let programs: any BinaryStore
+    let programs: any BinaryStore
     let snapshots: any SnapshotTools
     private let stopOrphans: StopOrphans
-    private let pace = ProgressLimiter()
+    let pace = ProgressLimiter()
 
     /// Stops orphaned processes whose data is under the given directory.
     package typealias StopOrphans =
@@ -68,7 +68,7 @@ package struct RestoreJob: Sendable {
         )
     }
 
-    private var place: JobDirectory { cluster.restorePlace }
+    var place: JobDirectory { cluster.restorePlace }
 
     package func run(_ wanted: ClusterSpec.Restore) async throws(OperatorError) {
         let lock = try place.hold("another process is already preparing a restore")
@@ -257,76 +257,6 @@ package struct RestoreJob: Sendable {
         Replay(path: path, work: place.path + "/work", disk: cluster.disk, snapshots: snapshots)
     }
 
-    /// Refuses a snapshot that the engine would serve without authentication, or could not open.
-    func checkEngine(
-        canServe traits: DatabaseTraits,
-        _ prepared: PreparedRestore
-    ) async throws(OperatorError) {
-        if traits.storageVersion?.line == "3.7" { try await checkSeedTool(for: prepared.source) }
-        // The spec may have changed during the download.
-        guard traits.isAuthEnabled || traits.needsRecentEngine, let record = try cluster.record()
-        else { return }
-        let spec = record.accepted.spec
-        // A recovery in progress continues with the survivor's copy of the same data, so refusing
-        // the newer writes in the store would only lose them.
-        if record.activity.recovery == nil || prepared.origin != .dataLoss {
-            try traits.checkAuthentication(of: prepared.source, spec, record)
-            if traits.embeddedAuth(spec, record) ?? .disabled != .disabled,
-                spec.auth.allowsUnauthenticated != true
-            {
-                try await checkEnforcement(for: prepared.source, record)
-            }
-        }
-        guard traits.needsRecentEngine else { return }
-        // The first restored member runs the binary of any one of the present members.
-        if spec.isEmbedded || record.hasEmbeddedMembers {
-            try traits.checkVersion(of: prepared.source, upstream: nil)
-        }
-        var binaries: [String] = []
-        for member in record.members {
-            guard let launch = member.lastGood ?? member.launch else { continue }
-            binaries.append(try programs.path(of: launch, in: record))
-        }
-        if binaries.isEmpty { binaries = [programs.path(of: spec.engine)] }
-        for binary in binaries {
-            let engine = try await programs.version(of: binary)
-            try traits.checkVersion(of: prepared.source, upstream: engine)
-        }
-    }
-
-    /// etcd 3.6 opens data of 3.7 only if `etcd-member` lowers its storage version. In a work Pod,
-    /// whose record has no launches, that falls to the members' image, which may be too old for it.
-    private func checkSeedTool(for source: String) async throws(OperatorError) {
-        guard let record = try cluster.record(), record.activity.hasBootstrapped,
-            !record.accepted.spec.isEmbedded, record.members.allSatisfy({ $0.launch == nil })
-        else { return }
-        let engine = try await programs.version(of: programs.path(of: record.accepted.spec.engine))
-        guard engine.line == "3.6" else { return }
-        throw OperatorError(
-            .refused,
-            "\(source) has storage version 3.7, which the cluster's engine (etcd 3.6) cannot open",
-            remedy: "upgrade the cluster to etcd 3.7 first, or restore into a new cluster"
-        )
-    }
-
-    /// Throws if a member is pinned to an `etcd-member` that would serve the data to any client.
-    private func checkEnforcement(
-        for source: String,
-        _ record: ClusterRecord
-    ) async throws(OperatorError) {
-        for member in record.members {
-            guard let launch = member.lastGood ?? member.launch, launch.isEmbedded else { continue }
-            let binary = try programs.path(of: launch, in: record)
-            if try await tools.enforcesAuthentication(binary) { continue }
-            throw OperatorError(
-                .refused,
-                "\(source) has authentication enabled, which the etcd-member release of "
-                    + "\(member.name) does not enforce",
-                remedy: "upgrade the members first, or set spec.auth.allowUnauthenticated to true"
-            )
-        }
-    }
-
     /// Removes the leftovers of earlier attempts. Keeps already prepared snapshots, which a restore
     /// may start using at any time.
     private func clean(of record: ClusterRecord?) throws(OperatorError) {
@@ -340,167 +270,6 @@ package struct RestoreJob: Sendable {
             }
             try cluster.disk.removeAll(place.path + "/work")
         }
-    }
-
-    private func open(_ path: String, _ mode: OpenMode) throws(OperatorError) -> any DiskFile {
-        try onDisk { () throws(DiskError) in try cluster.disk.open(path, mode) }
-    }
-
-    /// Fetches a backup from its store, unsynced. Returns whether the snapshot has its checksum.
-    private func fetch(
-        _ backup: Backup,
-        _ series: BackupSeries,
-        _ spec: ClusterSpec.Backup,
-        to target: any DiskFile
-    ) throws(OperatorError) -> Bool {
-        let ring = try spec.keyRing()
-        try onDisk { () throws(DiskError) in try checkRoom(toCome: 2 * backup.snapshot.size) }
-        do throws(OperatorError) {
-            try storing { () throws(StoreError) in
-                try series.fetch(backup, ring, to: target) { done in
-                    tell("fetching \(backup.name)", done, of: backup.object.size)
-                }
-            }
-        } catch {
-            // The store records the damage, so that `latest` skips this backup next time.
-            if error.code == .damaged {
-                place.tell("rereading \(backup.name) to confirm that it is damaged")
-                _ = try? series.verify(backup, in: BackupSeries.Contents(), ring)
-            }
-            throw error
-        }
-        return try SnapshotTrailer.isThere(in: target, isRight: true)
-    }
-
-    /// Downloads and decompresses a snapshot. Returns whether it has its checksum.
-    private func download(_ file: WebFile, to path: String) throws(OperatorError) -> Bool {
-        let work = place.path + "/work"
-        let received = work + "/download"
-        try onDisk { () throws(DiskError) in try cluster.disk.createDirectory(work) }
-        let target = try open(received, .create)
-        defer { target.close() }
-        do throws(StoreError) {
-            var checked: Int64 = 0
-            try file.fetch(to: target) { size throws(StoreError) in
-                // The total size is unknown.
-                if size - checked >= 64 << 20 {
-                    checked = size
-                    do throws(DiskError) {
-                        try checkRoom(toCome: size)
-                    } catch {
-                        throw StoreError(error)
-                    }
-                }
-                tell("downloading", size)
-            }
-        } catch {
-            // A download writes only to the local disk, so that is what is full.
-            var failure = OperatorError(store: error)
-            if error.kind == .full { failure.lacksSpace = true }
-            throw failure
-        }
-        guard try SnapshotInput(target, named: file.place).isCompressed else {
-            try onDisk { () throws(DiskError) in try cluster.disk.rename(received, to: path) }
-            return try SnapshotTrailer.isThere(in: target, named: file.place)
-        }
-        let hasHash = try extract(received, named: file.place, to: path)
-        try onDisk { () throws(DiskError) in try cluster.disk.remove(received) }
-        return hasHash
-    }
-
-    private func tell(_ what: String, _ done: Int64, of total: Int64? = nil) {
-        if let text = pace.text(what, done, of: total) { place.tell(text) }
-    }
-
-    /// Copies a snapshot file, decompressing it if needed. Returns whether it has its checksum.
-    private func extract(
-        _ source: String,
-        named name: String,
-        to path: String
-    ) throws(OperatorError) -> Bool {
-        let file = try open(source, .read)
-        defer { file.close() }
-        let input = try SnapshotInput(file, named: name)
-        let size = try onDisk { () throws(DiskError) in try file.size() }
-        let target = try open(path, .create)
-        defer { target.close() }
-        try input.extract(to: target) { written throws(DiskError) in
-            // The snapshot and the member that is built from it each take at least this much.
-            let least = max(size, written)
-            try checkRoom(toCome: 2 * least - written)
-            if input.isCompressed { tell("decompressing", written) }
-        }
-        try onDisk { () throws(DiskError) in try target.sync() }
-        return try SnapshotTrailer.isThere(in: target, named: name)
-    }
-
-    /// Creates a snapshot of everything in a member's data directory, without modifying the
-    /// directory. Returns whether the snapshot has its checksum.
-    private func salvage(
-        _ data: String,
-        _ record: ClusterRecord?,
-        to path: String
-    ) async throws(OperatorError) -> Bool {
-        place.tell("copying \(data)")
-        let claim = try DataClaim(data: data, on: cluster.disk)
-        defer { claim.release() }
-        let work = place.path + "/work"
-        defer { try? cluster.disk.removeAll(work + "/data") }
-        do throws(DiskError) {
-            try checkRoom(toCome: 3 * (try cluster.disk.size(of: data)))
-            try await cluster.disk.copy(data, to: work + "/data")
-        } catch {
-            throw OperatorError(state: error)
-        }
-        place.tell("creating a snapshot from \(data)")
-        let copy = SurvivorCopy(
-            folder: work,
-            data: work + "/data",
-            name: cluster.name.name,
-            etcd: try etcd(for: data, record)
-        )
-        let salvaged = try await tools.salvage(copy)
-        try onDisk { () throws(DiskError) in
-            try cluster.disk.rename(salvaged.snapshot, to: path)
-            try cluster.disk.removeAll(work)
-            try cluster.disk.syncDirectory(place.path)
-        }
-        return salvaged.hasHash
-    }
-
-    /// The etcd binary that can read the data directory; nil to read it with `etcd-member`.
-    private func etcd(for data: String, _ record: ClusterRecord?) throws(OperatorError) -> String? {
-        let database = data + "/member/snap/db"
-        let isEtcd = try onDisk { () throws(DiskError) in try cluster.disk.status(database) != nil }
-        guard isEtcd else { return nil }
-        let launches = record?.members.compactMap { $0.lastGood ?? $0.launch } ?? []
-        if let record, let launch = launches.first(where: { !$0.isEmbedded }) {
-            return try programs.path(of: launch, in: record)
-        }
-        if case .etcd(_, let binary, _)? = try cluster.resource()?.spec.engine {
-            return findProgram(binary) ?? binary
-        }
-        return nil
-    }
-
-    /// Checks for free space for `size` more bytes and for saving the current data. Running out
-    /// after all members have been stopped would be too late.
-    private func checkRoom(toCome size: Int64) throws(DiskError) {
-        var largest: Int64 = 0
-        // A recovery that is waiting for this job may have saved the current data already.
-        if (try? cluster.record())?.activity.recovery?.salvaged == nil {
-            for data in try memberData() where try cluster.disk.status(data) != nil {
-                largest = max(largest, try cluster.disk.size(of: data))
-            }
-        }
-        try cluster.disk.checkRoom(for: size + 3 * largest, to: "restore in", cluster.path)
-    }
-
-    private func memberData() throws(DiskError) -> [String] {
-        let folder = cluster.path + "/members"
-        guard try cluster.disk.status(folder) != nil else { return [] }
-        return try cluster.disk.list(folder).filter { !$0.hasPrefix(".") }
-            .map { "\(folder)/\($0)/data" }
     }
 }
 

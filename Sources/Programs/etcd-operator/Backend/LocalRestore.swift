@@ -9,7 +9,6 @@ import DiskIO
 import Libc
 import MachineOperator
 import ProcessesAndFiles
-import Synchronization
 import Verbs
 
 struct LocalRestore: LocalBackend, RestoreTarget {
@@ -29,7 +28,7 @@ struct LocalRestore: LocalBackend, RestoreTarget {
     }
 }
 
-private struct RestoreRun {
+struct RestoreRun {
     let options: RestoreOptions
     let file: SpecFileEdit
     let printRequest: Bool
@@ -107,120 +106,12 @@ private struct RestoreRun {
         try schedule(wanted, from: source(of: wanted), found, snapshot, directory) {}
     }
 
-    private var isPreview: Bool { options.plan || file.dryRun }
-
-    private func restore(
-        _ request: ClusterSpec.Restore,
-        from descriptor: Int32,
-        _ directory: ClusterDirectory
-    ) async throws {
-        let name = descriptor == 0 ? "standard input" : "the pipe"
-        guard isatty(descriptor) == 0 else {
-            throw CommandFailure(.usage, "\(name) is a terminal", remedy: "pipe a snapshot into it")
-        }
-        try await withTemporaryDirectory { scratch in
-            let received = scratch + "/received"
-            try KeptSnapshot.receive(from: descriptor, to: received)
-            try await restore(request, from: received, named: name, scratch, directory)
-        }
-    }
-
-    private func restore(
-        _ request: ClusterSpec.Restore,
-        from source: any DiskFile,
-        at path: String,
-        _ directory: ClusterDirectory
-    ) async throws {
-        try await withTemporaryDirectory { scratch in
-            var readable = path
-            // The tools that check the snapshot run as the state directory's owner.
-            if unsafe access(path, R_OK) != 0 {
-                readable = scratch + "/received"
-                try onDisk { () throws(DiskError) in try FileDisk().copy(source, to: readable) }
-            }
-            let names: [String] = Sudo.asRoot { StoredNames.around(path) }
-            try await restore(
-                request,
-                from: readable,
-                named: path,
-                storedAs: names,
-                scratch,
-                directory
-            )
-        }
-    }
-
-    /// Reads the directory now, so that data which cannot be read is refused at once. Returns false
-    /// if this command lacks the room or the tool, which the operator may have.
-    private func restore(
-        _ request: ClusterSpec.Restore,
-        fromData data: String,
-        _ directory: ClusterDirectory
-    ) async throws -> Bool {
-        try await withTemporaryDirectory { scratch in
-            let snapshot: String
-            do throws(OperatorError) {
-                snapshot = try await RestoreSourceCheck.salvage(data, scratch: scratch)
-            } catch {
-                guard error.lacksSpace == true || error.code == .binaryMissing else { throw error }
-                RestorePreflight.warn("cannot inspect \(data): \(error)")
-                return false
-            }
-            try await restore(request, from: snapshot, named: data, scratch, directory)
-            return true
-        }
-    }
-
-    /// Checks a snapshot file, and schedules the restore from a copy of it.
-    ///
-    /// - Parameter names: See `StoredNames`.
-    private func restore(
-        _ request: ClusterSpec.Restore,
-        from path: String,
-        named name: String,
-        storedAs names: [String] = [],
-        _ scratch: String,
-        _ directory: ClusterDirectory
-    ) async throws {
-        let plain = try RestoreSourceCheck.decrypted(
-            path,
-            named: name,
-            storedAs: names + options.storedName,
-            for: directory,
-            scratch: scratch
-        )
-        let snapshot = try await RestorePreflight.LocalSnapshot.read(
-            plain,
-            named: name,
-            scratch: scratch
-        )
-        if snapshot.size?.isMultiple(of: 512) == true {
-            Terminal.standardError.write(
-                "warning: \(name) is a bare database file, so it may lack the last writes, which "
-                    + "only the WAL has; use the whole data directory if you have it\n"
-            )
-        }
-        let copy = KeptSnapshot(for: directory)
-        var wanted = request
-        (wanted.backup, wanted.file) = (nil, copy.path)
-        do {
-            try schedule(wanted, from: name, nil, snapshot, directory) {
-                if isPreview { return }
-                let source = try FileDisk().open(plain, .read)
-                defer { source.close() }
-                try copy.keep(source)
-            }
-        } catch let error as OperatorError where error.code == .refused {
-            try copy.discard()
-            throw error
-        }
-        if !isPreview { try copy.removeOthers() }
-    }
+    var isPreview: Bool { options.plan || file.dryRun }
 
     /// Edits the spec file, or with --plan explains the restore.
     ///
     /// - Parameter beforeEdit: Runs once every check has passed.
-    private func schedule(
+    func schedule(
         _ wanted: ClusterSpec.Restore,
         from source: String,
         _ found: PastSnapshot?,
@@ -292,7 +183,7 @@ private struct RestoreRun {
         (wanted.file, wanted.backup) = (saved.file, saved.backup)
     }
 
-    private func past(at goal: PointInTime, in cluster: ClusterDirectory) throws -> PastSnapshot {
+    func past(at goal: PointInTime, in cluster: ClusterDirectory) throws -> PastSnapshot {
         let spec = try cluster.resource()?.spec.backup ?? ClusterSpec.Backup()
         let uid = try cluster.record()?.uid
         return try PastSnapshot(at: goal, of: cluster.name, spec, uid: uid, cluster)
@@ -329,140 +220,5 @@ private struct RestoreRun {
         }
         if !options.allowOldUsers { try past.checkUsers() }
         return past
-    }
-
-    private func explain(
-        _ source: String,
-        _ found: PastSnapshot?,
-        _ facts: SnapshotFacts?,
-        _ directory: ClusterDirectory
-    ) throws {
-        let status = try directory.status()
-        let layout = Layout(width: Terminal.standardOutput.columns)
-        var lines = [layout.pair("Cluster", "\(directory.name)")]
-        if let found {
-            let backup = found.backup
-            let time = Timestamp(seconds: backup.time.seconds)
-            if found.point.timeline != backup.timeline {
-                lines.append(layout.pair("Restore to", found.source))
-            } else if let target = found.target {
-                lines += explain(target, try target.written(found.series, found.spec), layout)
-                if !target.deltas.isEmpty {
-                    let since = found.usersTime ?? backup.time
-                    lines.append(layout.pair("Users, roles", "as of \(since)"))
-                }
-            } else {
-                lines.append(layout.pair("Restore to", "\(backup.name), taken at \(time)"))
-                lines.append(layout.pair("Revision", "\(backup.revision)"))
-            }
-            lines.append(
-                layout.pair("Restorable", found.contents.reach(of: "\(found.point.timeline)"))
-            )
-            if backup.incarnation == status?.incarnation, let now = status?.revision {
-                let what = "all later writes (kept for --undo); the current revision is \(now)"
-                lines.append(layout.pair("Reverts", what))
-            }
-            let size = backup.object.size + (found.target?.deltas.reduce(0) { $0 + $1.size } ?? 0)
-            lines.append(layout.pair("Download", Quantity(bytes: size).rounded))
-        } else {
-            lines.append(layout.pair("Restore to", source))
-            if let facts {
-                let content = "\(facts.hashRevision), with \(counted(Int(facts.keys), "key"))"
-                lines.append(layout.pair("Revision", content))
-            }
-        }
-        if let record = try directory.record() {
-            lines.append(layout.pair("Leases", leases(found, facts, revokes: record.revokesLeases)))
-        }
-        var steps = [
-            "fetch and verify the backup, and build new members from it, while the cluster serves",
-            "stop all members and keep their current data for --undo",
-            "start the new members, with a new cluster ID",
-        ]
-        if try directory.resource()?.spec.backup.store.isThere == true {
-            steps.append("take a full backup of the restored cluster")
-        }
-        let text = steps.enumerated().map { "\($0.offset + 1). \($0.element)\n" }.joined()
-        lines.append(layout.section("Steps", text))
-        Terminal.standardOutput.write(lines.joined())
-    }
-
-    private func explain(
-        _ target: LogTarget,
-        _ written: String?,
-        _ layout: Layout
-    ) -> [String] {
-        var lines = [layout.pair("Restore to", "revision \(target.revision)")]
-        if let gap = target.gap { lines.append(layout.pair("Incomplete", gap.description)) }
-        if let written { lines.append(layout.pair("Written", written)) }
-        if let moment = target.moment {
-            lines.append(layout.pair("Observed at", "\(moment.before.time)"))
-            if let after = moment.after, after.revision > target.revision {
-                let next = "revision \(after.revision) was observed at \(after.time)"
-                lines.append(layout.pair("After that", next))
-            }
-        }
-        let count = target.deltas.count
-        let changes = count == 0 ? "" : " and \(counted(count, "delta log segment"))"
-        lines.append(layout.pair("Source", "\(target.base.name)\(changes)"))
-        return lines
-    }
-
-    private func leases(_ found: PastSnapshot?, _ facts: SnapshotFacts?, revokes: Bool) -> String {
-        var count = "all"
-        if let known = found?.backup.leases ?? facts?.leases {
-            // The exact number would take a download and a replay.
-            let isReplayed = found?.target != nil || found?.legs.isEmpty == false
-            count = isReplayed ? "all (\(known) in the full backup)" : "\(known)"
-        }
-        if revokes { return "\(count) will be revoked, and their keys deleted" }
-        return "\(count) will be kept; stop their holders first, or set spec.healing.leases: Revoke"
-    }
-
-    /// Restores the keys under `prefix` by writing them to the running cluster.
-    private func restoreKeys(in cluster: ClusterDirectory) async throws {
-        let past = try self.past(at: options.goal, in: cluster)
-        announceResolution(of: past)
-        let line = StatusLine()
-        defer { line.end() }
-        let each = options.prefixes.map { ("had prefix \($0)", [KeySpan(prefix: Array($0.utf8))]) }
-        let keys = try await withTemporaryDirectory { folder in
-            try await PrefixRestore(
-                of: cluster,
-                to: past,
-                spans: KeySpan.merging(each.flatMap(\.1)),
-                guarded: each,
-                in: folder
-            ) { line.show($0) }
-        }
-        guard options.plan else {
-            if let backup = try await keys.backUp(tell: { line.show($0) }) {
-                line.end()
-                Terminal.standardError.write(
-                    "note: to undo this, run it again with --to \(backup)\n"
-                )
-            }
-            lastWord.withLock {
-                $0 = "interrupted: some keys are not restored yet; rerun the command to finish"
-            }
-            let outcome = try await keys.apply { line.show($0) }
-            line.end()
-            Terminal.standardOutput.write("\(outcome)\n")
-            lastWord.withLock { $0 = "interrupted: the keys are restored; restart their clients" }
-            if let leases = try await keys.handleLeases(options.revokeLeases ? .revoke : .keep) {
-                Terminal.standardError.write("note: \(leases)\n")
-            }
-            return
-        }
-        line.end()
-        var reader = keys.reader()
-        while let change = try reader.next() {
-            guard Terminal.standardOutput.write("\(change)\n") else {
-                throw CommandFailure(.failed, "cannot write to standard output")
-            }
-        }
-        if let leases = try await keys.handleLeases(options.revokeLeases ? .plan : .keep) {
-            Terminal.standardError.write("note: \(leases)\n")
-        }
     }
 }

@@ -1,0 +1,171 @@
+import Adapters
+import Backup
+import ClusterAPI
+import ClusterModel
+import Controller
+import DiskIO
+import ProcessesAndFiles
+
+// Writes a snapshot file from a backup, a URL, a file or a data directory.
+extension RestoreJob {
+    func open(_ path: String, _ mode: OpenMode) throws(OperatorError) -> any DiskFile {
+        try onDisk { () throws(DiskError) in try cluster.disk.open(path, mode) }
+    }
+
+    /// Fetches a backup from its store, unsynced. Returns whether the snapshot has its checksum.
+    func fetch(
+        _ backup: Backup,
+        _ series: BackupSeries,
+        _ spec: ClusterSpec.Backup,
+        to target: any DiskFile
+    ) throws(OperatorError) -> Bool {
+        let ring = try spec.keyRing()
+        try onDisk { () throws(DiskError) in try checkRoom(toCome: 2 * backup.snapshot.size) }
+        do throws(OperatorError) {
+            try storing { () throws(StoreError) in
+                try series.fetch(backup, ring, to: target) { done in
+                    tell("fetching \(backup.name)", done, of: backup.object.size)
+                }
+            }
+        } catch {
+            // The store records the damage, so that `latest` skips this backup next time.
+            if error.code == .damaged {
+                place.tell("rereading \(backup.name) to confirm that it is damaged")
+                _ = try? series.verify(backup, in: BackupSeries.Contents(), ring)
+            }
+            throw error
+        }
+        return try SnapshotTrailer.isThere(in: target, isRight: true)
+    }
+
+    /// Downloads and decompresses a snapshot. Returns whether it has its checksum.
+    func download(_ file: WebFile, to path: String) throws(OperatorError) -> Bool {
+        let work = place.path + "/work"
+        let received = work + "/download"
+        try onDisk { () throws(DiskError) in try cluster.disk.createDirectory(work) }
+        let target = try open(received, .create)
+        defer { target.close() }
+        do throws(StoreError) {
+            var checked: Int64 = 0
+            try file.fetch(to: target) { size throws(StoreError) in
+                // The total size is unknown.
+                if size - checked >= 64 << 20 {
+                    checked = size
+                    do throws(DiskError) {
+                        try checkRoom(toCome: size)
+                    } catch {
+                        throw StoreError(error)
+                    }
+                }
+                tell("downloading", size)
+            }
+        } catch {
+            // A download writes only to the local disk, so that is what is full.
+            var failure = OperatorError(store: error)
+            if error.kind == .full { failure.lacksSpace = true }
+            throw failure
+        }
+        guard try SnapshotInput(target, named: file.place).isCompressed else {
+            try onDisk { () throws(DiskError) in try cluster.disk.rename(received, to: path) }
+            return try SnapshotTrailer.isThere(in: target, named: file.place)
+        }
+        let hasHash = try extract(received, named: file.place, to: path)
+        try onDisk { () throws(DiskError) in try cluster.disk.remove(received) }
+        return hasHash
+    }
+
+    private func tell(_ what: String, _ done: Int64, of total: Int64? = nil) {
+        if let text = pace.text(what, done, of: total) { place.tell(text) }
+    }
+
+    /// Copies a snapshot file, decompressing it if needed. Returns whether it has its checksum.
+    func extract(
+        _ source: String,
+        named name: String,
+        to path: String
+    ) throws(OperatorError) -> Bool {
+        let file = try open(source, .read)
+        defer { file.close() }
+        let input = try SnapshotInput(file, named: name)
+        let size = try onDisk { () throws(DiskError) in try file.size() }
+        let target = try open(path, .create)
+        defer { target.close() }
+        try input.extract(to: target) { written throws(DiskError) in
+            // The snapshot and the member that is built from it each take at least this much.
+            let least = max(size, written)
+            try checkRoom(toCome: 2 * least - written)
+            if input.isCompressed { tell("decompressing", written) }
+        }
+        try onDisk { () throws(DiskError) in try target.sync() }
+        return try SnapshotTrailer.isThere(in: target, named: name)
+    }
+
+    /// Creates a snapshot of everything in a member's data directory, without modifying the
+    /// directory. Returns whether the snapshot has its checksum.
+    func salvage(
+        _ data: String,
+        _ record: ClusterRecord?,
+        to path: String
+    ) async throws(OperatorError) -> Bool {
+        place.tell("copying \(data)")
+        let claim = try DataClaim(data: data, on: cluster.disk)
+        defer { claim.release() }
+        let work = place.path + "/work"
+        defer { try? cluster.disk.removeAll(work + "/data") }
+        do throws(DiskError) {
+            try checkRoom(toCome: 3 * (try cluster.disk.size(of: data)))
+            try await cluster.disk.copy(data, to: work + "/data")
+        } catch {
+            throw OperatorError(state: error)
+        }
+        place.tell("creating a snapshot from \(data)")
+        let copy = SurvivorCopy(
+            folder: work,
+            data: work + "/data",
+            name: cluster.name.name,
+            etcd: try etcd(for: data, record)
+        )
+        let salvaged = try await tools.salvage(copy)
+        try onDisk { () throws(DiskError) in
+            try cluster.disk.rename(salvaged.snapshot, to: path)
+            try cluster.disk.removeAll(work)
+            try cluster.disk.syncDirectory(place.path)
+        }
+        return salvaged.hasHash
+    }
+
+    /// The etcd binary that can read the data directory; nil to read it with `etcd-member`.
+    private func etcd(for data: String, _ record: ClusterRecord?) throws(OperatorError) -> String? {
+        let database = data + "/member/snap/db"
+        let isEtcd = try onDisk { () throws(DiskError) in try cluster.disk.status(database) != nil }
+        guard isEtcd else { return nil }
+        let launches = record?.members.compactMap { $0.lastGood ?? $0.launch } ?? []
+        if let record, let launch = launches.first(where: { !$0.isEmbedded }) {
+            return try programs.path(of: launch, in: record)
+        }
+        if case .etcd(_, let binary, _)? = try cluster.resource()?.spec.engine {
+            return findProgram(binary) ?? binary
+        }
+        return nil
+    }
+
+    /// Checks for free space for `size` more bytes and for saving the current data. Running out
+    /// after all members have been stopped would be too late.
+    private func checkRoom(toCome size: Int64) throws(DiskError) {
+        var largest: Int64 = 0
+        // A recovery that is waiting for this job may have saved the current data already.
+        if (try? cluster.record())?.activity.recovery?.salvaged == nil {
+            for data in try memberData() where try cluster.disk.status(data) != nil {
+                largest = max(largest, try cluster.disk.size(of: data))
+            }
+        }
+        try cluster.disk.checkRoom(for: size + 3 * largest, to: "restore in", cluster.path)
+    }
+
+    private func memberData() throws(DiskError) -> [String] {
+        let folder = cluster.path + "/members"
+        guard try cluster.disk.status(folder) != nil else { return [] }
+        return try cluster.disk.list(folder).filter { !$0.hasPrefix(".") }
+            .map { "\(folder)/\($0)/data" }
+    }
+}
