@@ -37,7 +37,7 @@ package struct KeptSnapshot: Sendable {
                 if count == 0 { return }
                 if count < 0, errno == EINTR { continue }
                 guard count > 0 else { throw DiskError(errno: errno, "read", "the pipe") }
-                try disk.checkRoom(for: 0, to: "buffer the snapshot in $TMPDIR,", path)
+                try disk.checkRoom(for: 0, to: "buffer the snapshot in $TMPDIR", path)
                 try file.write(Array(buffer[..<count]), at: size)
                 size += Int64(count)
             }

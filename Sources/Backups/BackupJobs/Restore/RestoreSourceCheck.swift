@@ -64,7 +64,7 @@ package enum RestoreSourceCheck {
             } ?? []
         let plain = scratch + "/decrypted"
         let target = try onDisk { () throws(DiskError) in
-            try disk.checkRoom(for: try file.size(), to: "decrypt it in $TMPDIR,", scratch)
+            try disk.checkRoom(for: try file.size(), to: "decrypt it in $TMPDIR", scratch)
             return try disk.open(plain, .create)
         }
         defer { target.close() }
@@ -100,7 +100,7 @@ package enum RestoreSourceCheck {
         defer { claim.release() }
         do throws(DiskError) {
             let needed = 3 * (try disk.size(of: data))
-            try disk.checkRoom(for: needed, to: "copy it to $TMPDIR,", scratch)
+            try disk.checkRoom(for: needed, to: "copy it to $TMPDIR", scratch)
             try await disk.copy(data, to: copy)
         } catch {
             throw OperatorError(state: error)
