@@ -72,7 +72,9 @@ def surplus(paths: Iterable[str], seconds: float, events: int) -> Iterator[str]:
         "backups": backups,
         "manifests": 2 * backups,
         "heartbeats": 100 * len(clusters) + events + 3,
-        "markers": 2 * events + 3,
+        # The store has one. A cluster begins with an origin, an epoch and a copy of its users,
+        # and a promoted one with a fourth. A restore adds an origin and an epoch.
+        "markers": 2 * events + 2 * len(clusters) + 2,
         # Uploads that are in progress, or that a kill interrupted.
         "others": events / 4 + 3,
     }

@@ -147,6 +147,18 @@ class Growth(unittest.TestCase):
             self.assertEqual(list(growth.surplus([path] * 2, 60, 1)), [])
             self.assertEqual(len(list(growth.surplus([path] * 40, 60, 1))), 1)
 
+    def test_a_failover_accounts_for_four_markers(self) -> None:
+        names = ["stores/s", "timelines/new-1.promoted"]
+        for uid in ("old", "new"):
+            names += [f"timelines/{uid}-1", f"{uid}-1/epoch-1", f"users/{uid}/1"]
+            names += [f"heartbeats/{uid}/1"]
+        paths = [f"/store/default/db/{name}" for name in names]
+        self.assertEqual(list(growth.surplus(paths, 60, 1)), [])
+        self.assertEqual(
+            list(growth.surplus([*paths, "/store/default/db/new-1/epoch-2"], 60, 1)),
+            ["has 9 markers, but the run accounts for at most 8"],
+        )
+
 
 class Logs(unittest.TestCase):
     def test_a_crash_or_damage_is_alarming_but_a_kill_is_not(self) -> None:
