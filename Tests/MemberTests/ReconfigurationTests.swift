@@ -82,6 +82,27 @@ import Testing
         #expect(world.violations.isEmpty)
     }
 
+    @Test func `a member that lags does not deny knowing a member that was just added`() throws {
+        let (world, leader) = try settledWorld(3, seed: 3)
+        let lagging = (leader + 1) % 3
+        let node = world.machines[lagging].id.node
+        world.drops = { $0.to == node }
+        let answer = try add("http://n4:2380", isLearner: true, to: world, via: leader)
+        let added = try #require(try answer?.get()).added.id
+        #expect(world.machines[lagging].member?.membership.member(added) == nil)
+        world.drops = nil
+
+        func remove() -> Result<[MemberInfo], EtcdError>? {
+            var result: Result<[MemberInfo], EtcdError>?
+            world.machines[lagging].member?.removeMember(added) { result = $0 }
+            world.wake(lagging)
+            world.run(atMost: 10_000) { result != nil }
+            return result
+        }
+        #expect(try remove()?.get().count == 3)
+        #expect(throws: EtcdError.memberNotFound) { try remove()?.get() }
+    }
+
     @Test func `a removed member learns of its removal, and its ID cannot be reused`() throws {
         let (world, leader) = try settledWorld(3, seed: 2)
         let gone = (leader + 1) % 3

@@ -44,7 +44,6 @@ extension Member {
         timeoutTicks: Int? = nil,
         reply: @escaping MembersReply
     ) {
-        guard isLeader else { return reply(.failure(.notLeader)) }
         change(.promote(id), timeoutTicks) { [weak self] result in
             if case .success = result { self?.counters.promotions += 1 }
             reply(result)
@@ -63,15 +62,22 @@ extension Member {
         change(.update(MemberInfo(id: id, peerURLs: peerURLs)), timeoutTicks, reply)
     }
 
+    /// - Parameter isCurrent: Whether every change that preceded the request has been applied.
     private func change(
         _ change: MembershipChange,
         _ timeoutTicks: Int?,
+        isCurrent: Bool = false,
         _ reply: @escaping MembersReply
     ) {
-        if let error = risk(of: change)
-            ?? membership.problem(with: change, maxLearners: configuration.maxLearners)
-        {
-            return reply(.failure(error))
+        if case .promote = change, !isLeader { return reply(.failure(.notLeader)) }
+        if let error = risk(of: change) { return reply(.failure(error)) }
+        if let error = membership.problem(with: change, maxLearners: configuration.maxLearners) {
+            if isCurrent { return reply(.failure(error)) }
+            // Another member may have acknowledged a change that this one has yet to apply.
+            return read(timeoutTicks: timeoutTicks) { [weak self] failure in
+                if let failure { return reply(.failure(failure)) }
+                self?.change(change, timeoutTicks, isCurrent: true, reply)
+            }
         }
         let id = requestIDs.next()
         let proposal = change.confChange(id: id)
