@@ -81,7 +81,7 @@ extension EndToEndTests {
                 let flags = try await loaded.saveCredentials(as: "client")
                 try loaded.edit("\(Self.base)\n  \(try loaded.managedAuth(password: "first"))")
                 try await loaded.settle(withAuth: true)
-                #expect(try await loaded.admits(flags + ["--user=root:first"]))
+                try await loaded.expectAdmission(flags + ["--user=root:first"])
 
                 _ = try loaded.managedAuth()
                 try await loaded.waitForEvent("UsersUpdated")
@@ -103,7 +103,7 @@ extension EndToEndTests {
 
                 try loaded.edit("\(Self.base)\n  auth: { enabled: false }")
                 try await loaded.settle(withAuth: false)
-                #expect(try await loaded.admits(flags))
+                try await loaded.expectAdmission(flags)
             }
         }
     }

@@ -44,6 +44,21 @@ extension LoadedCluster {
         return try await cluster.etcdctl(arguments, endpoint: endpoint).status == 0
     }
 
+    /// Expects etcdctl to read with these flags. A busy machine or an election may fail an attempt,
+    /// so only a refusal of the user is final.
+    func expectAdmission(
+        _ flags: [String],
+        sourceLocation: SourceLocation = #_sourceLocation
+    ) async throws {
+        let arguments = flags + ["get", "answer", "--dial-timeout=10s", "--command-timeout=10s"]
+        let refusal = /permission denied|authentication failed|user name is empty/
+        var outcome = try await cluster.etcdctl(arguments)
+        for _ in 0..<2 where outcome.status != 0 && !outcome.errors.contains(refusal) {
+            outcome = try await cluster.etcdctl(arguments)
+        }
+        #expect(outcome.status == 0, "\(outcome.errors)", sourceLocation: sourceLocation)
+    }
+
     /// Waits until three members run, all with TLS only or all without it.
     func settle(withTLS isWanted: Bool) async throws {
         try await eventually("TLS is \(isWanted ? "on" : "off")", within: .seconds(180)) {

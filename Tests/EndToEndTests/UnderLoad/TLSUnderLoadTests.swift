@@ -27,7 +27,7 @@ extension EndToEndTests {
                 #expect(try await !loaded.admits(certificate))
                 let url = try loaded.cluster.endpoints()[0]
                 let plain = url.replacingOccurrences(of: "https://", with: "http://")
-                #expect(try await loaded.admits(flags))
+                try await loaded.expectAdmission(flags)
                 #expect(try await !loaded.admits([], at: plain))
                 #expect(try await !loaded.admits([flags[0]], at: url))
                 let metrics = try await loaded.cluster.operatorCommand("metrics")
@@ -50,7 +50,7 @@ extension EndToEndTests {
                 let answer = try await loaded.exec("get", "answer", "--print-value-only")
                 #expect(answer.output == "before\n", "\(answer.errors)")
                 // The CAs and the passwords have survived the restore.
-                #expect(try await loaded.admits(flags))
+                try await loaded.expectAdmission(flags)
                 loaded.ledger.forget(last + 1..<1_000_000_000)
             }
         }
@@ -68,8 +68,8 @@ extension EndToEndTests {
                 }
                 try await loaded.settle(as: LoadedCluster.names(0, 1, 2))
                 let new = try await loaded.saveCredentials(as: "new")
-                #expect(try await loaded.admits(new))
-                #expect(try await loaded.admits([old[0], new[1], new[2]]))
+                try await loaded.expectAdmission(new)
+                try await loaded.expectAdmission([old[0], new[1], new[2]])
                 #expect(try await !loaded.admits([new[0], old[1], old[2]]))
             }
         }
@@ -87,7 +87,7 @@ extension EndToEndTests {
                 }
                 try await loaded.withoutOperator {}
                 try await loaded.settle(as: LoadedCluster.names(0, 1, 2))
-                #expect(try await loaded.admits(flags))
+                try await loaded.expectAdmission(flags)
                 #expect(loaded.cluster.members() == processes)
             }
         }
@@ -122,7 +122,7 @@ extension EndToEndTests {
             try await LoadedCluster.each(Self.engines, Self.auto) { loaded in
                 try loaded.edit("")
                 try await loaded.settle(withTLS: false)
-                #expect(try await loaded.admits([]))
+                try await loaded.expectAdmission([])
                 try await eventually("the members' keys are removed") {
                     fileNames(in: "\(loaded.folder)/pki/members").isEmpty
                 }
