@@ -172,6 +172,16 @@ import Testing
         #expect(corrected(alone) == "orders-1")
     }
 
+    @Test func `the status says when a deleted database keeps a correction from a member`() {
+        let seen = reverted(replicas: 1).failing(0, .servesNothing).with(0) {
+            ($0.lacksDatabase, $0.probe.memberID) = (true, nil)
+        }
+        let logged = seen.with { $0.members[0].hasLog = true }
+        #expect(corrected(logged) == nil)
+        let note = plan(logged).notes.first { $0.reason == .dataVanished }
+        #expect(note?.message.contains("its database file was deleted") == true)
+    }
+
     @Test func `a pause, a stop and a recovery come before a correction`() {
         let seen = reverted().failing(0, .denies)
         var paused = seen

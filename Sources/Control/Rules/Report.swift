@@ -5,7 +5,7 @@ extension ClusterView {
     /// Notes what the user should know whichever plan is chosen. It proposes nothing.
     func report(_ findings: inout Findings) -> [Proposal] {
         noteDeletedClaims(&findings)
-        for member in members where member.runsOnDeletedFiles && !member.hasDeletedClaim {
+        for member in members where hasVanishedData(member) && !member.hasDeletedClaim {
             let what =
                 member.directory == .intact
                 ? "its database file was deleted: stop whatever is deleting files; its WAL may not "
@@ -67,6 +67,13 @@ extension ClusterView {
             with: "it has yet to get the edited spec.pod.resources"
         )
         return reworded
+    }
+
+    /// A member that does not respond may be starting, but creating its database takes no time.
+    private func hasVanishedData(_ member: MemberView) -> Bool {
+        member.runsOnDeletedFiles
+            || member.record.hasLog && member.observed.lacksDatabase
+                && hasNotServed(member, for: spec.healing.unhealthyAfter)
     }
 
     private func noteDeletedClaims(_ findings: inout Findings) {

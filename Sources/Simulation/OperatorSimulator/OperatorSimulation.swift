@@ -100,6 +100,9 @@ package final class OperatorSimulation {
         }
         if world.stage.isViolated { return }
         if isOver {
+            if world.status?.plan?.blockedBy == "DataVanished" {
+                world.stage.count(.stoppedForDeletedDatabase)
+            }
             if let record = world.record { world.checker.checkLogs(record) }
             return
         }

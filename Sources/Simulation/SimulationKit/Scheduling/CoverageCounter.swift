@@ -140,6 +140,8 @@ package enum CoverageCounter: String, CaseIterable, Sendable {
     case stoppedAsAdvised
     /// An operator that was wrongly denied access restarted a member after an edit.
     case restartedInLockout
+    /// A run ended with the status reporting a deleted database that only a user can save.
+    case stoppedForDeletedDatabase
 
     // Counters of the Kubernetes world only.
 
