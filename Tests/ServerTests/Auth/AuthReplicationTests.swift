@@ -1,7 +1,7 @@
 import DiskIO
-import EtcdClient
 import EtcdProto
 import GRPC
+import Glibc
 import Keyspace
 import KeyspaceDoubles
 import Member
@@ -137,37 +137,38 @@ extension RunningMembers {
             }
         }
 
-        @Test func `auth changes wait until no member runs an older release`() async throws {
-            try await TestCluster.with(size: 3) { cluster in
-                for index in 0..<2 { try await cluster.start(index) }
-                _ = try await cluster.leader()
-                let client = await cluster.client(0)
-                let list: MemberListResponse = try await client.call(
-                    "Cluster/MemberList",
-                    MemberListRequest()
-                )
-                let third = try #require(list.members.first { $0.name == "m2" })
-                let current = PeerIdentity(
-                    memberID: MemberID(rawValue: third.id),
-                    clusterID: ClusterID(rawValue: list.header.clusterID),
-                    version: AnnouncedVersion(level: "3.5").peer,
-                    peerURLs: third.peerUrls
-                ).headers()
-                var older = current
-                older.remove(name: "X-Etcd-Member-Auth")
-                var request = AuthRoleAddRequest()
-                request.name = "r"
-                let port = await cluster.peerPort(0)
-
-                _ = try await PlainHTTP.get("/raft", port: port, method: .POST, headers: older)
-                let error = await #expect(throws: EtcdClientError.self) {
-                    let _: AuthRoleAddResponse = try await client.call("Auth/RoleAdd", request)
+        @Test func `a majority adds a user while a peer has been down since the member started`()
+            async throws
+        {
+            try await AuthCluster.with { cluster in
+                for index in 0..<3 { try cluster.start(index, of: 3) }
+                let first = try await cluster.connect(0)
+                try await eventually("every member has published its client URLs") {
+                    let list: MemberListResponse = try await first.call(
+                        "Cluster/MemberList",
+                        MemberListRequest.self
+                    )
+                    return list.members.allSatisfy { !$0.clientUrls.isEmpty }
                 }
-                #expect(error?.status.message.hasSuffix("upgrade it first") == true)
+                for index in [2, 1, 0] { try await cluster.stop(index, signal: SIGKILL) }
 
-                _ = try await PlainHTTP.get("/raft", port: port, method: .POST, headers: current)
-                let _: AuthRoleAddResponse = try await client.call("Auth/RoleAdd", request)
+                for index in 0..<2 { try cluster.start(index, of: 3) }
+                let client = try await cluster.connect(0)
+                let user = #"name:"u" password:"pw""#
+                let added = try await client.outcome("Auth/UserAdd", AuthUserAddRequest.self, user)
+                #expect(added == "OK")
             }
+        }
+
+        @Test func `peer requests carry the header that a member of the previous release requires`()
+        {
+            let identity = PeerIdentity(
+                memberID: MemberID(rawValue: 1),
+                clusterID: ClusterID(rawValue: 2),
+                version: AnnouncedVersion(level: "3.5").peer,
+                peerURLs: []
+            )
+            #expect(identity.headers().contains(name: "X-Etcd-Member-Auth"))
         }
     }
 }

@@ -23,7 +23,6 @@ final class Authenticator {
         case connection(SocketAddress?)
     }
 
-    let peerSupport: PeerAuthSupport
     let sharing: LoginSharing
     private let loop: MemberLoop
     private let tokens: AuthSettings.Tokens
@@ -35,7 +34,6 @@ final class Authenticator {
 
     init(loop: MemberLoop, settings: Settings) {
         self.loop = loop
-        peerSupport = PeerAuthSupport(loop: loop)
         sharing = LoginSharing(loop: loop, tokens: settings.auth.tokens)
         tokens = settings.auth.tokens
         trustsCommonName = settings.trustsClientCommonName

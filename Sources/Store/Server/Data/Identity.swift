@@ -27,6 +27,8 @@ package struct Identity: Hashable, Sendable {
         )
     }
 
+    /// `auth` is for `predatesAuth`, here and in 0.5.0: without it, a member refuses to start on
+    /// data that has authentication enabled.
     package var json: String {
         "{\"name\":\(JSONText.string(name)),\"member_id\":\"\(memberID)\","
             + "\"cluster_id\":\"\(clusterID)\",\"auth\":\"supported\"}"

@@ -12,7 +12,6 @@ final class PeerEndpoints {
     private let announced: AnnouncedVersion
     private let questions: PeerAdminEndpoints
     private let leases: LeaseEndpoints
-    private let authSupport: PeerAuthSupport
     private let logins: LoginSharing
 
     init(loop: MemberLoop, announced: AnnouncedVersion, auth: Authenticator) {
@@ -20,7 +19,6 @@ final class PeerEndpoints {
         leases = LeaseEndpoints(loop: loop)
         self.announced = announced
         questions = PeerAdminEndpoints(loop: loop, auth: auth)
-        authSupport = auth.peerSupport
         logins = auth.sharing
     }
 
@@ -72,7 +70,6 @@ final class PeerEndpoints {
             let peer = MemberID(hex: sender), let link = loop.transport.link(to: peer),
             identity.incompatibility(of: head.headers) == nil
         else { return }
-        authSupport.note(head.headers, from: peer)
         logins.note(head.headers, from: peer)
         link.acceptsStreamedSnapshots = head.headers.contains(name: StreamedSnapshot.supportHeader)
     }
@@ -214,11 +211,7 @@ final class PeerEndpoints {
 
     private func sink(for head: HTTPRequestHead) throws(DiskError) -> any SnapshotSink {
         guard head.uri == StreamedSnapshot.path else {
-            return try SpooledSnapshot(
-                in: loop.spool,
-                for: loop.replica.store,
-                senderEnforcesAuth: PeerAuthSupport.isAnnounced(in: head.headers)
-            )
+            return try SpooledSnapshot(in: loop.spool, for: loop.replica.store)
         }
         let size = head.headers.first(name: StreamedSnapshot.sizeHeader).flatMap { Int64($0) }
         try loop.spool.checkSpace(for: size ?? 0)

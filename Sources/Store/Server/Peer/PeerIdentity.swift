@@ -30,7 +30,8 @@ package struct PeerIdentity: Sendable {
             "X-Min-Cluster-Version": AnnouncedVersion.minimumCluster.description,
             "X-Etcd-Cluster-ID": clusterID.description,
             "X-PeerURLs": peerURLs.joined(separator: ","),
-            PeerAuthSupport.header: "supported",
+            // Without this header, a peer of 0.5.0 refuses every change of users and roles.
+            "X-Etcd-Member-Auth": "supported",
             LoginSharing.supportHeader: "supported",
             StreamedSnapshot.supportHeader: "supported",
         ]

@@ -16,18 +16,12 @@ protocol SnapshotSink: Sendable {
 final class SpooledSnapshot: SnapshotSink, @unchecked Sendable {  // one thread at a time
     private let spool: SnapshotSpool
     private let store: StoreDirectories
-    private let senderEnforcesAuth: Bool
     private let file: any DiskFile
     private var offset: Int64 = 0
 
-    init(
-        in spool: SnapshotSpool,
-        for store: StoreDirectories,
-        senderEnforcesAuth: Bool
-    ) throws(DiskError) {
+    init(in spool: SnapshotSpool, for store: StoreDirectories) throws(DiskError) {
         self.spool = spool
         self.store = store
-        self.senderEnforcesAuth = senderEnforcesAuth
         file = try spool.create()
     }
 
@@ -37,7 +31,6 @@ final class SpooledSnapshot: SnapshotSink, @unchecked Sendable {  // one thread 
     }
 
     func finish(as expected: Snapshot) throws {
-        if !senderEnforcesAuth { try UnenforcedAuthCheck.check(snapshot: file) }
         try store.prepare(file, as: expected)
     }
 

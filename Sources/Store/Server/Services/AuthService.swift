@@ -140,16 +140,13 @@ final class AuthService {
         } catch {
             return reply(.failure(error))
         }
-        calls.auth.peerSupport.check { refusal in
-            if let refusal { return reply(.failure(refusal)) }
-            self.calls.propose(command, for: call, reply) {
-                (_: ApplyResponse) -> HeaderOnlyResponse? in
-                var response = HeaderOnlyResponse()
-                response.header = self.calls.header()
-                return response
-            }
-            self.calls.loop.wake()
+        calls.propose(command, for: call, reply) { (_: ApplyResponse) -> HeaderOnlyResponse? in
+            var response = HeaderOnlyResponse()
+            response.header = self.calls.header()
+            return response
         }
+        // After hashing, the call's own wake has passed.
+        calls.loop.wake()
     }
 
     private func addUser(
