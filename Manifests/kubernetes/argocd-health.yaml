@@ -8,7 +8,7 @@ metadata:
   name: argocd-cm
 data:
   resource.customizations.health.etcd-operator.dev_EtcdCluster: &check |
-    -- An older operator gave an EtcdBackup only its phase.
+    -- The status of a taken EtcdBackup is not rewritten, so an old one may have no conditions.
     if obj.status ~= nil and obj.status.phase == "Taken" then
       return {status = "Healthy", message = obj.status.backup}
     end

@@ -189,17 +189,15 @@ import Testing
         #expect(!html(showing: event(message)).contains("hunter2"))
     }
 
-    @Test(arguments: [
-        "orders-1 exited with code 1: key hunter2",
-        "spec rejected, the last accepted spec stays in effect: unknown field hunter2",
-        "restart orders-1: spec.settings.extraArgs {} -> {auth-token: hunter2}",
-        "/usr/bin/etcdutl snapshot restore failed: bad key hunter2",
-    ])
-    func `the status page redacts unquoted log and spec text in messages from older releases`(
-        message: String
-    ) {
-        let text = html(showing: event(message))
-        #expect(text.contains("[withheld]"))
+    @Test func `the status page omits events that were stored before the operator started`() {
+        var recorded = StatusHistory(eventsSince: now)
+        recorded.record(Overview(of: [cluster()], at: now))
+        var stored = event("orders-1 exited with code 1: key hunter2")
+        stored.time = Timestamp(seconds: now.seconds - 1)
+        recorded.record(stored)
+        recorded.record(event("a new event"))
+        let text = html(recorded)
+        #expect(text.contains("a new event"))
         #expect(!text.contains("hunter2"))
     }
 

@@ -19,9 +19,11 @@ package final class StatusPageState: Sendable {
             + "form-action 'none'; frame-ancestors 'none'"
     }()
 
-    private let history = Mutex(StatusHistory())
+    private let history: Mutex<StatusHistory>
 
-    package init() {}
+    package init(eventsSince start: Timestamp? = nil) {
+        history = Mutex(StatusHistory(eventsSince: start))
+    }
 
     package func record(_ event: Event) {
         history.withLock { $0.record(event) }

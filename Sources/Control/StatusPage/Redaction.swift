@@ -6,7 +6,7 @@ package enum Redaction {
     package static let mark = "[withheld]"
 
     package static func apply(to text: String) -> String {
-        UnmarkedQuotations.withhold(in: Quotation.replacingAll(in: text, with: mark), as: mark)
+        Quotation.replacingAll(in: text, with: mark)
     }
 
     /// Also covers a spec error that is a whole message.

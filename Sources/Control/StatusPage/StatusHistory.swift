@@ -28,8 +28,13 @@ package struct StatusHistory: Sendable {
     /// Oldest first, by `Event.cluster`.
     private(set) var events: [String: [Event]] = [:]
     private var digests: [String: EventDigest] = [:]
+    private let start: Timestamp?
 
-    package init() {}
+    /// - Parameter start: Earlier events are ignored. A stored event may be from a release that did
+    ///   not mark its quotations, which the page could then not withhold.
+    package init(eventsSince start: Timestamp? = nil) {
+        self.start = start
+    }
 
     /// Also forgets the clusters that no longer exist.
     package mutating func record(_ overview: Overview) {
@@ -62,6 +67,7 @@ package struct StatusHistory: Sendable {
     }
 
     package mutating func record(_ event: Event) {
+        if let start, event.time.seconds < start.seconds { return }
         guard let shown = digests[event.cluster, default: EventDigest()].add(event) else { return }
         var kept = events[event.cluster, default: []]
         if event.count > 1 { kept.removeAll { $0.repeats(shown) } }

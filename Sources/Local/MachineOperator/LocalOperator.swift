@@ -132,6 +132,8 @@ package final class LocalOperator: Sendable {
 
     private func serve(_ control: ControlServer, _ group: MultiThreadedEventLoopGroup) async throws
     {
+        // Before any worker can emit an event.
+        let start = wallNow()
         do {
             try await withThrowingTaskGroup(of: Void.self) { tasks in
                 tasks.addTask { await LocalOperator.runOnOwnThread { await self.specs.run() } }
@@ -141,7 +143,7 @@ package final class LocalOperator: Sendable {
                 tasks.addTask { await self.watchWorkers() }
                 tasks.addTask { await LocalOperator.runOnOwnThread { await self.writeHeartbeat() } }
                 if let address = configuration.metricsAddress {
-                    tasks.addTask { await self.serveMetrics(at: address, group) }
+                    tasks.addTask { await self.serveMetrics(at: address, since: start, group) }
                 }
                 try await tasks.waitForAll()
             }
@@ -152,9 +154,11 @@ package final class LocalOperator: Sendable {
 
     private func serveMetrics(
         at address: MetricsAddress,
+        since start: Timestamp,
         _ group: MultiThreadedEventLoopGroup
     ) async {
-        let board: StatusPageState? = configuration.servesStatusPage ? StatusPageState() : nil
+        let board: StatusPageState? =
+            configuration.servesStatusPage ? StatusPageState(eventsSince: start) : nil
         let server = MetricsServer(address: address, group: group, logger: logger, board: board) {
             () throws(OperatorError) -> String in
             try self.directory.metrics(self.currentReport(), logger: self.logger)
