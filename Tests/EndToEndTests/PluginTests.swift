@@ -264,10 +264,11 @@ import Testing
         #expect(calls.contains(#""to":{"revision":9,"time":null}"#))
 
         (text, calls) = try await run("restore db -n shop --to 9")
-        #expect(calls.contains("--revision=9") && calls.contains(#""to":{"revision":9,"#))
+        #expect(calls.contains("--to=9") && calls.contains(#""to":{"revision":9,"#))
         for point in ["--to 2026-11-22T10:15:00Z", "--time 5m", "--to 5m"] {
             (text, calls) = try await run("restore db -n shop \(point)")
-            #expect(calls.contains("--time=2") && calls.contains(#""revision":null,"time":"2"#))
+            let option = point.prefix { $0 != " " }
+            #expect(calls.contains("\(option)=2") && calls.contains(#""revision":null,"time":"2"#))
         }
 
         (text, calls) = try await run("backup cat db 2026-11-22T11:15+01 key -n shop")

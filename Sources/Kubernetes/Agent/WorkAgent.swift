@@ -102,7 +102,7 @@ package final class WorkAgent: Sendable {
             result.job = try start(job)
         case .cancelFetch:
             await work.cancelFetch()
-        case .dropFetchedSnapshot, .clearFetchedSnapshot:
+        case .dropFetchedSnapshot:
             try await work.dropFetchedSnapshot()
         case .readSnapshot(let path, let offset):
             result = try volume.snapshots.readChunk(of: volume.fetchedPath(path), at: offset)

@@ -44,8 +44,6 @@ package indirect enum WorkCommand: Sendable, Codable {
     /// Durably keeps what `writeSnapshot` stored, if it has this hash, for the next backup to
     /// upload. `record` is in the phase `retiring` of a restore.
     case keepSafetyBackup(record: ClusterRecord, sha256: String)
-    /// The name that older operators use for `dropFetchedSnapshot`.
-    case clearFetchedSnapshot
 }
 
 /// The contents of a work Pod's volume, and the state of its jobs.

@@ -117,11 +117,7 @@ extension EtcdClient {
             let response: AuthenticateResponse = try decode(answer)
             return response.token
         } catch {
-            // Older etcd-member releases have no Auth service.
-            let isAuthDisabled =
-                error.code == .unimplemented
-                || error.message.contains("authentication is not enabled")
-            if isAuthDisabled { return nil }
+            if error.message.contains("authentication is not enabled") { return nil }
             if error.message.contains("authentication failed"), let line = user.untrimmedLine,
                 let untrimmed = EtcdUser(parsing: line)
             {

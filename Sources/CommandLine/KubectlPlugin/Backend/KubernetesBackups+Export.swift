@@ -6,24 +6,22 @@ import Verbs
 extension KubernetesBackups {
     func workPath(of path: String) -> String { path + ".part" }
 
-    func exportToStandardOutput(_ moment: String, withBump _: Bool) throws -> RevisionBump? {
-        try download(moment, from: try shell(), withBump: true) { bytes, _ in
+    func exportToStandardOutput(_ moment: String, withBump _: Bool) throws -> RevisionBump {
+        try download(moment, from: try shell()) { bytes, _ in
             guard Terminal.standardOutput.write(bytes: bytes) else {
                 throw CommandFailure(.failed, "cannot write to standard output")
             }
         }
     }
 
-    func export(_ moment: String, to path: String) throws -> (name: String, bump: RevisionBump?) {
+    func export(_ moment: String, to path: String) throws -> (name: String, bump: RevisionBump) {
         let (disk, partial) = (FileDisk(), workPath(of: path))
         let shell = try shell()
         let file = try disk.open(partial, .create)
         defer { file.close() }
         removeWhenInterrupted([partial])
         do {
-            let bump = try download(moment, from: shell, withBump: true) {
-                try file.write($0, at: $1)
-            }
+            let bump = try download(moment, from: shell) { try file.write($0, at: $1) }
             try file.sync()
             try disk.rename(partial, to: path)
             return (moment, bump)
@@ -38,13 +36,11 @@ extension KubernetesBackups {
     private func download(
         _ moment: String,
         from shell: WorkPodShell,
-        withBump: Bool,
         to sink: (_ bytes: [UInt8], _ offset: Int64) throws -> Void
-    ) throws -> RevisionBump? {
+    ) throws -> RevisionBump {
         let verb = ["backup", "export"]
-        let arguments = [moment, "-"] + (withBump ? [RevisionBump.flag] : [])
-        let child = try shell.start(verb, arguments, showsProgress: true)
-        let headerSize = withBump ? RevisionBump.headerSize : 0
+        let child = try shell.start(verb, [moment, "-", RevisionBump.flag], showsProgress: true)
+        let headerSize = RevisionBump.headerSize
         var header: [UInt8] = []
         let line = StatusLine()
         defer { line.end() }
@@ -69,11 +65,6 @@ extension KubernetesBackups {
         }
         line.end()
         let code = try child.finish().code
-        // A work Pod of an earlier release rejects the flag.
-        if withBump, header.isEmpty, code == CommandFailure.Code.usage.rawValue {
-            Terminal.standardError.write("note: trying again without \(RevisionBump.flag)\n")
-            return try download(moment, from: shell, withBump: false, to: sink)
-        }
         try shell.check(code, of: verb)
         guard Array(hasher.finalize()) == tail else {
             throw CommandFailure(
@@ -82,6 +73,6 @@ extension KubernetesBackups {
                 remedy: "try again"
             )
         }
-        return withBump ? RevisionBump(header: header) : nil
+        return RevisionBump(header: header)
     }
 }

@@ -212,18 +212,16 @@ extension RestoreOptions {
     /// input.
     fileprivate var forwarded: [String] {
         var words: [String] = plan ? ["--plan"] : []
-        // Earlier releases accept no time or revision in --to.
-        words.append("--to=\(toName)")
-        if let time = goal.wanted.time { words.append("--time=\(time)") }
-        if let revision = goal.wanted.revision { words.append("--revision=\(revision)") }
+        words.append("--to=\(to)")
+        if let time { words.append("--time=\(time)") }
+        if let revision { words.append("--revision=\(revision)") }
         if let fromFile {
             words.append("--from-file=-")
             let names: [String] = fromFile == "-" ? [] : StoredNames.around(absolutePath(fromFile))
             words += names.map { "--stored-name=\($0)" }
         }
         if let fromUrl { words.append("--from-url=\(fromUrl)") }
-        words += prefixes.prefix(1).map { "--only-prefix=\($0)" }
-        words += prefixes.dropFirst().map { "--also-prefix=\($0)" }
+        words += prefixes.map { "--only-prefix=\($0)" }
         if let id { words.append("--id=\(id)") }
         if revokeLeases { words.append("--revoke-leases") }
         if force { words.append("--force") }

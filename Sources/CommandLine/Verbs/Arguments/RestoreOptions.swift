@@ -49,8 +49,7 @@ package struct RestoreOptions: ParsableArguments {
     )
     var onlyPrefix: [String] = []
 
-    /// The plugin's further prefixes. A work Pod of an earlier release rejects this option, but
-    /// would take only the last --only-prefix.
+    /// The plugin of 0.5.0 passes every prefix after the first in this option.
     @Option(help: .private) var alsoPrefix: [String] = []
 
     package var prefixes: [String] { onlyPrefix + alsoPrefix }
@@ -94,7 +93,8 @@ package struct RestoreOptions: ParsableArguments {
                         + "--from-url or --undo"
                 )
             }
-            guard goal.distance == nil, toName == to else {
+            let named = PointInTime(to).wanted
+            guard goal.distance == nil, named.time == nil, named.revision == nil else {
                 throw ValidationError(
                     "--to \(to) already selects a revision; omit --time and --revision"
                 )
@@ -129,12 +129,6 @@ package struct RestoreOptions: ParsableArguments {
                 "--only-prefix requires --time, --revision, or --to with a backup name"
             )
         }
-    }
-
-    /// --to without its time or revision; latest if nothing else remains.
-    package var toName: String {
-        let named = PointInTime(to).wanted
-        return named.time == nil && named.revision == nil ? to : named.timeline ?? "latest"
     }
 
     /// Call for a cluster with continuous backup, whose newest state probably includes the mistake

@@ -61,7 +61,7 @@ struct BackupExport<Source: BackupSource>: AsyncParsableCommand {
                 )
             }
             let bump = try await source.exportToStandardOutput(moment, withBump: withBump)
-            if let bump, !withBump { Terminal.standardError.write(bump.advice(for: "FILE")) }
+            if !withBump { Terminal.standardError.write(bump.advice(for: "FILE")) }
             return
         }
         let path = absolutePath(file)
@@ -74,7 +74,7 @@ struct BackupExport<Source: BackupSource>: AsyncParsableCommand {
         }
         let (name, bump) = try await source.export(moment, to: path)
         Terminal.standardOutput.write("exported \(name) to \(file)\n")
-        if let bump { Terminal.standardError.write(bump.advice(for: file)) }
+        Terminal.standardError.write(bump.advice(for: file))
     }
 }
 

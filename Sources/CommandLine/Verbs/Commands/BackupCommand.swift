@@ -23,15 +23,14 @@ package protocol BackupSource: Backend {
     func serve(_ moment: String, isAttached: Bool) async throws
 
     /// - Parameter withBump: Writes `RevisionBump.header` first.
-    func exportToStandardOutput(_ moment: String, withBump: Bool) async throws -> RevisionBump?
+    func exportToStandardOutput(_ moment: String, withBump: Bool) async throws -> RevisionBump
 
     /// The temporary file or directory of an export to `path`.
     func workPath(of path: String) -> String
 
-    /// Prints nothing, and returns the name of the exported backup or point in time. The bump is
-    /// nil from a work Pod of an earlier release.
+    /// Prints nothing, and returns the name of the exported backup or point in time.
     func export(_ moment: String, to path: String) async throws
-        -> (name: String, bump: RevisionBump?)
+        -> (name: String, bump: RevisionBump)
 }
 
 package protocol BackupCreator: Backend {

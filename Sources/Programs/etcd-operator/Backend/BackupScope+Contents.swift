@@ -101,7 +101,7 @@ extension BackupScope {
     }
 
     func export(_ moment: String, to path: String) async throws
-        -> (name: String, bump: RevisionBump?)
+        -> (name: String, bump: RevisionBump)
     {
         let snapshot = try snapshot(moment)
         let bump = try bump(for: snapshot)
@@ -163,7 +163,7 @@ extension BackupScope {
     }
 
     /// Goes through a temporary file, so that nothing is written before it has been verified.
-    func exportToStandardOutput(_ moment: String, withBump: Bool) async throws -> RevisionBump? {
+    func exportToStandardOutput(_ moment: String, withBump: Bool) async throws -> RevisionBump {
         let snapshot = try snapshot(moment)
         let bump = try bump(for: snapshot)
         let content = try await produce { folder, line in
