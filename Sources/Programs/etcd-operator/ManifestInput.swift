@@ -61,11 +61,10 @@ extension SpecChanges {
 }
 
 extension StateDirectory {
-    /// The running operator's report, which must include the spec files that it watches.
-    func requireReport() throws -> (report: OperatorReport, specs: WatchedSpecs) {
+    /// The running operator's report. Throws if there is none.
+    func requireReport() throws -> OperatorReport {
         switch requestReport() {
-        case .report(let report):
-            if let specs = report.specs { return (report, specs) }
+        case .report(let report): return report
         case .timedOut:
             let remedy = "check whether it is suspended or a disk is hung"
             throw CommandFailure(.failed, "the operator does not respond", remedy: remedy)
@@ -97,12 +96,11 @@ extension StateDirectory {
     /// Polls the operator until it has picked up an edit of its spec files.
     func waitForOperator(
         to action: String,
-        until isDone: (OperatorReport, WatchedSpecs) throws -> Bool
+        until isDone: (OperatorReport) throws -> Bool
     ) async throws {
         let deadline = ContinuousClock.now + .seconds(60)
         while true {
-            let (report, specs) = try requireReport()
-            if try isDone(report, specs) { return }
+            if try isDone(requireReport()) { return }
             guard ContinuousClock.now < deadline else {
                 throw CommandFailure(
                     .failed,

@@ -65,7 +65,7 @@ struct OperatorPresence {
     }
 
     /// Nil if the operator reads the file, or has not said which files it reads.
-    func warning(ifUnwatched file: String) -> String? { report?.specs?.warning(ifUnwatched: file) }
+    func warning(ifUnwatched file: String) -> String? { report?.specs.warning(ifUnwatched: file) }
 
     /// Says on the standard error if no operator reads a file that was just edited.
     func warn(afterEditing file: String) {

@@ -7,11 +7,9 @@ import ProcessesAndFiles
 package struct OperatorReport: Hashable, Sendable, Codable {
     package let unsaved: [UnsavedStatus]
     package let rejections: [SpecRejection]
-    /// Nil from an operator of an earlier release.
-    package let specs: WatchedSpecs?
+    package let specs: WatchedSpecs
 
-    package init(unsaved: [UnsavedStatus], rejections: [SpecRejection], specs: WatchedSpecs? = nil)
-    {
+    package init(unsaved: [UnsavedStatus], rejections: [SpecRejection], specs: WatchedSpecs) {
         self.specs = specs
         self.unsaved = unsaved
         self.rejections = rejections

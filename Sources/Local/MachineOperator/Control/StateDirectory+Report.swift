@@ -9,7 +9,7 @@ package enum ReportResponse: Hashable, Sendable {
     case report(OperatorReport)
     /// An operator listens but did not respond in time.
     case timedOut
-    /// No operator runs, it is too old to report, or this user may not use its socket.
+    /// No operator runs, its response is unreadable, or this user may not use its socket.
     case unavailable
 }
 
@@ -29,7 +29,6 @@ extension StateDirectory {
         guard let response = try? exchange(line, at: path, within: limit) else {
             return manager == nil ? .unavailable : .timedOut
         }
-        // An operator of an earlier release responds with "invalid request".
         guard let report = try? JSON.decode(OperatorReport.self, from: response) else {
             return .unavailable
         }

@@ -125,7 +125,7 @@ struct Apply: AsyncParsableCommand {
     {
         let reference = object.manifest.reference
         let name = object.backup?.cluster ?? object.user?.cluster ?? reference.name
-        try await directory.waitForOperator(to: "accept \(object.file)") { report, specs in
+        try await directory.waitForOperator(to: "accept \(object.file)") { report in
             func concerns(_ rejection: SpecRejection) -> Bool {
                 guard let cluster = rejection.cluster else { return rejection.file == object.file }
                 return reference.isCluster && cluster == name
@@ -138,7 +138,7 @@ struct Apply: AsyncParsableCommand {
                 )
             }
             // A rejection of the file's previous content lasts until the operator rereads it.
-            guard specs.declares(name), !report.rejections.contains(where: concerns) else {
+            guard report.specs.declares(name), !report.rejections.contains(where: concerns) else {
                 return false
             }
             return try isAccepted(object, in: directory)

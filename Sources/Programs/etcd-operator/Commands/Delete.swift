@@ -117,8 +117,8 @@ struct Delete: AsyncParsableCommand {
     private func deleteUndeclared(_ name: ClusterName, in directory: StateDirectory) async throws {
         let cluster = directory.cluster(name)
         let action = "notice the removal, so the cluster is not deleted yet"
-        try await directory.waitForOperator(to: action) { _, specs in
-            if specs.declares(name) { return false }
+        try await directory.waitForOperator(to: action) { report in
+            if report.specs.declares(name) { return false }
             // A cluster that was never created disappears with its declaration.
             if try cluster.record() != nil { return true }
             return try cluster.resource() == nil
