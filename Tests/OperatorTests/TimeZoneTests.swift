@@ -65,21 +65,14 @@ import Testing
         }
     }
 
-    /// The offsets are those that release 0.1.0 took from ICU, on 1 January and 1 July 2026.
-    @Test(
-        arguments: [
-            ("GMT+2", 7200, 7200), ("GMT-0530", -19_800, -19_800), ("UTC+01", 3600, 3600),
-            ("PST", -28_800, -25_200), ("AET", 39_600, 36_000), ("IST", 19_800, 19_800),
-        ] as [(String, Int64, Int64)]
-    )
-    func `GMT offsets and short time zone IDs need no zone file of their own`(
-        zone: String,
-        january: Int64,
-        july: Int64
+    @Test(arguments: ["GMT+2", "UTC-0530", "PST"])
+    func `a schedule in a zone that tzdata lacks is valid, runs in UTC, and is reported`(
+        zone: String
     ) throws {
-        let offset = try #require(clock(in: zone))
-        #expect(offset(1_767_225_600) == january)
-        #expect(offset(1_782_864_000) == july)
+        let schedule = try Schedule(parsing: "CRON_TZ=\(zone) 0 3 * * *")
+        let offset: Int64 = schedule.offsets()(1_767_225_600)
+        #expect(offset == 0)
+        #expect(timeZoneProblem(zone) != nil)
     }
 
     @Test func `a legacy time zone name without a file is looked up in tzdata.zi`() throws {
@@ -91,14 +84,8 @@ import Testing
         #expect(offset == 32_400)
     }
 
-    @Test(arguments: ["GMT+19", "GMT+530", "GMT+0160", "GMT+", "GMT++2", "gmt+2"])
-    func `a malformed GMT offset is rejected as a time zone`(zone: String) {
-        #expect(timeZoneProblem(zone) != nil)
-    }
-
     @Test func `an unknown time zone is reported with a suggestion, and a known one is accepted`() {
         #expect(timeZoneProblem("Europe/Paris") == nil)
-        #expect(timeZoneProblem("GMT+2") == nil)
         #expect(timeZoneProblem("Europe/Pariss")?.hasSuffix(#"mean "Europe/Paris"?"#) == true)
         #expect(timeZoneProblem("../zoneinfo/UTC") != nil)
     }

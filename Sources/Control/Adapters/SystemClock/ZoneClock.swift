@@ -15,7 +15,6 @@ package func clock(in zone: String, directory: String? = nil) -> ((Int64) -> Int
         return bytes.flatMap { ZoneRules(tzif: $0) }
     }
     if let rules = read(zone) { return { rules.offset(at: $0) } }
-    if let offset = ZoneNames.fixedOffset(zone) { return { _ in offset } }
     guard let rules = ZoneNames.target(of: zone, in: directory).flatMap(read) else { return nil }
     return { rules.offset(at: $0) }
 }
