@@ -104,11 +104,6 @@ extension EtcdCluster {
                 "a separate WAL directory is not supported; use spec.storage.paths to put the "
                     + "whole data directory on the faster disk"
             ),
-            FieldRefusal(
-                "spec.backup.maxAge",
-                severity: .warning,
-                "deprecated and ignored; use spec.backup.objectives.rpo"
-            ),
         ]
 
     /// The longest name for which `<name>-<ordinal>` fits in a DNS label.
