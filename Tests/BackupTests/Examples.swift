@@ -28,6 +28,12 @@ extension MemoryDisk {
 }
 
 extension BackupSeries {
+    /// A series whose clock stands a year after `noon`.
+    init(of cluster: ClusterName, in store: any ObjectStore, secondary: (any ObjectStore)? = nil) {
+        let time = noon.advanced(by: .seconds(365 * 86_400))
+        self.init(of: cluster, in: store, secondary: secondary, now: { time })
+    }
+
     /// Adds a segment without a predecessor to the delta log of a timeline.
     @discardableResult
     func add(_ delta: Delta, to timelineName: String = "u1-1") throws -> DeltaObject {

@@ -58,6 +58,21 @@ import Testing
         #expect(contents.backup("full-3") != nil && contents.backup("full-1") != nil)
     }
 
+    @Test func `a backup from the future of the caller's clock does not count as the newest`()
+        throws
+    {
+        let store = try FolderStore("/store", on: MemoryDisk())
+        func names(at time: Timestamp) throws -> [String] {
+            let series = BackupSeries(of: orders, in: store, now: { time })
+            return try series.contents().present.map(\.name)
+        }
+        let tomorrow = noon.advanced(by: .seconds(86_400))
+        try add("full-1", to: BackupSeries(of: orders, in: store))
+        try add("full-2", at: tomorrow, to: BackupSeries(of: orders, in: store))
+        #expect(try names(at: noon) == ["full-2", "full-1"])
+        #expect(try names(at: tomorrow) == ["full-1", "full-2"])
+    }
+
     /// Safety rule 27: manifest last.
     @Test func `after a power loss, a backup is either intact or not listed`() throws {
         let bytes = [UInt8](repeating: 3, count: 3_000_000)

@@ -26,6 +26,8 @@ package struct BackupSeries {
     package let store: any ObjectStore
     package let secondary: (any ObjectStore)?
     package let cluster: ClusterName
+    /// The caller's wall clock, for `Contents.found`.
+    let now: @Sendable () -> Timestamp
     /// Whether an encryption key is configured. If so, objects that should be encrypted and are not
     /// are distrusted.
     package var hasKey = false
@@ -38,16 +40,23 @@ package struct BackupSeries {
     package init(
         of cluster: ClusterName,
         in store: any ObjectStore,
-        secondary: (any ObjectStore)? = nil
+        secondary: (any ObjectStore)? = nil,
+        now: @escaping @Sendable () -> Timestamp
     ) {
         self.secondary = secondary
         self.cluster = cluster
         self.store = store
+        self.now = now
     }
 
     /// The same series with a view of each store.
     func wrappingStores(_ wrap: (any ObjectStore) -> any ObjectStore) -> BackupSeries {
-        var view = BackupSeries(of: cluster, in: wrap(store), secondary: secondary.map(wrap))
+        var view = BackupSeries(
+            of: cluster,
+            in: wrap(store),
+            secondary: secondary.map(wrap),
+            now: now
+        )
         (view.hasKey, view.preferred) = (hasKey, preferred)
         return view
     }
@@ -103,7 +112,7 @@ package struct BackupSeries {
         package var newest: Timestamp?
         /// The store's time, if `readClock` was needed.
         package var clock: Timestamp?
-        /// When the store was listed, by this machine's clock.
+        /// When the store was listed, by the caller's clock.
         package var found: Timestamp?
 
         package init() {}
@@ -228,7 +237,7 @@ package struct BackupSeries {
         let counted = known.filter { $0.counter != nil }
         let remembered = Dictionary(counted.map { ($0.manifestName, $0) }) { first, _ in first }
         (contents.newest, contents.timelineNames) = (inventory.newest, inventory.timelineNames)
-        contents.found = Timestamp(milliseconds: Int64(Date().timeIntervalSince1970 * 1000))
+        contents.found = now()
         var marked: Set<String> = []
         let archived = Set(objects.filter(\.isArchived).map(\.name))
         var outages = 0

@@ -14,7 +14,7 @@ extension BackupSeries {
     package var copies: [BackupSeries] {
         guard let secondary else { return [self] }
         return [store, secondary].map { store in
-            var copy = BackupSeries(of: cluster, in: store)
+            var copy = BackupSeries(of: cluster, in: store, now: now)
             copy.hasKey = hasKey
             return copy
         }

@@ -65,7 +65,7 @@ package struct StopJob: Sendable {
             // HTTP requests have timeouts of their own.
             let limit: Duration? = timeout ?? (store.folder == nil ? nil : Duration.seconds(30))
             let timed = store.timed(for: cluster.name, in: slot, timeout: limit)
-            var series = BackupSeries(of: cluster.name, in: timed)
+            var series = BackupSeries(of: cluster.name, in: timed, now: host.clocks.wallNow)
             series.hasKey = spec.keyFile != nil
             return series
         }

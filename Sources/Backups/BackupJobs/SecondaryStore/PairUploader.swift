@@ -110,7 +110,8 @@ final class PairUploader: Sendable {
             let store = spec.stores[index]
             // The volume of a directory may have been unmounted since.
             if known == nil || store.folder != nil {
-                known = BackupSeries(of: cluster, in: try store.open(for: cluster))
+                let opened = try store.open(for: cluster)
+                known = BackupSeries(of: cluster, in: opened, now: host.clocks.wallNow)
             }
             guard let series = known else { return }
             try upload(waiting, to: series, index, observer)

@@ -1,6 +1,7 @@
 import Backup
 import ClusterAPI
 import ClusterModel
+import Controller
 import ProcessesAndFiles
 
 extension ClusterDirectory {
@@ -53,7 +54,7 @@ extension ClusterDirectory {
         for store in stores {
             let timed = store.timed(for: source, in: .standby, timeout: .seconds(4))
             do throws(StoreError) {
-                try BackupSeries(of: source, in: timed)
+                try BackupSeries(of: source, in: timed, now: host.clocks.wallNow)
                     .leaveWord(of: record.uid, promotion, isDeleted: record.desired == .deleted)
             } catch {
                 failure = failure ?? error.naming(timed.place)

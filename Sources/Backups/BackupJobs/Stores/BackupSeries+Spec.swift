@@ -42,9 +42,10 @@ extension BackupSeries {
             let stores = zip(spec.stores, [ClusterSpec.StoreSlot.primary, .secondary]).map {
                 $0.timed(for: cluster, in: $1, timeout: timeout, usesReserve: usesReserve)
             }
-            self.init(of: cluster, in: stores[0], secondary: stores[1])
+            self.init(of: cluster, in: stores[0], secondary: stores[1], now: host.clocks.wallNow)
         } else {
-            self.init(of: cluster, in: try spec.store.open(for: cluster, usesReserve: usesReserve))
+            let opened = try spec.store.open(for: cluster, usesReserve: usesReserve)
+            self.init(of: cluster, in: opened, now: host.clocks.wallNow)
         }
         hasKey = spec.keyFile != nil
     }
@@ -65,7 +66,12 @@ extension BackupSeries {
             let log = LogDirectory(of: known.backups)
             return StoreWithLog(store: store, log: log, cluster: cluster)
         }
-        self.init(of: cluster, in: withLog(series.store), secondary: series.secondary.map(withLog))
+        self.init(
+            of: cluster,
+            in: withLog(series.store),
+            secondary: series.secondary.map(withLog),
+            now: host.clocks.wallNow
+        )
         hasKey = series.hasKey
     }
 

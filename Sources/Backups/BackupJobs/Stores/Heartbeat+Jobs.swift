@@ -28,7 +28,7 @@ extension ClusterDirectory {
             let stays = spec.stores.contains { $0.place == store.place }
             if stays, spec.continuous.isEnabled { continue }
             let timed = store.timed(for: name, in: .primary, timeout: .seconds(3))
-            let series = BackupSeries(of: name, in: timed)
+            let series = BackupSeries(of: name, in: timed, now: host.clocks.wallNow)
             guard (try? series.admits(fence)) == true else { continue }
             _ = try? series.add(Heartbeat(stays ? .unlogged : .moved, of: old, saved: 0))
         }
@@ -50,7 +50,7 @@ extension ClusterDirectory {
         var problem: String?
         for store in old.accepted.spec.backup.stores where !kept.contains(store.place) {
             let timed = store.timed(for: name, in: .primary, timeout: .seconds(4))
-            let series = BackupSeries(of: name, in: timed)
+            let series = BackupSeries(of: name, in: timed, now: host.clocks.wallNow)
             do throws(StoreError) {
                 guard let last = try series.heartbeatNumbers(of: old.uid).last else { continue }
                 try series.add(Heartbeat(.moved, of: old, saved: 0), after: last)

@@ -82,10 +82,11 @@ final class ExternalChecker {
     func stores(_ segment: DeltaObject, in bucket: Bucket) {
         let name = "the segment of revisions \(segment.first) to \(segment.last)"
         let store = SimulatedStore(bucket: bucket, site: site, process: OperatorRun(number: -2))
+        let time = site.machine.wallNow
+        let series = BackupSeries(of: site.machine.name, in: store, now: { time })
         let events: [EtcdProto.Event]
         do throws(StoreError) {
-            events = try BackupSeries(of: site.machine.name, in: store).delta(segment, .none)
-                .events
+            events = try series.delta(segment, .none).events
         } catch {
             return site.report(SiteChecker.history, "\(name) cannot be read: \(error)")
         }
