@@ -190,6 +190,61 @@ import Testing
         #expect(contents.problems.keys.sorted() == ["full-9"])
     }
 
+    @Test(arguments: [true, false])
+    func `a manifest of a newer format is not damaged, and its backup is never skipped or removed`(
+        hasKnownFields: Bool
+    ) throws {
+        let disk = MemoryDisk()
+        let series = try series(on: disk)
+        try add("full-1", to: series)
+        var newer = try add("full-2", to: series)
+        (newer.format, newer.counter) = (2, 2)
+        let folder = "/store/default/orders/u1-1"
+        let stored = String(decoding: try disk.read("\(folder)/full-2.json"), as: UTF8.self)
+        let changed: String = stored.replacing(#""format" : 1"#, with: #""format" : 2"#)
+        let manifest: String = hasKnownFields ? changed : #"{"format": 2}"#
+        _ = try disk.file("\(folder)/full-2.json", Array(manifest.utf8))
+
+        // A newer operator may have left the manifest in the local cache too.
+        let contents = try series.contents(known: [newer])
+        #expect(contents.backups.map(\.name) == ["full-1"])
+        #expect(contents.damaged.isEmpty && contents.unfinished.isEmpty)
+        #expect(contents.unreadableBackup("latest", of: "u1")?.isTooNew == true)
+        #expect(contents.problems["full-2"]?.hasSuffix("upgrade the operator") == true)
+        let refusal = #expect(throws: StoreError.self) {
+            try series.discard("full-2", of: contents)
+        }
+        #expect(refusal?.kind == .tooNew)
+        #expect(throws: StoreError.self) {
+            try series.setDeleted(true, unreadable: "full-2", of: contents)
+        }
+        #expect(throws: StoreError.self) { try add("full-2", to: series) }
+
+        // Only a newer operator completes a deletion that it has begun.
+        try series.delete(newer)
+        #expect(try series.purge(series.contents(), at: noon).isEmpty)
+        #expect(try disk.read("\(folder)/full-2.json") == Array(manifest.utf8))
+        #expect(try disk.status("\(folder)/full-2.db.zst") != nil)
+    }
+
+    @Test(arguments: [true, false])
+    func `a backup in a newer encryption format is not marked as damaged`(isShort: Bool) throws {
+        let disk = MemoryDisk()
+        let series = try series(on: disk)
+        let ring = try local.ring(1)
+        let backup = try add("full-1", to: series, ring)
+        let contents = try series.contents()
+        let path = "/store/default/orders/u1-1/full-1.db.zst.sealed"
+        var bytes: [UInt8] = try disk.read(path)
+        bytes[8] = 2
+        _ = try disk.file(path, isShort ? Array(bytes.prefix(20)) : bytes)
+        let error = #expect(throws: StoreError.self) {
+            try series.verify(backup, in: contents, ring)
+        }
+        #expect(error?.kind == .tooNew)
+        #expect(try disk.status("/store/default/orders/u1-1/full-1.damaged") == nil)
+    }
+
     @Test func `a deleted backup can be recovered for a day`() throws {
         let disk = MemoryDisk()
         let series = try series(on: disk)

@@ -44,6 +44,7 @@ import Testing
             }
             let reason = "format \(number) is \(age) than the supported format \(limit)"
             #expect(error?.reason == reason)
+            #expect(error?.isTooNew == (age == "newer"))
         }
     }
 

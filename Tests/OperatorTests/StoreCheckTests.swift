@@ -3,12 +3,38 @@ import Backup
 import BackupJobs
 import ClusterAPI
 import ClusterModel
+import Controller
 import DiskIO
 import ProcessesAndFiles
 import StorageDoubles
 import Testing
 
 @Suite struct StoreCheckTests {
+    @Test(arguments: [true, false])
+    func `a backup of a newer format asks for an upgrade, and blocks a restore of the latest`(
+        isOtherCopyDamaged: Bool
+    ) throws {
+        let stores = try TwoStores()
+        for revision: Int64 in [10, 20] { try stores.addBackup(at: revision, to: [0, 1]) }
+        for store in 0...1 {
+            let path = stores.path("full-20.json", in: store)
+            try FileDisk().replace(path, with: Array(#"{"format": 2}"#.utf8))
+        }
+        if isOtherCopyDamaged { try stores.corrupt("full-20.json", in: 0) }
+        let seen = try stores.check(catchesUp: false)
+        #expect(seen.problems.isEmpty)
+        #expect(seen.unreadable?.hasSuffix("upgrade the operator") == true)
+
+        let series = try stores.series()
+        let contents = try series.contents()
+        try series.checkReadable("full-10", in: contents, of: "u0")
+        let error = #expect(throws: OperatorError.self) {
+            try series.checkReadable("latest", in: contents, of: "u0")
+        }
+        #expect(error?.code == .store)
+        #expect(error?.what.hasSuffix("upgrade the operator") == true)
+    }
+
     @Test
     func `a cluster on a rolled-back machine ignores backups of a restore it no longer knows of`()
         throws

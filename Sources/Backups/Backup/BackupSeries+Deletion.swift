@@ -20,6 +20,7 @@ extension BackupSeries {
     {
         guard let backup = contents.unreadable.first(where: { $0.name == name && !$0.isArchived })
         else { return false }
+        if isDeleted { try contents.checkChangeable(name) }
         let mark = "\(folder)/\(backup.timelineName)/\(name).deleted"
         if isDeleted { _ = try store.create(mark, []) } else { try store.remove(mark) }
         return true
@@ -74,7 +75,7 @@ extension BackupSeries {
             if contents.damaged.contains(backup) { marks.append(backup.damageName) }
             marks.append(backup.tombstoneName)
         }
-        for backup in contents.unreadable {
+        for backup in contents.unreadable where !backup.isTooNew {
             guard let since = contents.deleted[backup.name], since < limit else { continue }
             let stem = "\(folder)/\(backup.timelineName)/\(backup.name)"
             guard remove(inOrder: objectNames(of: backup.name, backup.timelineName)) else {
@@ -157,11 +158,9 @@ extension BackupSeries {
 
     /// Immediately removes the remains of an unusable backup.
     package func discard(_ name: String, of contents: Contents) throws(StoreError) {
-        guard let problem = contents.problems[name], !problem.contains(BackupSeries.tooNew) else {
-            throw StoreError(
-                .denied,
-                "cannot delete \(name): a newer etcd-operator may be able to use it"
-            )
+        try contents.checkChangeable(name)
+        guard contents.problems[name] != nil else {
+            throw StoreError(.denied, "cannot delete \(name) immediately: it is usable")
         }
         let inventory = try Inventory(of: self, skipsLogs: true) { _ in false }
         let parts = inventory.objects.map(\.name).filter { part in

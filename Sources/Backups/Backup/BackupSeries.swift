@@ -234,7 +234,7 @@ package struct BackupSeries {
         let objects = all.filter { isWanted($0.name) }
         let sizes = Dictionary(objects.map { ($0.name, $0.size) }) { first, _ in first }
         // An earlier release drops the counters of the manifests that it remembers.
-        let counted = known.filter { $0.counter != nil }
+        let counted = known.filter { $0.counter != nil && !$0.isTooNew }
         let remembered = Dictionary(counted.map { ($0.manifestName, $0) }) { first, _ in first }
         (contents.newest, contents.timelineNames) = (inventory.newest, inventory.timelineNames)
         contents.found = now()
@@ -345,16 +345,28 @@ package struct BackupSeries {
         return nil
     }
 
-    static let tooNew = "its manifest requires a newer etcd-operator"
+    /// The one field that a manifest of any format has.
+    private struct ManifestHeader: Decodable {
+        let format: Int
+    }
+
+    /// Throws if the manifest has a newer format, whose other fields may not decode.
+    private func checkFormat(ofManifest bytes: [UInt8]) throws(StoreError) {
+        guard let header = try? JSONDecoder().decode(ManifestHeader.self, from: Data(bytes)),
+            header.format > Backup.format
+        else { return }
+        throw StoreError(
+            tooNew: "its manifest has format \(header.format), which is newer than the supported "
+                + "format \(Backup.format)"
+        )
+    }
 
     func manifest(_ name: String) throws(StoreError) -> Backup {
         let bytes = try store.read(name, atMost: BackupSeries.manifestLimit)
+        try checkFormat(ofManifest: bytes)
         guard let backup = try? JSONDecoder().decode(Backup.self, from: Data(bytes)),
             backup.isAt(name)
         else { throw StoreError(.damaged, "its manifest cannot be read") }
-        guard backup.format <= Backup.format else {
-            throw StoreError(.damaged, BackupSeries.tooNew)
-        }
         return backup
     }
 
@@ -381,6 +393,7 @@ package struct BackupSeries {
         guard let found = try put(manifest, as: backup.manifestName, atMost: limit) else {
             return
         }
+        try checkFormat(ofManifest: found)
         // A power loss or a disconnected network share may have left a partial manifest.
         let isHalf = (try? JSONDecoder().decode(Backup.self, from: Data(found))) == nil
         if isHalf { try store.remove(backup.manifestName) }
@@ -490,7 +503,8 @@ package struct BackupSeries {
             if let failure { throw failure }
             try decoder.finish()
         } catch {
-            guard error.kind == .damaged || error.kind == .misconfigured else { throw error }
+            guard error.kind == .damaged || error.kind == .misconfigured || error.kind == .tooNew
+            else { throw error }
             throw StoreError(error.kind, "\(backup.name) cannot be used: \(error)")
         }
     }

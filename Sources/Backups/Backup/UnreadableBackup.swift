@@ -1,6 +1,7 @@
 import ClusterAPI
 
-/// A backup that the store lists but does not return. Unlike a damaged one, it may be intact.
+/// A backup that the store lists but does not return, or whose manifest has a newer format. Unlike
+/// a damaged one, it may be intact.
 package struct UnreadableBackup: Hashable, Sendable {
     package let name: String
     package let timelineName: String
@@ -9,6 +10,9 @@ package struct UnreadableBackup: Hashable, Sendable {
 
     package var isArchived: Bool { failure == nil }
 
+    /// Only a newer operator knows the backup's objects, so this one never deletes or replaces any.
+    package var isTooNew: Bool { failure?.kind == .tooNew }
+
     package var problem: String {
         guard let failure else { return "it is in an archive storage class" }
         let isLost = failure.kind == .damaged || failure.kind == .notFound
@@ -16,7 +20,20 @@ package struct UnreadableBackup: Hashable, Sendable {
     }
 }
 
+extension Backup {
+    /// True for a manifest that a newer operator has left in a local state file.
+    package var isTooNew: Bool { format > Backup.format }
+}
+
 extension BackupSeries.Contents {
+    /// Throws if the backup called `name` has a newer format, and so must stay as it is.
+    package func checkChangeable(_ name: String) throws(StoreError) {
+        guard let backup = unreadable.first(where: { $0.name == name && $0.isTooNew }) else {
+            return
+        }
+        throw StoreError(.tooNew, "cannot change backup \(name): \(backup.problem)")
+    }
+
     /// Records a backup as unreadable, so that it no longer counts as restorable.
     package mutating func add(_ backup: UnreadableBackup) {
         backups.removeAll { $0.name == backup.name }

@@ -84,6 +84,7 @@ struct StreamDecryptor {
     mutating func add(_ bytes: [UInt8]) throws(StoreError) -> [UInt8] {
         buffer += bytes
         if secret == nil {
+            try checkVersion()
             guard buffer.count >= EncryptionFormat.headerBytes else { return [] }
             secret = try readHeader(Array(buffer[..<EncryptionFormat.headerBytes]))
             buffer.removeFirst(EncryptionFormat.headerBytes)
@@ -101,13 +102,25 @@ struct StreamDecryptor {
 
     mutating func finish() throws(StoreError) -> [UInt8] { try open(buffer[...], isLast: true) }
 
+    /// Runs before the header is complete, because a newer version may have a shorter one.
+    private func checkVersion() throws(StoreError) {
+        guard buffer.starts(with: EncryptionFormat.magic),
+            let version = buffer.dropFirst(EncryptionFormat.magic.count).first,
+            version > EncryptionFormat.version
+        else { return }
+        throw StoreError(
+            tooNew: "its encryption has format \(version), which is newer than the supported "
+                + "format \(EncryptionFormat.version)"
+        )
+    }
+
     private func readHeader(_ header: [UInt8]) throws(StoreError) -> EncryptionKey {
         let start = EncryptionFormat.magic.count + 1
         guard header.starts(with: EncryptionFormat.magic) else {
             throw StoreError(.damaged, "the object should be encrypted but is not")
         }
         guard header[start - 1] == EncryptionFormat.version else {
-            throw StoreError(.other, "the encryption format requires a newer etcd-operator")
+            throw StreamDecryptor.altered
         }
         let id = Array(header[start..<start + KeyRing.idBytes])
         guard let key = ring.keys.first(where: { $0.id == id }) else {

@@ -29,8 +29,8 @@ package struct Backlog: Hashable, Sendable {
         from source: BackupSeries.Contents,
         retention: ([Backup]) -> [Retention.Verdict]
     ) {
-        let archived = target.unreadable.filter(\.isArchived).map(\.name)
-        let present = Set(target.backups.map(\.name) + archived).union(target.deleted.keys)
+        let untouched = target.unreadable.filter { $0.isArchived || $0.isTooNew }.map(\.name)
+        let present = Set(target.backups.map(\.name) + untouched).union(target.deleted.keys)
         let offered = source.trusted.filter { !present.contains($0.name) }
         let verdicts = retention(target.kept + offered)
         let expired = Set(verdicts.filter(\.isExpired).map(\.backup.name))

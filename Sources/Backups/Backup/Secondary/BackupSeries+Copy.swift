@@ -15,6 +15,7 @@ extension BackupSeries {
         into contents: Contents,
         through spool: any DiskFile
     ) throws(StoreError) {
+        try contents.checkChangeable(backup.name)
         let manifest = try source.store.read(backup.manifestName, atMost: Self.manifestLimit)
         // An interrupted copy, or a wrong damage marker, leaves intact data behind.
         if (try? hasIntactObject(of: backup)) != true {

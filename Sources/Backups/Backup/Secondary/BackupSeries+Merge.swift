@@ -74,7 +74,11 @@ extension BackupSeries.Contents {
         var seen = usable
         damaged = all.flatMap(\.damaged).filter { seen.insert($0.name).inserted }
         seen = usable
-        unreadable = all.flatMap(\.unreadable).filter { seen.insert($0.name).inserted }
+        // A copy of a newer format may be intact, whatever is wrong with the other.
+        let copies: [UnreadableBackup] = all.flatMap(\.unreadable)
+        let ranked: [UnreadableBackup] = copies.filter { $0.isTooNew } + copies
+        unreadable = ranked.filter { seen.insert($0.name).inserted }
+        for backup in unreadable where backup.isTooNew { problems[backup.name] = backup.problem }
         // Each store has its own retention, so a backup counts while either keeps it.
         let kept = Set(all.flatMap(\.kept).map(\.name))
         for own in all {

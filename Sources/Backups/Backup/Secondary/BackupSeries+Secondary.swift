@@ -140,7 +140,8 @@ extension BackupSeries {
 
 extension StoreError {
     /// One error for an operation that failed in every store. Damage decides its kind, so that a
-    /// restore falls back to an older backup even if the other store never returns.
+    /// restore falls back to an older backup even if the other store never returns. A copy of a
+    /// newer format overrides that, because an upgrade makes it usable.
     init(combining failures: [StoreError]) {
         let found = failures.filter { $0.kind != .notFound }
         let relevant = found.isEmpty ? failures : found
@@ -150,6 +151,7 @@ extension StoreError {
             texts.append(failure.description)
         }
         let kind: Kind = isDamaged ? .damaged : relevant.first?.kind ?? .other
-        self.init(kind, texts.joined(separator: "; in the other store: "))
+        let isTooNew = relevant.contains { $0.kind == .tooNew }
+        self.init(isTooNew ? .tooNew : kind, texts.joined(separator: "; in the other store: "))
     }
 }

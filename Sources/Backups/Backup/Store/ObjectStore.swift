@@ -82,6 +82,8 @@ package struct StoreError: Error, Hashable, Sendable, CustomStringConvertible {
         case full
         /// The stored data is corrupt.
         case damaged
+        /// The stored data may be intact, but only a newer operator can read it.
+        case tooNew
         /// The spec is invalid, or names something that does not exist.
         case misconfigured
         case other
@@ -94,6 +96,9 @@ package struct StoreError: Error, Hashable, Sendable, CustomStringConvertible {
         self.kind = kind
         description = remedy.isEmpty ? what : "\(what); \(remedy)"
     }
+
+    /// - Parameter what: Names the object, and says why this operator cannot read it.
+    init(tooNew what: String) { self.init(.tooNew, what, remedy: "upgrade the operator") }
 
     /// This error prefixed with the store's location, unless it already mentions it.
     package func naming(_ place: String) -> StoreError {

@@ -63,9 +63,13 @@ package struct StoredLedger: Hashable, Sendable {
             var unsealer = StreamDecryptor(ring, context: encryptionContext(in: series))
             content = try unsealer.add(stored) + unsealer.finish()
         }
-        guard isSealed || String(DeltaObject.digest(of: content), radix: 16) == digest,
-            let ledger = try? JSONDecoder().decode(UserLedger.self, from: Data(content))
-        else { throw StoreError(.damaged, "\(name(in: series)) is damaged") }
+        guard isSealed || String(DeltaObject.digest(of: content), radix: 16) == digest else {
+            throw StoreError(.damaged, "\(name(in: series)) is damaged")
+        }
+        // A ledger has no format number, but this content is what its writer stored.
+        guard let ledger = try? JSONDecoder().decode(UserLedger.self, from: Data(content)) else {
+            throw StoreError(tooNew: "\(name(in: series)) is intact, but has an unknown format")
+        }
         return ledger
     }
 }

@@ -210,7 +210,7 @@ package struct BackupJob: Sendable {
         let disk = directory.disk
         // If the manifest is unreadable, a new backup is taken.
         let known = try? StateFile.load(Backup.self, at: directory.spool + "/backup.json", on: disk)
-        if let backup = known, order.cause == .scheduled || order.request != nil,
+        if let backup = known, !backup.isTooNew, order.cause == .scheduled || order.request != nil,
             backup.cause == order.cause, backup.request == order.request,
             backup.timelineName == fence.timelineName, backup.epoch == fence.epoch,
             // It may have been packed before an encryption key was configured.

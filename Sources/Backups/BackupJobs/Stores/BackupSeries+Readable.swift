@@ -33,10 +33,12 @@ extension BackupSeries {
         }
         guard let backup = contents.unreadableBackup(name, of: uid) else { return }
         let which = name == "latest" ? "the latest backup" : "backup"
+        // The problem of a newer format already says to upgrade.
+        let lead = backup.isTooNew ? "alternatively," : "make it readable, or"
         throw OperatorError(
             .store,
             "\(which) \(backup.name) of \(cluster) cannot be used: \(backup.problem)",
-            remedy: "make it readable, or name another backup from "
+            remedy: "\(lead) name another backup from "
                 + "`etcd-operator backup list \(cluster.argument)`"
         )
     }

@@ -20,6 +20,8 @@ package enum StateFile {
     /// Why a file that exists cannot be used.
     package struct Unusable: Error, Hashable {
         package let reason: String
+        /// The file may be intact, and must not be replaced by an older copy.
+        package var isTooNew = false
     }
 
     package static func encode(_ value: some Encodable) -> [UInt8] {
@@ -46,7 +48,7 @@ package enum StateFile {
         guard (format...securedFormat).contains(found) else {
             let (age, limit) = found > format ? ("newer", securedFormat) : ("older", format)
             let reason = "format \(found) is \(age) than the supported format \(limit)"
-            throw Unusable(reason: reason)
+            throw Unusable(reason: reason, isTooNew: found > format)
         }
         guard take(",\"crc32c\":\"", from: &rest) else {
             throw Unusable(reason: "the file is corrupt")
@@ -97,12 +99,13 @@ package enum StateFile {
         do throws(Unusable) {
             return try decode(type, from: bytes)
         } catch {
+            let restore =
+                "restore it from a copy if you have one (\(path).previous is the previous version)"
             throw OperatorError(
                 .state,
                 "cannot load the state file: \(error.reason)",
                 at: path,
-                remedy: "restore it from a copy if you have one "
-                    + "(\(path).previous is the previous version)"
+                remedy: error.isTooNew ? "upgrade the operator" : restore
             )
         }
     }

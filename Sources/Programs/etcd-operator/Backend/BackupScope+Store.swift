@@ -229,6 +229,7 @@ extension BackupScope: BackupSource {
     ) throws -> Bool {
         guard contents.problems[name] != nil else { return false }
         return try storing { () throws(StoreError) -> Bool in
+            if isDeleted { try contents.checkChangeable(name) }
             var isFound = false
             for (copy, own) in try series.holders(of: name, in: contents) {
                 let isSet = try copy.setDeleted(isDeleted, unreadable: name, of: own)
