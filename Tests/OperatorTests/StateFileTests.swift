@@ -48,22 +48,13 @@ import Testing
         }
     }
 
-    @Test func `only a cluster record with TLS or managed auth is saved in the newer format`()
-        throws
-    {
-        var (secure, managed) = (record, record)
-        secure.accepted.spec.tls.mode = .auto
-        managed.accepted.spec.auth.enabled = false
-        var retiring = secure
-        retiring.applied = secure.accepted
-        retiring.accept(record.accepted)
-        #expect(retiring.retiringTLS?.mode == .auto)
-        let cases: [(ClusterRecord, Int)] = [(record, 3), (secure, 4), (managed, 4), (retiring, 4)]
-        for (value, number) in cases {
-            let bytes = StateFile.encode(value)
-            #expect(bytes.starts(with: "{\"format\":\(number),".utf8))
-            #expect(try StateFile.decode(ClusterRecord.self, from: bytes) == value)
-        }
+    @Test func `a state file is written in format 4, and format 3 is read too`() throws {
+        let bytes = StateFile.encode(record)
+        let head: [UInt8] = Array("{\"format\":4,".utf8)
+        #expect(bytes.starts(with: head))
+        var older: [UInt8] = Array("{\"format\":3,".utf8)
+        older += bytes.dropFirst(head.count)
+        #expect(try StateFile.decode(ClusterRecord.self, from: older) == record)
     }
 
     @Test(arguments: Seed.batch(20)) func `random bytes are rejected as a state file`(seed: Seed) {

@@ -118,6 +118,7 @@ import Testing
         let value = try StateFile.decode(type, from: stored)
         let old = String(decoding: stored, as: UTF8.self).split(separator: "\n")
         let new = String(decoding: StateFile.encode(value), as: UTF8.self).split(separator: "\n")
-        #expect(new == old, "\(path)")
+        // The first line has only the envelope, whose format number may have risen.
+        #expect(Array(new.dropFirst()) == Array(old.dropFirst()), "\(path)")
     }
 }

@@ -233,9 +233,8 @@ package struct BackupSeries {
         let all = inventory.objects.sorted { $0.name < $1.name }
         let objects = all.filter { isWanted($0.name) }
         let sizes = Dictionary(objects.map { ($0.name, $0.size) }) { first, _ in first }
-        // An earlier release drops the counters of the manifests that it remembers.
-        let counted = known.filter { $0.counter != nil && !$0.isTooNew }
-        let remembered = Dictionary(counted.map { ($0.manifestName, $0) }) { first, _ in first }
+        let readable = known.filter { !$0.isTooNew }
+        let remembered = Dictionary(readable.map { ($0.manifestName, $0) }) { first, _ in first }
         (contents.newest, contents.timelineNames) = (inventory.newest, inventory.timelineNames)
         contents.found = now()
         var marked: Set<String> = []

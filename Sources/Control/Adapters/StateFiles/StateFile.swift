@@ -1,18 +1,16 @@
-import ClusterModel
 package import Controller
 package import DiskIO
 import Encoding
 
 /// The envelope of every state file, a JSON object with a format number and a checksum:
-/// `{"format":3,"crc32c":"0a1b2c3d","body":{ ... }}`.
+/// `{"format":4,"crc32c":"0a1b2c3d","body":{ ... }}`.
 ///
 /// The prefix has a fixed layout, so the checksum covers exact bytes and needs no canonical JSON.
 /// An unknown format is rejected, never guessed at.
 package enum StateFile {
-    package static let format = 3
-    /// For a record that uses TLS or managed authentication. An operator that knows only `format`
-    /// would drop those settings, and then replace members that it cannot reach.
-    package static let securedFormat = 4
+    package static let format = 4
+    /// The oldest format that is read. It differs from `format` only in its number.
+    private static let oldestFormat = 3
     /// A record holds up to four copies of the spec. A spec file may be 1 MiB, which JSON can
     /// double.
     private static let maxSize = 32 << 20
@@ -26,9 +24,7 @@ package enum StateFile {
 
     package static func encode(_ value: some Encodable) -> [UInt8] {
         let body = JSON.encode(value, pretty: true)
-        let isSecured = (value as? ClusterRecord)?.usesSecurityFeatures == true
-        let number = isSecured ? securedFormat : format
-        return Array("{\"format\":\(number),\"crc32c\":\"\(checksum(body[...]))\",\"body\":".utf8)
+        return Array("{\"format\":\(format),\"crc32c\":\"\(checksum(body[...]))\",\"body\":".utf8)
             + body + Array("}\n".utf8)
     }
 
@@ -45,8 +41,8 @@ package enum StateFile {
         guard let found = Int(String(decoding: digits, as: UTF8.self)) else {
             throw Unusable(reason: "not a state file")
         }
-        guard (format...securedFormat).contains(found) else {
-            let (age, limit) = found > format ? ("newer", securedFormat) : ("older", format)
+        guard (oldestFormat...format).contains(found) else {
+            let (age, limit) = found > format ? ("newer", format) : ("older", oldestFormat)
             let reason = "format \(found) is \(age) than the supported format \(limit)"
             throw Unusable(reason: reason, isTooNew: found > format)
         }

@@ -59,12 +59,11 @@ extension ClusterRecord {
         return record
     }
 
-    /// Orders the copies of one cluster's record from oldest to newest. An agent that is too old
-    /// for TLS drops those fields from its copy, which must then lose to a complete one.
-    private var recency: (Int, Int, Int, Int, Int64, Int) {
+    /// Orders the copies of one cluster's record from oldest to newest.
+    private var recency: (Int, Int, Int, Int, Int64) {
         (
             incarnation, nextOrdinal, departed.count, members.count { $0.launch != nil },
-            accepted.metadata.generation, usesSecurityFeatures ? 1 : 0
+            accepted.metadata.generation
         )
     }
 
