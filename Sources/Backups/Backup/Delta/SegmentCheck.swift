@@ -7,7 +7,7 @@ package struct SegmentCheck: Sendable {
     private let known: [String: String]
     private let reads: Bool
 
-    /// How many of the newest segments are read, and how many random older ones. A day has
+    /// How many of the newest segments are read, and how many of the older ones. A day has
     /// thousands.
     private static let sampleSize = 50
     /// The start of a segment shows that it can be read.
@@ -34,7 +34,8 @@ package struct SegmentCheck: Sendable {
         if reads, let latest = contents.backup("latest") {
             let needed = contents.deltas(after: latest).filter { known[location($0)] == nil }
             candidates += needed.suffix(Self.sampleSize)
-            candidates += needed.dropLast(Self.sampleSize).shuffled().prefix(Self.sampleSize)
+            let older: [DeltaObject] = Array(needed.dropLast(Self.sampleSize))
+            candidates += Self.sample(of: older, at: series.now())
         }
         var found: Set<DeltaObject> = []
         let reader = series.readingAhead(candidates, limit: Self.sampledBytes)
@@ -46,6 +47,14 @@ package struct SegmentCheck: Sendable {
             found.insert(segment)
         }
         contents.deltas.extract { found.contains($0) }
+    }
+
+    /// A sample that changes with the time. It draws no random numbers, so a simulation repeats it.
+    private static func sample(of segments: [DeltaObject], at time: Timestamp) -> [DeltaObject] {
+        let odd: UInt64 = 0x9E37_79B9_7F4A_7C15
+        let salt: UInt64 = UInt64(truncatingIfNeeded: time.milliseconds) &* odd
+        func rank(_ segment: DeltaObject) -> UInt64 { (segment.digest ^ salt) &* odd }
+        return Array(segments.sorted { rank($0) < rank($1) }.prefix(sampleSize))
     }
 
     private func problem(

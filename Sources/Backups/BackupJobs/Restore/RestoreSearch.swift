@@ -104,7 +104,7 @@ struct RestoreSearch {
         if let saved, let stored = try cluster.saved(before: saved)?.backup {
             return try backup(stored, wanted)
         }
-        if let url = wanted.url { return (.web(WebFile(url, pause: sleep(for:))), past) }
+        if let url = wanted.url { return (.web(WebFile(url, pause: host.block)), past) }
         guard let file = wanted.file else {
             let (source, own) = try backup(wanted.backup ?? "", wanted)
             return (source, own ?? past)
