@@ -108,8 +108,6 @@ package struct StandbyUpdate: Hashable, Sendable, Codable {
     package var warning: String?
     /// What a user should know before a promotion, although the standby follows.
     package var caveats: [Caveat]?
-    /// What the jobs of earlier releases report in place of `caveats`.
-    var notice: String?
     /// For the data with the file applied.
     package var source: SourceState?
 

@@ -95,9 +95,8 @@ package final class StandbyView {
 
     private var caveats: [Caveat] {
         let update = seen.prepared?.standby
-        let notice = [update?.notice].compactMap(\.self).map { Caveat(.otherCluster, $0) }
         let quota = [quotaShortfall].compactMap(\.self).map { Caveat(.overQuota, $0) }
-        return (update?.caveats ?? notice) + quota
+        return (update?.caveats ?? []) + quota
     }
 
     /// Why a promoted cluster could not serve the data. The standby keeps following regardless.
