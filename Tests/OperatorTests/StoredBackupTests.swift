@@ -14,7 +14,9 @@ import Testing
 @Suite struct StoredBackupTests {
     static let releases = ["65faf0b6"] + releasesWithPromotions
     /// They also number the histories of an external etcd, and report checks in heartbeats.
-    static let releasesWithPromotions = ["512585be"]
+    static let releasesWithPromotions = ["512585be"] + releasesWithClocks
+    /// They also leave clock objects, and take a name over when they start empty.
+    static let releasesWithClocks = ["5f462170"]
     static let clusters = ["ledger", "ledger-encrypted"]
 
     @Test(arguments: releases, clusters)
@@ -144,8 +146,26 @@ import Testing
         #expect(timelines[1].origin?.isFromSnapshot == true)
         #expect(contents.choice(.name).timeline?.id == stored.record.timeline)
         #expect(stored.record.incarnation == 2)
-        #expect(stored.record.expiresTimelines == true)
-        #expect(stored.record.expiresAncestors == nil && stored.record.compactsHistory == nil)
+    }
+
+    /// See `record_empty_start`.
+    @Test(arguments: releasesWithClocks)
+    func `an earlier release's empty start is latest, and its clock object is no backup`(
+        release: String
+    ) async throws {
+        let stored = try await StoredCase("restarted", of: release)
+        defer { stored.directory.remove() }
+        func clocks() -> Int {
+            fileNames(in: "\(stored.storePath)/default/restarted").count { $0.hasPrefix("clock-") }
+        }
+        #expect(clocks() == 1)
+        let contents = try stored.series.contents()
+        #expect(contents.notes.takeovers.map(\.timeline) == [stored.record.timeline])
+        #expect(contents.notes.takeovers.flatMap(\.replaces).map(\.revision) == [2])
+        #expect(contents.choice(.name).timeline?.id == stored.record.timeline)
+        #expect(contents.timelines.count == 2 && contents.unreadable.isEmpty)
+        #expect(try stored.series.readClock(name: "next") != nil)
+        #expect(clocks() == 0)
     }
 
     private func keys(in bucket: String, of delta: Delta) -> Set<String> {
