@@ -33,6 +33,7 @@ import Testing
                 "spec.settings.autoCompaction.revisions=10000", "spec.network.address=127.0.0.1",
                 "spec.network.basePort=0", "spec.healing.unhealthyAfter=1m",
                 "spec.healing.replaceAfter=5m", "spec.healing.learnerTimeout=10m",
+                "spec.healing.leases=Revoke",
                 "spec.healing.quorumLoss.policy=Automatic", "spec.healing.quorumLoss.after=2m",
                 "spec.healing.dataLoss.policy=Automatic", "spec.healing.dataLoss.after=2m",
                 "spec.maintenance.defragment.freeSpaceAbove=200Mi",

@@ -6,13 +6,13 @@ import KubernetesRuntime
 import Testing
 
 extension LifecycleTests {
-    @Test(arguments: [1, 2])
-    func `only new clusters opt out of Istio's ambient mesh`(defaults: Int) async throws {
+    @Test(arguments: [false, true])
+    func `only new clusters opt out of Istio's ambient mesh`(isNew: Bool) async throws {
         var record = newRecord()
-        record.objectDefaults = defaults
+        record.defaults.leavesAmbientMesh = isNew
         await makeRuntime(makeRecords()).maintain(record)
         let mode = try #require(pod("db-0")).labels["istio.io/dataplane-mode"]
-        #expect(mode == (defaults == 2 ? "none" : nil))
+        #expect(mode == (isNew ? "none" : nil))
     }
 
     @Test func `a required zone spread applies only to members whose volume has no zone yet`()

@@ -54,19 +54,11 @@ extension LifecycleTests {
         }
     }
 
-    @Test
-    func `a cluster created by an earlier release keeps its old volume and Pod defaults`()
-        async throws
-    {
+    @Test func `a cluster whose volumes do not grow gets their full size at once`() async throws {
         var old = try record(Self.store)
-        old.objectDefaults = nil
+        old.defaults.growsVolumes = false
         await makeRuntime(makeRecords()).maintain(old)
         #expect(requestedSizes() == ["32Gi", "32Gi", "32Gi", "32Gi"])
-        #expect(server.all(.pods).count == 4)
-        for pod in server.all(.pods) {
-            #expect(try container(of: pod.name)["resources"].isNull)
-            #expect(!pod.annotations.keys.contains { $0.hasPrefix("cluster-autoscaler") })
-        }
     }
 
     @Test
@@ -160,7 +152,7 @@ extension LifecycleTests {
     {
         let fields = #""pod": {"securityContext": {}}"#
         var record = try record(fields)
-        if !isNew { record.objectDefaults = nil }
+        record.defaults.honorsEmptySecurityContext = isNew
         let records = makeRecords()
         try await records.save(record)
         let resource = try served(fields)

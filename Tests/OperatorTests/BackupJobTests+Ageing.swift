@@ -104,6 +104,25 @@ extension BackupJobTests {
         }
     }
 
+    @Test func `a cluster that continues backups under their name takes over their defaults`()
+        async throws
+    {
+        try await withMembers(1) { desk in
+            try desk.change { record in
+                record.defaults.spec.healing.leases = .keep
+                (record.defaults.expiresTimelines, record.defaults.ownsAllUsers) = (false, true)
+            }
+            try await take(1, desk)
+            let contents = try desk.contents()
+            let last = try #require(contents.backups.last)
+            var next = Sample.record(.planned)
+            next.inherit(InheritedMetadata(from: last.timeline, in: contents), at: last.time)
+            #expect(next.defaults.spec.healing.leases == .keep && !next.defaults.expiresTimelines)
+            // Its users may not be declared yet.
+            #expect(!next.defaults.ownsAllUsers)
+        }
+    }
+
     @Test func `a store that a lost machine has filled frees itself, and keeps the restored data`()
         async throws
     {
@@ -212,8 +231,7 @@ extension BackupJobTests.Desk {
         try change { record in
             (record.uid, record.incarnation, record.origins) = ("next", 2, [origin])
             record.predecessors = [last.uid]
-            record.expiresTimelines = true
-            record.expiresAncestors = expiresAncestors ? true : nil
+            record.defaults.expiresAncestors = expiresAncestors
         }
     }
 }

@@ -7,7 +7,8 @@ import Testing
 /// The record's coding is written by hand, so a new property could be left out of it.
 @Suite struct RecordCodingTests {
     @Test func `a cluster record with every property set survives a JSON round trip`() throws {
-        let full = try Self.fullRecord()
+        var full = try Self.fullRecord()
+        full.ownUsers = ["a"]
         // `illegalChange` is never stored.
         let unset = Mirror(reflecting: full).children.filter { Self.isNil($0.value) }
         #expect(unset.map(\.label) == ["illegalChange"], "give it a value in fullRecord()")
@@ -39,12 +40,10 @@ import Testing
             "skippedIncarnations": "[2]", "desiredBefore": #""down""#, "vacatedPorts": "[2379]",
             "strangers": "[]", "users": "{}", "replaced": "[]", "unusedSeeds": #"["a"]"#,
             "raftPosition": #"{"term":1,"index":2,"revision":3}"#, "restores": "[]",
-            "refusedRestores": "[]", "predecessors": #"["a"]"#, "expiresTimelines": "true",
+            "refusedRestores": "[]", "predecessors": #"["a"]"#,
             "restoreBeforeStart": #""back""#,
-            "expiresAncestors": "true", "compactsHistory": "true",
-            "ownUsers": #"["a"]"#, "ledgerVersion": "1", "movesVolumes": "true",
-            "objectDefaults": "2", "formerRestarts": #"["a"]"#, "scheduleOffset": "3",
-            "defaultLeases": #""Keep""#, "sourceFolder": #"{"device":1,"inode":2}"#,
+            "ledgerVersion": "1", "formerRestarts": #"["a"]"#, "scheduleOffset": "3",
+            "sourceFolder": #"{"device":1,"inode":2}"#,
             "spentRestore": #""a""#,
             "origins": json([TimelineOrigin(timeline, .empty, began: time)]),
             "adoption": json(adoption), "lastDataLoss": json(loss), "rollout": json(rollout),

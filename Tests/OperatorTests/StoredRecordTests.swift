@@ -116,9 +116,15 @@ import Testing
     private func checkRoundTrip<Value: Codable>(_ type: Value.Type, at path: String) throws {
         let stored = try readFile(path)
         let value = try StateFile.decode(type, from: stored)
-        let old = String(decoding: stored, as: UTF8.self).split(separator: "\n")
-        let new = String(decoding: StateFile.encode(value), as: UTF8.self).split(separator: "\n")
-        // The first line has only the envelope, whose format number may have risen.
-        #expect(Array(new.dropFirst()) == Array(old.dropFirst()), "\(path)")
+        func lines(_ bytes: [UInt8]) -> [Substring] {
+            // Every record gets these keys when it is loaded.
+            let migrated = ["leases", "defaultLeases", "compactsHistory"].map { "\"\($0)\"" }
+            // The first line has only the envelope, whose format number may have risen.
+            return String(decoding: bytes, as: UTF8.self).split(separator: "\n").dropFirst()
+                .filter { line in
+                    type != ClusterRecord.self || !migrated.contains(where: line.contains)
+                }
+        }
+        #expect(lines(StateFile.encode(value)) == lines(stored), "\(path)")
     }
 }

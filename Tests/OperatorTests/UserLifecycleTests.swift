@@ -153,25 +153,6 @@ import Testing
         #expect(applied == [password])
     }
 
-    @Test
-    func `a restore that cannot update users drops only deleted users and ones it can recreate`()
-        throws
-    {
-        func user(_ name: String, _ fields: String) -> String {
-            #"{"name":"\#(name)","role":"r","permissions":[],\#(fields)}"#
-        }
-        let all = [
-            user("shop", #""password":"p","isDeclared":true,"sparesAdministrator":false"#),
-            user("typo", #""password":"p","isDeclared":false,"sparesAdministrator":false"#),
-            user("admin", #""password":"p","isDeclared":true,"sparesAdministrator":true"#),
-            user("no-password", #""isDeclared":true,"sparesAdministrator":false"#),
-        ].joined(separator: ",")
-        let text = #"{"users":[\#(all)],"deletedUsers":["gone"],"deletedRoles":[]}"#
-        let users = try JSON.decode(SeedUsers.self, from: Array(text.utf8))
-        #expect(users.usersToLeaveOut(ofOldData: true) == ["gone", "shop"])
-        #expect(users.usersToLeaveOut(ofOldData: false) == ["gone"])
-    }
-
     @Test func `a standby issues certificates only to users that its source manages`() async throws
     {
         let spec = "tls: { mode: Auto }, standby: { cluster: db, store: { file: { path: /b } } }"

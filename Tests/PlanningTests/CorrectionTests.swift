@@ -107,6 +107,7 @@ extension Orders {
             member.claim = PVCObservation(name: "claim-0", classes: ["slow"], isDeleted: false)
         }
         seen.spec.storage.storageClassName = "fast"
+        seen = seen.with { $0.defaults.movesVolumes = false }
         var edited = seen.known.accepted
         edited.spec = seen.spec
         #expect(plan(seen.with { $0.accept(edited) }).steps == [.allocateMember])

@@ -8,7 +8,6 @@ import Testing
     private func cluster(using bytes: Int64 = 800) -> Observation {
         var seen = Orders.healthy().with { record in
             record.applied.spec.storage.quota = Quantity(bytes: 1000)
-            record.compactsHistory = true
         }
         seen.spec.storage.quota = Quantity(bytes: 1000)
         for index in 0..<3 { seen = seen.with(index) { $0.probe.revision = 300 } }
@@ -54,8 +53,7 @@ import Testing
         #expect(target(seen) == 200)
     }
 
-    @Test func `a cluster of an earlier release, or a paused one, keeps its history`() {
-        #expect(target(cluster().with { $0.compactsHistory = nil }) == nil)
+    @Test func `a paused cluster keeps its history`() {
         var paused = cluster()
         paused.spec.paused = true
         #expect(target(paused) == nil)

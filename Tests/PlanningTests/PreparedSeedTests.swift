@@ -106,21 +106,18 @@ import Testing
         #expect(record.successor(like: "orders-0", token: "t")?.flaw == nil)
     }
 
-    @Test
-    func `by default, a restore revokes leases only if the cluster uses the operator's image`() {
+    @Test func `a restore revokes leases unless the spec says Keep, also with spec.image`() {
         var record = reserved().known
-        #expect(!record.revokesLeases)
-        record.chooseDefaultLeases(operatorImage: "new")
+        record.accepted.spec.image = "mirror/etcd-operator"
         #expect(record.revokesLeases)
-        record.accepted.spec.image = "old"
-        record.chooseDefaultLeases(operatorImage: "new")
+        record.accepted.spec.healing.leases = .keep
         #expect(!record.revokesLeases)
     }
 
     @Test func `member data built for a restore is outdated if spec.healing.leases changes`() {
         var record = reserved().known
         let built = SeedBuildInputs(record.members, token: "t", in: record)
-        record.accepted.spec.healing.leases = .revoke
+        record.accepted.spec.healing.leases = .keep
         #expect(built != SeedBuildInputs(record.members, token: "t", in: record))
     }
 

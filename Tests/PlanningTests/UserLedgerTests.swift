@@ -8,8 +8,6 @@ import Testing
     private var declared = DeclaredUsers([], isComplete: true)
     private var seconds: Int64 = 0
 
-    init() { record.ownUsers = [] }
-
     private func user(_ name: String, _ prefix: String = "/") -> UserResource {
         var user = UserResource(metadata: Metadata(name: name))
         user.spec.permissions = [Permission(.prefix(prefix), .read)]
@@ -127,7 +125,7 @@ import Testing
     {
         var earlier = self
         earlier.declare(user("shop"))
-        (record.users, record.ownUsers) = (earlier.record.users, nil)
+        (record.users, record.defaults.ownsAllUsers) = (earlier.record.users, true)
         declare(pauses: [0, 3])
         // The backup's managed users count as its own, even if the record has forgotten them.
         #expect(rebuilt(inheriting: UserLedger(names: ["old"])) == ["-old", "-shop"])

@@ -87,6 +87,8 @@ package struct Backup: Hashable, Sendable, Codable {
     package var leases: Int64?
     /// The cluster resource at that time; nil in cached manifests, which omit it.
     package var resource: FieldTree?
+    /// The cluster's defaults; nil if unknown, as in cached manifests.
+    package var defaults: ClusterDefaults?
 
     package init(
         name: String,

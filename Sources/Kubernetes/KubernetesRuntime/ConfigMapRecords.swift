@@ -239,11 +239,13 @@ package final class ConfigMapRecords: Records {
         guard let revisions = RecordRevisions(text: data["revisions"] ?? "0") else {
             throw unusable("revisions is invalid")
         }
-        var record: ClusterRecord
+        let record: ClusterRecord
         do throws(StateFile.Unusable) {
             record = try StateFile.decode(ClusterRecord.self, from: Array(text.utf8))
         } catch {
-            throw unusable(error.reason)
+            guard error.isTooNew else { throw unusable(error.reason) }
+            let what = "cannot load the cluster record: \(error.reason)"
+            throw OperatorError(.state, what, at: location, remedy: "upgrade the operator")
         }
         if record.cluster.name == name.name, record.cluster.namespace != name.namespace {
             throw OperatorError(
@@ -257,7 +259,6 @@ package final class ConfigMapRecords: Records {
         }
         guard record.cluster == name else { throw unusable("it belongs to \(record.cluster)") }
         if let flaw = record.flaw { throw unusable(flaw) }
-        record.pinDefaults()
         return Contents(
             record: record,
             epoch: epoch,

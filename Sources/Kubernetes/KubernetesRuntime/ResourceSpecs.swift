@@ -14,6 +14,8 @@ package struct ResourceSpecs: SpecProvider {
     private let records: ConfigMapRecords
     private let logger: Logger
     private let decoder = SpecDecoder()
+    /// For a cluster whose defaults are not the current ones.
+    private let pinnedDecoder = SpecDecoder()
     var backupRequests: @Sendable () -> [EtcdBackup] = { [] }
     package var users: @Sendable () -> DeclaredUsers = { DeclaredUsers() }
 
@@ -41,7 +43,7 @@ package struct ResourceSpecs: SpecProvider {
             cluster.metadata.shownGeneration = object.generation
             records.publisher.observe(generation: object.generation)
             records.declare(cluster.spec)
-            var spec = declare(cluster)
+            var spec = declare(cluster, in: object)
             spec.warnings = decoded.warnings.map { Self.describe($0) }
             if records.loaded?.ignoresSecurityContext(of: cluster.spec) == true {
                 spec.warnings.append(
@@ -55,7 +57,7 @@ package struct ResourceSpecs: SpecProvider {
         do throws(OperatorError) {
             if let record = try await records.load() {
                 records.publisher.observe(generation: object.generation)
-                var spec = declare(record.accepted)
+                var spec = declare(record.accepted, in: nil)
                 spec.rejection = rejection
                 return spec
             }
@@ -70,12 +72,14 @@ package struct ResourceSpecs: SpecProvider {
     /// The status and an Event already show a refusal.
     package func report(refusal: String?) async {}
 
-    private func declare(_ cluster: EtcdCluster) -> DeclaredSpec {
+    /// - Parameter object: Nil for the last accepted spec.
+    private func declare(_ cluster: EtcdCluster, in object: Object?) -> DeclaredSpec {
         var spec = DeclaredSpec(cluster, source: "etcdcluster \(records.name)") {
-            (record: ClusterRecord) throws(SpecProblem) -> EtcdCluster in
-            var next = cluster.succeeding(record.accepted).keepingCompatibility(of: record)
+            [pinnedDecoder] (record: ClusterRecord) throws(SpecProblem) -> EtcdCluster in
+            var next = try record.resolve(cluster) { defaults in
+                object.map { pinnedDecoder.decode($0, defaults: defaults) }
+            }
             next.spec.restartedAt = record.restartedAt(declared: next.spec.restartedAt)
-            if record.ignoresSecurityContext(of: next.spec) { next.spec.pod.securityContext = nil }
             return next
         }
         records.publisher.setEngine(of: cluster.spec)
@@ -103,21 +107,17 @@ package struct ResourceSpecs: SpecProvider {
 
 /// Decodes and validates an EtcdCluster only when its declaration has changed.
 private final class SpecDecoder: Sendable {
-    private let last = Mutex<(declared: Object, decoded: Decoded<EtcdCluster>)?>(nil)
+    private let last = Mutex<(Object, defaults: EtcdCluster, Decoded<EtcdCluster>)?>(nil)
 
-    func decode(_ resource: Object) -> Decoded<EtcdCluster> {
+    func decode(
+        _ resource: Object,
+        defaults: EtcdCluster = ClusterDefaults.current.resource
+    ) -> Decoded<EtcdCluster> {
         var declared = resource.keeping("metadata", "spec")
         declared["metadata", "resourceVersion"] = .null
-        if let known = last.withLock({ $0 }), known.declared == declared { return known.decoded }
-        let decoded = EtcdCluster.decode(served: declared.tree)
-        last.withLock { $0 = (declared: declared, decoded: decoded) }
+        if case (declared, defaults, let known)? = last.withLock({ $0 }) { return known }
+        let decoded = EtcdCluster.decode(served: declared.tree, defaults: defaults)
+        last.withLock { $0 = (declared, defaults, decoded) }
         return decoded
-    }
-}
-
-extension ClusterRecord {
-    /// Earlier releases took `{}` for an absent field. Honoring it would restart the members.
-    fileprivate func ignoresSecurityContext(of spec: ClusterSpec) -> Bool {
-        !hasCurrentDefaults && spec.pod.securityContext?.fields.isEmpty == true
     }
 }

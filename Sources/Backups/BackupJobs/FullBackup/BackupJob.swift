@@ -309,6 +309,7 @@ package struct BackupJob: Sendable {
             request: order.request,
             resource: record.accepted.toKeep.tree
         )
+        backup.defaults = record.defaults
         memory.number(&backup, after: contents)
         if order.isAutomatic { backup.isAutomatic = true }
         backup.origin = record.origin

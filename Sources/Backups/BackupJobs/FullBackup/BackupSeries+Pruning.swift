@@ -42,7 +42,7 @@ extension BackupSeries {
             contents.deleted[verdict.backup.name] = contents.storeTime
         }
         try purgeDeleted(of: record, &contents)
-        guard record.isExternal, record.expiresTimelines == true else { return }
+        guard record.isExternal, record.defaults.expiresTimelines else { return }
         for uid in Set(contents.notes.listed.map(\.uid)).sorted() where uid != record.uid {
             try prune(formerOperator: uid, record, store: store, contents)
         }
@@ -198,8 +198,8 @@ extension BackupSeries.Contents {
         // Several operators may back up one external etcd.
         if record.isExternal { return [] }
         let all = earlierClusters(named: record.cluster, at: now, isFull: isFull)
-        if record.expiresAncestors == true { return all }
-        let fate = EarlierCluster.Fate.stays(why: "an earlier release created this cluster")
+        if record.defaults.expiresAncestors { return all }
+        let fate = EarlierCluster.Fate.stays(why: "this cluster's retention covers only its own")
         return all.map { EarlierCluster(uid: $0.uid, fate: fate) }
     }
 
@@ -212,7 +212,7 @@ extension BackupSeries.Contents {
     ) -> [Retention.Verdict] {
         let spec = record.accepted.spec.backup
         let restore = record.restores?.last
-        let expiresTimelines = record.expiresTimelines == true
+        let expiresTimelines = record.defaults.expiresTimelines
         var times: [Timestamp?] = [restore?.served ?? restore?.begun]
         // A recovery, or the replacement of an external etcd, may have to be undone too.
         if expiresTimelines { times.append(record.origin?.began) }

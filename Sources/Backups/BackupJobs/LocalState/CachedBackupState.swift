@@ -247,6 +247,7 @@ extension Backup {
     fileprivate var brief: Backup {
         var brief = self
         (brief.resource, brief.origin, brief.users, brief.requests) = (nil, nil, nil, nil)
+        brief.defaults = nil
         return brief
     }
 }

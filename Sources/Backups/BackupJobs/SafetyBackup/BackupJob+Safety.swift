@@ -96,7 +96,7 @@ extension BackupJob {
             keyID: ring.sealingKey,
             resource: record.accepted.toKeep.tree
         )
-        manifest.leases = facts.leases
+        (manifest.leases, manifest.defaults) = (facts.leases, record.defaults)
         memory.number(&manifest, after: contents)
         memory.count(manifest)
         try storing { () throws(StoreError) in

@@ -88,6 +88,8 @@ extension InheritedMetadata {
             revision: (all.map(\.revision) + timelines.map(\.revision)).max() ?? 0
         )
         replaces = timelines.map(\.id).lastOfEach
-        if isNew { replacedAt = contents.ends.inheriting(contents.origins[timeline]?.replacedAt) }
+        guard isNew else { return }
+        replacedAt = contents.ends.inheriting(contents.origins[timeline]?.replacedAt)
+        defaults = all.last { $0.uid == timeline.uid && $0.defaults != nil }?.defaults
     }
 }

@@ -12,13 +12,13 @@ extension Resource {
     /// Decodes a resource, applies the defaults and reports all problems, not only the first.
     ///
     /// - Parameter directory: The absolute base for relative paths; nil leaves them unchanged.
-    /// - Parameter defaults: The values for omitted fields; nil uses this version's defaults.
+    /// - Parameter defaults: The values for omitted fields; nil uses `currentDefaults`.
     package static func decode(
         _ tree: FieldTree,
         in directory: String? = nil,
         defaults: Self? = nil
     ) -> Decoded<Self> {
-        decoded(by: ResourceReader(schema, tree, defaults), in: directory)
+        decoded(by: ResourceReader(schema, tree, defaults ?? currentDefaults), in: directory)
     }
 
     /// Decodes a stored resource, which another version may have written. Unknown fields are

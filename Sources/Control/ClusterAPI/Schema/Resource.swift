@@ -17,6 +17,9 @@ package protocol Resource: Hashable, Sendable, Codable {
     /// Creates a resource with default values.
     init(metadata: Metadata)
 
+    /// The values of the fields that a new resource omits; nil for the initial ones.
+    static var currentDefaults: Self? { get }
+
     /// Applies `change` to every file path in the resource.
     mutating func changePaths(_ change: (String) -> String)
 
@@ -28,6 +31,8 @@ extension Resource {
     package static var group: String { "etcd-operator.dev" }
     package static var version: String { "v1alpha1" }
     package static var apiVersion: String { "\(group)/\(version)" }
+
+    package static var currentDefaults: Self? { nil }
 
     package mutating func changePaths(_ change: (String) -> String) {}
 

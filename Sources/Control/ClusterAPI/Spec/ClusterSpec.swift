@@ -161,8 +161,7 @@ package struct ClusterSpec: Hashable, Sendable {
         package var quorumLoss = QuorumLoss()
         /// The policy for restoring the newest backup when all members have lost their data.
         package var dataLoss = QuorumLoss()
-        /// Nil for the default that the cluster was created with.
-        package var leases: LeasePolicy?
+        package var leases = LeasePolicy.revoke
     }
 
     /// What a restore, recovery or promotion does with the leases in its data.

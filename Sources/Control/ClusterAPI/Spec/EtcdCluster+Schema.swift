@@ -307,11 +307,9 @@ extension EtcdCluster {
         ).absentByDefault,
         .choice(
             "spec.healing.leases",
-            optional: \.spec.healing.leases,
+            \.spec.healing.leases,
             "What a restore, recovery or promotion does with leases. Revoke deletes them and their "
-                + "keys, so that lock holders learn that history changed. Keep restarts them. "
-                + "Defaults to Revoke, but to Keep for a cluster that was created before this "
-                + "field existed, or with a spec.image other than the operator's."
+                + "keys, so that lock holders learn that history changed. Keep restarts them."
         ),
         .choice(
             "spec.healing.quorumLoss.policy",

@@ -1,17 +1,21 @@
 extension EtcdCluster {
     /// Reads an object as a Kubernetes API server returns it, and checks that it can run there.
     ///
-    /// The result has no status, generation or UID. The API server has stored the defaults in the
-    /// object, so those of the cluster's record do not apply.
-    package static func decode(served object: FieldTree) -> Decoded<EtcdCluster> {
+    /// The result has no status, generation or UID.
+    ///
+    /// - Parameter defaults: The values of the fields that have no default in the CRD.
+    package static func decode(
+        served object: FieldTree,
+        defaults: EtcdCluster = ClusterDefaults.current.resource
+    ) -> Decoded<EtcdCluster> {
         let spec = object["spec"] ?? FieldTree.map([:])
         let tree: FieldTree = .map([
             "apiVersion": .text(apiVersion),
             "kind": .text(kind),
             "metadata": declaredMetadata(object["metadata"] ?? FieldTree.map([:])),
-            "spec": withoutDefaults(spec, at: FieldPath(["spec"])),
+            "spec": without(defaults, in: spec, at: FieldPath(["spec"])),
         ])
-        let decoded = decode(tree)
+        let decoded = decode(tree, defaults: defaults)
         guard let cluster = decoded.resource else { return decoded }
         let refused = cluster.problems(on: .kubernetes)
         guard refused.isEmpty else {
@@ -36,15 +40,15 @@ extension EtcdCluster {
     }
 
     /// Drops fields that have their default value, which would trigger "has no effect" warnings.
-    private static func withoutDefaults(_ tree: FieldTree, at path: FieldPath) -> FieldTree {
+    private static func without(_ defaults: EtcdCluster, in tree: FieldTree, at path: FieldPath)
+        -> FieldTree
+    {
         guard case .map(let fields) = tree.value, schema.group(path) != nil else { return tree }
         var kept: [FieldTree.Field] = []
         for field in fields {
             let child = path.appending(field.key)
-            if let value = schema.field(child)?.defaultValue, value.value == field.value.value {
-                continue
-            }
-            kept.append(FieldTree.Field(field.key, withoutDefaults(field.value, at: child)))
+            if schema.field(child)?.read(defaults) == field.value.value { continue }
+            kept.append(FieldTree.Field(field.key, without(defaults, in: field.value, at: child)))
         }
         return FieldTree(.map(kept))
     }

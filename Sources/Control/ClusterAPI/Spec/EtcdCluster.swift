@@ -14,6 +14,8 @@ package struct EtcdCluster: Resource {
         self.metadata = metadata
     }
 
+    package static var currentDefaults: EtcdCluster? { ClusterDefaults.current.resource }
+
     package var name: ClusterName { metadata.clusterName }
 
     package mutating func changePaths(_ change: (String) -> String) {

@@ -7,7 +7,8 @@ extension ClusterRecord {
         self.init(cluster: cluster, uid: uid, token: "", slots: [], source: source)
         clusterID = ""
         advance(.protect)
-        if on == .kubernetes { takeKubernetesDefaults() }
+        isExternalOnKubernetes = on == .kubernetes
+        if isOnKubernetes { scheduleOffset = ScheduleSpread.offset(forUID: uid) }
     }
 
     /// Whether `spec.external.endpoints` was edited since the members were recorded.

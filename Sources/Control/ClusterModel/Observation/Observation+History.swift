@@ -15,7 +15,7 @@ extension ClusterView {
     /// A member is near its quota, and the operator may compact the history now. After NOSPACE,
     /// the repair of that alarm takes over.
     package var isHistoryCompactionDue: Bool {
-        guard record.compactsHistory == true, record.activity == .serving, voters.hasQuorum,
+        guard record.activity == .serving, voters.hasQuorum,
             seen.alarms.isEmpty, !seen.suspectsCorruption,
             seen.historyCompactedAt.map({ elapsed(since: $0) >= .seconds(60) }) ?? true
         else { return false }

@@ -5,13 +5,7 @@ import ClusterAPI
 extension ClusterRecord {
     /// Applies to every rebuild except a promotion after a clean stop, because no other can prove
     /// that it has lost no write.
-    package var revokesLeases: Bool { (accepted.spec.healing.leases ?? defaultLeases) == .revoke }
-
-    /// Sets the default for a new cluster. An image other than the operator's may be too old to
-    /// revoke leases, and a default must not block a recovery.
-    package mutating func chooseDefaultLeases(operatorImage: String) {
-        defaultLeases = (accepted.spec.image ?? operatorImage) == operatorImage ? .revoke : .keep
-    }
+    package var revokesLeases: Bool { accepted.spec.healing.leases == .revoke }
 
     /// Records, for the status, how many leases were revoked when the current timeline began.
     package mutating func noteRevoked(leases count: Int64?) {

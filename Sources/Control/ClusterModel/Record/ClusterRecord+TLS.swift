@@ -35,7 +35,6 @@ extension ClusterRecord {
         return applied.spec.tls.isEnabled ? applied.spec.tls : nil
     }
 
-    /// An operator that knows neither TLS nor managed authentication would drop their settings.
     package var usesSecurityFeatures: Bool { usesTLS || accepted.spec.auth.enabled != nil }
 
     /// Every member runs with these CA bundles, and no rollout is in progress.
@@ -61,7 +60,7 @@ extension ClusterRecord {
         noteRestart(at: cluster.spec.restartedAt)
         noteRequest(for: cluster.spec.restore)
         if cluster.spec.storage.storageClassName != accepted.spec.storage.storageClassName {
-            movesVolumes = true
+            defaults.movesVolumes = true
         }
         accepted = cluster
         retiringTLS = !cluster.spec.tls.isEnabled && usesTLS ? before : nil

@@ -68,45 +68,28 @@ package struct ClusterRecord: Hashable, Sendable {
     package var predecessors: [String]?
     /// How the last timelines began, oldest first. Use `origin` for the current one.
     package var origins: [TimelineOrigin]?
-    /// True if retention may remove all backups of an earlier timeline. Nil if an earlier release
-    /// created the cluster, so that an upgrade deletes no backup.
-    package var expiresTimelines: Bool?
-    /// True if retention also covers the lost clusters that this one was recovered from. Nil if an
-    /// earlier release created the cluster.
-    package var expiresAncestors: Bool?
-    /// True if the operator compacts the history before it fills the quota. Nil if the cluster was
-    /// adopted, or created by an earlier release.
-    package var compactsHistory: Bool?
     /// What a standby has learned from its source's backups, for its promotion.
     @Shared package var inheritance: InheritedMetadata?
-    /// The users that were declared for this cluster, until the ledger lists them as deleted. Nil
-    /// if an earlier release created it, other than by a promotion: it then owns all managed users.
-    package var ownUsers: [String]?
+    /// The users that were declared for this cluster, until the ledger lists them as deleted. Empty
+    /// if `defaults.ownsAllUsers`.
+    package var ownUsers: [String] = []
     /// Nil until there is a managed user.
     @Shared package internal(set) var ledger: UserLedger?
     /// Counts the ledger's changes, so that each reaches the backup store.
     package internal(set) var ledgerVersion: Int?
-    /// True once `spec.storage.storageClassName` was edited. Earlier releases left members on their
-    /// old class, and an upgrade of the operator must replace none.
-    var movesVolumes: Bool?
     /// Set from a stop of a cluster with backups until the stores know of the next start.
     @Shared package var plannedStop: PlannedStop?
     /// Set until every member has the desired configuration.
     @Shared package var rollout: Rollout?
-    /// The defaults of the operator version that first accepted the cluster. They are pinned
-    /// because another version's defaults would restart every member (safety rule 35). Nil in
-    /// records written before this field existed.
-    package var defaults: Shared<EtcdCluster>?
-    /// Which defaults the cluster's Pods and PVCs have. Nil outside Kubernetes, and for a cluster
-    /// from before there were versions.
-    package var objectDefaults: Int?
+    /// What the cluster does where its spec is silent. See `resolve` for how a spec gets them.
+    package var defaults = ClusterDefaults.current
+    /// An external etcd has no members whose addresses would show its runtime.
+    var isExternalOnKubernetes = false
     /// See `restartedAt(declared:)`. Oldest first; nil outside Kubernetes.
     package var formerRestarts: [String]?
-    /// See `ScheduleSpread`. Nil for a cluster from before this field, which keeps exact times, and
-    /// outside Kubernetes, where `Fleet` limits how many jobs run at once.
+    /// See `ScheduleSpread`. Nil for exact times, as outside Kubernetes, where `Fleet` limits how
+    /// many jobs run at once.
     package var scheduleOffset: Int64?
-    /// The default of `spec.healing.leases`. Nil for a cluster from before that field.
-    package var defaultLeases: ClusterSpec.LeasePolicy?
     /// The last accepted resource, complete with its defaults.
     @Shared package var accepted: EtcdCluster
     /// The resource that the members were configured from, apart from changes by a rollout in
@@ -136,27 +119,14 @@ package struct ClusterRecord: Hashable, Sendable {
         departed = []
         clusterID = ""
         members = []
-        pinDefaults()
         place(in: slots)
-        if isOnKubernetes { takeKubernetesDefaults() }
-    }
-
-    mutating func takeKubernetesDefaults() {
-        objectDefaults = 2
-        scheduleOffset = ScheduleSpread.offset(forUID: uid)
+        if isOnKubernetes { scheduleOffset = ScheduleSpread.offset(forUID: uid) }
     }
 
     /// Sets the desired state. A deletion can be cancelled until all files have been moved.
     package mutating func want(_ desired: Desired) {
         if desired == .deleted, self.desired != .deleted { desiredBefore = self.desired }
         self.desired = desired
-    }
-
-    /// Pins this version's defaults, unless the record already has some.
-    package mutating func pinDefaults() {
-        guard defaults == nil else { return }
-        let nothing = EtcdCluster(metadata: Metadata(name: name, namespace: namespace))
-        defaults = Shared(wrappedValue: nothing)
     }
 
     /// Assigns the slots, which determine the IDs and members. Allowed only before any has started.
@@ -199,7 +169,7 @@ extension ClusterRecord {
     package var isExternal: Bool { activity == .external }
 
     package var isOnKubernetes: Bool {
-        isExternal ? objectDefaults != nil : members.contains { $0.slot.domain != nil }
+        isExternal ? isExternalOnKubernetes : members.contains { $0.slot.domain != nil }
     }
 
     /// The port block to use if the spec leaves the choice to the operator. During a move between
@@ -210,6 +180,11 @@ extension ClusterRecord {
     /// list.
     package var voters: [Member] {
         members.filter { $0.isVoter && $0.departure?.unlistedAt == nil }
+    }
+
+    /// Some member runs the embedded engine, or would be rolled back to it.
+    package var hasEmbeddedMembers: Bool {
+        members.contains { $0.launch?.isEmbedded == true || $0.lastGood?.isEmbedded == true }
     }
 
     /// The members that are not marked for removal.
@@ -359,12 +334,10 @@ extension ClusterRecord: Codable {
         case namespace, name, uid, incarnation, desired, desiredBefore, token, clusterID, members
         case nextOrdinal, departed, users, adoption, replaced, restores, lastDataLoss, predecessors
         case skippedIncarnations, spentRestore, restoreBeforeStart
-        case formerRestarts, unusedSeeds, vacatedPorts, defaultLeases, refusedRestores
-        case rollout, defaults, objectDefaults, scheduleOffset, accepted, applied, retiringTLS
-        case source, sourceFolder, origins, inheritance, ownUsers, ledger, ledgerVersion
-        case movesVolumes, raftPosition, expiresTimelines, expiresAncestors, compactsHistory
+        case formerRestarts, unusedSeeds, vacatedPorts, refusedRestores, plannedStop
+        case rollout, scheduleOffset, accepted, applied, retiringTLS, raftPosition
+        case source, sourceFolder, origins, inheritance, ledger, ledgerVersion
         case unmanagedVoters = "strangers"
-        case plannedStop
     }
 
     package init(from decoder: any Decoder) throws {
@@ -391,16 +364,9 @@ extension ClusterRecord: Codable {
         spentRestore = try fields.optional(.spentRestore)
         restoreBeforeStart = try fields.optional(.restoreBeforeStart)
         predecessors = try fields.optional(.predecessors)
-        expiresTimelines = try fields.optional(.expiresTimelines)
-        expiresAncestors = try fields.optional(.expiresAncestors)
-        compactsHistory = try fields.optional(.compactsHistory)
         origins = try fields.optional(.origins)
-        ownUsers = try fields.optional(.ownUsers)
-        defaults = try fields.optional(.defaults)
-        objectDefaults = try fields.optional(.objectDefaults)
         formerRestarts = try fields.optional(.formerRestarts)
         scheduleOffset = try fields.optional(.scheduleOffset)
-        defaultLeases = try fields.optional(.defaultLeases)
         source = try fields.required(.source)
         sourceFolder = try fields.optional(.sourceFolder)
         accepted = try fields.required(.accepted)
@@ -413,9 +379,9 @@ extension ClusterRecord: Codable {
         inheritance = try fields.optional(.inheritance)
         ledger = try fields.optional(.ledger)
         ledgerVersion = try fields.optional(.ledgerVersion)
-        movesVolumes = try fields.optional(.movesVolumes)
         raftPosition = try fields.optional(.raftPosition)
         activity = try decodeActivity(from: fields)
+        try StoredDefaults(from: decoder).apply(to: &self)
     }
 
     private func decodeActivity(from fields: KeyedDecodingContainer<Key>) throws -> Activity {
@@ -446,6 +412,7 @@ extension ClusterRecord: Codable {
     }
 
     package func encode(to encoder: any Encoder) throws {
+        try StoredDefaults(of: self).encode(to: encoder)
         var fields = encoder.container(keyedBy: Key.self)
         let phase: Phase =
             activity.hasBootstrapped ? .bootstrapped : activity.hasStarted ? .started : .planned
@@ -477,23 +444,15 @@ extension ClusterRecord: Codable {
         try fields.encodeIfPresent(lastDataLoss, forKey: .lastDataLoss)
         try fields.encodeIfPresent(skippedIncarnations, forKey: .skippedIncarnations)
         try fields.encodeIfPresent(predecessors, forKey: .predecessors)
-        try fields.encodeIfPresent(expiresTimelines, forKey: .expiresTimelines)
-        try fields.encodeIfPresent(expiresAncestors, forKey: .expiresAncestors)
-        try fields.encodeIfPresent(compactsHistory, forKey: .compactsHistory)
         try fields.encodeIfPresent(origins, forKey: .origins)
         try fields.encodeIfPresent(inheritance, forKey: .inheritance)
-        try fields.encodeIfPresent(ownUsers, forKey: .ownUsers)
         try fields.encodeIfPresent(ledger, forKey: .ledger)
         try fields.encodeIfPresent(ledgerVersion, forKey: .ledgerVersion)
-        try fields.encodeIfPresent(movesVolumes, forKey: .movesVolumes)
         try fields.encodeIfPresent(raftPosition, forKey: .raftPosition)
         try fields.encodeIfPresent(rollout, forKey: .rollout)
         try fields.encodeIfPresent(plannedStop, forKey: .plannedStop)
-        try fields.encodeIfPresent(defaults, forKey: .defaults)
-        try fields.encodeIfPresent(objectDefaults, forKey: .objectDefaults)
         try fields.encodeIfPresent(formerRestarts, forKey: .formerRestarts)
         try fields.encodeIfPresent(scheduleOffset, forKey: .scheduleOffset)
-        try fields.encodeIfPresent(defaultLeases, forKey: .defaultLeases)
         try fields.encode(accepted, forKey: .accepted)
         try fields.encode(applied, forKey: .applied)
         try fields.encodeIfPresent(retiringTLS, forKey: .retiringTLS)

@@ -9,7 +9,7 @@ extension ClusterView {
         if member.hasDeletedClaim { return true }
         guard record.rollout?.halted == nil else { return false }
         return seen.strandedMembers.contains(member.name)
-            || record.movesVolumes == true && member.observed.claim?.lacksClass(of: spec) == true
+            || record.defaults.movesVolumes && member.observed.claim?.lacksClass(of: spec) == true
     }
 
     /// The voter that was added to replace this member. The two may share a node, so one has to go
@@ -42,9 +42,9 @@ extension PVCObservation {
 }
 
 extension Observation {
-    /// A warning for a storage class that was changed under a release that did not move members.
+    /// A warning for members that stay on another storage class than the spec's.
     var storageClassWarning: String? {
-        guard case .read(let record) = record, record.movesVolumes != true else { return nil }
+        guard case .read(let record) = record, !record.defaults.movesVolumes else { return nil }
         let names = members.compactMap(\.claim).filter { $0.lacksClass(of: spec) }.map(\.name)
         if names.isEmpty { return nil }
         return

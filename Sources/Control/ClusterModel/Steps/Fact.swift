@@ -104,7 +104,7 @@ extension ClusterRecord {
                 var known = users ?? [:]
                 known[name] = entry
                 users = known.isEmpty ? nil : known
-                if entry != nil, ownUsers?.contains(name) == false { ownUsers?.append(name) }
+                if entry != nil, !owns(user: name) { ownUsers.append(name) }
             case .ledger(let found): setLedger(found)
             case .forgottenIncarnations(let found):
                 skippedIncarnations = Set((skippedIncarnations ?? []) + found).sorted()

@@ -89,8 +89,10 @@ extension Observation {
 extension ClusterRecord {
     /// False for a user that came with restored or promoted data, and was never declared here.
     package func mayDelete(user: String) -> Bool {
-        ownUsers?.contains(user) != false || ledger?.deleted.contains(user) == true
+        owns(user: user) || ledger?.deleted.contains(user) == true
     }
+
+    func owns(user: String) -> Bool { defaults.ownsAllUsers || ownUsers.contains(user) }
 
     /// The entries of the users that were declared for this cluster.
     package var ownLedger: UserLedger {
@@ -108,7 +110,7 @@ extension ClusterRecord {
     mutating func setLedger(_ new: UserLedger) {
         guard new != ledger ?? UserLedger() else { return }
         let deleted = Set(new.deleted).subtracting(ledger?.deleted ?? [])
-        ownUsers?.removeAll(where: deleted.contains)
+        ownUsers.removeAll(where: deleted.contains)
         ledger = new
         ledgerVersion = (ledgerVersion ?? 0) + 1
     }

@@ -106,9 +106,8 @@ package struct Executor: Sendable {
             guard record == nil else { return .unchanged }
             record = try await create(external: cluster, source: source)
             return .done
-        case .rebuildRecord(var rebuilt):
+        case .rebuildRecord(let rebuilt):
             guard record == nil else { return .unchanged }
-            rebuilt.pinDefaults()
             try await records.commit(rebuilt)
             await placement.reserve(rebuilt)
             record = rebuilt

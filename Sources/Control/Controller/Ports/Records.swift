@@ -10,8 +10,7 @@ package protocol Records: Sendable {
 
     // MARK: - Record
 
-    /// Nil if the cluster has no record. Fields that an earlier release did not write get today's
-    /// defaults, permanently (safety rule 35).
+    /// Nil if the cluster has no record.
     func load() async throws(OperatorError) -> ClusterRecord?
 
     /// Returns once the record is durable.

@@ -70,11 +70,8 @@ package struct ClusterDirectory: Sendable {
     package func known(_ bytes: [UInt8]) -> ClusterRecord? { encoder.record(in: bytes) }
 
     /// Loads the record in order to manage the cluster, and rewrites it in this version's encoding.
-    /// Settings unknown to the version that wrote it are pinned to this version's defaults, so that
-    /// later upgrades do not change them (safety rule 35, inert upgrades).
     package func loadAndUpgradeRecord() throws(OperatorError) -> ClusterRecord? {
-        guard var record = try record() else { return nil }
-        record.pinDefaults()
+        guard let record = try record() else { return nil }
         let bytes = encoder.encode(record)
         let isComplete = try onDisk { () throws(DiskError) in
             try disk.read(path + "/cluster.json") == bytes

@@ -28,7 +28,7 @@ extension ClusterObjects {
         var pod = ownedObject(member, under: settings)
         // A service mesh's sidecar would delay networking and intercept the agent's TLS.
         var labels = ["sidecar.istio.io/inject": "false"]
-        if record.objectDefaults ?? 0 >= 2 { labels["istio.io/dataplane-mode"] = "none" }
+        if record.defaults.leavesAmbientMesh { labels["istio.io/dataplane-mode"] = "none" }
         labels.merge(settings.labels) { $1 }
         labels.merge(pod.labels) { $1 }
         labels[MetadataKey.role] = "member"
@@ -41,7 +41,7 @@ extension ClusterObjects {
         // Admission may put a sidecar first.
         annotations["kubectl.kubernetes.io/default-container"] = PodView.containerName
         // Cluster Autoscaler does not know our kind of controller. Its evictions respect the PDB.
-        if record.hasCurrentDefaults, !record.isEphemeral {
+        if !record.isEphemeral {
             annotations["cluster-autoscaler.kubernetes.io/safe-to-evict"] = "true"
         }
         annotations.merge(pod.annotations) { $1 }
@@ -103,8 +103,7 @@ extension ClusterObjects {
     }
 
     private func customize(_ container: inout Object, with settings: ClusterSpec.Pod) {
-        if record.hasCurrentDefaults { container["resources"] = Self.defaultResources }
-        if let resources = settings.resources { container["resources"] = Object(resources) }
+        container["resources"] = settings.resources.map { Object($0) } ?? Self.defaultResources
         let custom = Object(settings.tree)
         for key in ["env", "envFrom", "volumeMounts"] where !custom[key].isNull {
             container[key] = .list(container[key].items + custom[key].items)

@@ -16,11 +16,12 @@ package struct VolumeSizes: Hashable, Sendable {
         let storage = record.accepted.spec.storage
         let full = Quantity(bytes: max(1 << 30, need(forDatabase: storage.quota.bytes)))
         let limit = storage.maxSize ?? storage.size ?? full
-        let initial = storage.size ?? min(record.hasCurrentDefaults ? small : full, limit)
+        let initial = storage.size ?? min(record.defaults.growsVolumes ? small : full, limit)
         return VolumeSizes(
             initial: initial,
             limit: max(initial, limit),
-            isEnforced: record.hasCurrentDefaults || storage.size != nil || storage.maxSize != nil
+            isEnforced: record.defaults.growsVolumes || storage.size != nil
+                || storage.maxSize != nil
         )
     }
 
@@ -33,7 +34,7 @@ package struct VolumeSizes: Hashable, Sendable {
         return VolumeSizes(
             initial: members.initial,
             limit: members.limit,
-            isEnforced: record.hasCurrentDefaults || spec.storage.maxSize != nil
+            isEnforced: record.defaults.growsVolumes || spec.storage.maxSize != nil
         )
     }
 
@@ -58,9 +59,5 @@ package struct VolumeSizes: Hashable, Sendable {
 }
 
 extension ClusterRecord {
-    /// Whether the cluster uses the newer defaults: Pods have requests, volumes start small, and
-    /// Cluster Autoscaler may evict.
-    var hasCurrentDefaults: Bool { objectDefaults != nil }
-
     var isEphemeral: Bool { accepted.spec.storage.isEphemeral }
 }

@@ -81,19 +81,17 @@ struct WorkObjects: Sendable {
         -> ClusterSpec.Pod
     {
         var inherited = members
-        if record.hasCurrentDefaults {
-            // A quota on limits refuses a Pod without them.
-            var resources: Object = ["requests": ["cpu": "50m", "memory": "64Mi"]]
-            resources["limits"] = members.resources.map { Object($0)["limits"] } ?? .null
-            for name in ["cpu", "memory"] {
-                // Kubernetes refuses a request above its limit.
-                guard let limit = resources["limits", name].amount,
-                    resources["requests", name].amount ?? 0 > limit
-                else { continue }
-                resources["requests", name] = resources["limits", name]
-            }
-            inherited.resources = resources.tree
+        // A quota on limits refuses a Pod without them.
+        var resources: Object = ["requests": ["cpu": "50m", "memory": "64Mi"]]
+        resources["limits"] = members.resources.map { Object($0)["limits"] } ?? .null
+        for name in ["cpu", "memory"] {
+            // Kubernetes refuses a request above its limit.
+            guard let limit = resources["limits", name].amount,
+                resources["requests", name].amount ?? 0 > limit
+            else { continue }
+            resources["requests", name] = resources["limits", name]
         }
+        inherited.resources = resources.tree
         return record.accepted.spec.workPod.applied(to: inherited)
     }
 

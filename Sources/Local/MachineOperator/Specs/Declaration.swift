@@ -27,25 +27,11 @@ package struct Declaration: Hashable, Sendable {
 
     package var name: ClusterName { cluster.name }
 
-    /// The declared spec for an existing cluster. Omitted fields keep the defaults from when the
-    /// cluster was first accepted (safety rule 35, inert upgrades).
-    ///
-    /// Throws if the spec is invalid with those defaults, even if it is valid with this version's.
+    /// The declared spec for an existing cluster, with that cluster's defaults.
     package func cluster(for record: ClusterRecord) throws(SpecProblem) -> EtcdCluster {
-        let engine = record.accepted.spec.engine
-        return try withDefaults(of: record).searchingPath(text: text, in: folder, accepted: engine)
-            .keepingCompatibility(of: record)
-    }
-
-    private func withDefaults(of record: ClusterRecord) throws(SpecProblem) -> EtcdCluster {
-        var defaults = record.defaults?.wrappedValue
-        // Earlier releases pinned a compatibility, to which an upgraded cluster must not return.
-        defaults?.spec.engine = ClusterSpec().engine
-        guard let text, let defaults, defaults.spec != ClusterSpec() else {
-            return cluster.succeeding(record.accepted)
+        let wanted = try record.resolve(cluster) { defaults in
+            text.map { EtcdCluster.decode($0, in: folder, defaults: defaults) }
         }
-        let decoded = EtcdCluster.decode(text, in: folder, defaults: defaults)
-        guard let wanted = decoded.resource else { throw decoded.errors[0] }
-        return wanted.succeeding(record.accepted)
+        return wanted.searchingPath(text: text, in: folder, accepted: record.accepted.spec.engine)
     }
 }

@@ -24,7 +24,7 @@ extension ClusterRecord {
         restores = nil
         if let inheritance { inherit(inheritance, at: now) }
         restores = (restores ?? []).filter { $0.id != entry.id } + [entry]
-        (ownUsers, ledger) = ([], nil)
+        (ownUsers, defaults.ownsAllUsers, ledger) = ([], false, nil)
         inherit(inheritance?.ledger)
         inherit(inheritance?.users.map(UserLedger.init(names:)))
         // The source may still write backups under this name. They must never replace this data.

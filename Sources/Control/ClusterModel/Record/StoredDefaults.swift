@@ -1,0 +1,57 @@
+import ClusterAPI
+
+/// The keys of a stored record that hold its `ClusterDefaults`. A key is absent from records that
+/// are older than its default, and that means the behavior from before.
+///
+/// An agent of 0.5.0 drops the keys that it does not know from its copy of the record. It knows all
+/// of these, so a record that is rebuilt from such copies has its defaults.
+struct StoredDefaults: Codable {
+    private let defaults: EtcdCluster?
+    private let expiresTimelines: Bool?
+    private let expiresAncestors: Bool?
+    private let movesVolumes: Bool?
+    /// Absent if the cluster owns all users.
+    private let ownUsers: [String]?
+    /// Absent outside Kubernetes. There, each of 1 and 2 adds defaults for Pods and PVCs.
+    private let objectDefaults: Int?
+    /// Read only by 0.5.0, which keeps the history without it.
+    private let compactsHistory: Bool?
+    /// Read only by 0.5.0.
+    private let defaultLeases: ClusterSpec.LeasePolicy?
+
+    init(of record: ClusterRecord) {
+        let own = record.defaults
+        let name = record.accepted.name
+        var resource = EtcdCluster(metadata: Metadata(name: name.name, namespace: name.namespace))
+        resource.spec = own.spec
+        defaults = resource
+        expiresTimelines = own.expiresTimelines ? true : nil
+        expiresAncestors = own.expiresAncestors ? true : nil
+        movesVolumes = own.movesVolumes ? true : nil
+        ownUsers = own.ownsAllUsers ? nil : record.ownUsers
+        let version: Int? = own.leavesAmbientMesh ? 2 : own.growsVolumes ? 1 : nil
+        objectDefaults = record.isOnKubernetes ? version : nil
+        (compactsHistory, defaultLeases) = (true, own.spec.healing.leases)
+    }
+
+    func apply(to record: inout ClusterRecord) {
+        record.isExternalOnKubernetes = record.isExternal && objectDefaults != nil
+        record.ownUsers = ownUsers ?? []
+        var own = ClusterDefaults.current
+        own.spec = defaults?.spec ?? ClusterSpec()
+        // The first records pinned a compatibility, to which an upgraded cluster must not return.
+        own.spec.engine = ClusterSpec().engine
+        own.expiresTimelines = expiresTimelines == true
+        own.expiresAncestors = expiresAncestors == true
+        own.movesVolumes = movesVolumes == true
+        own.ownsAllUsers = ownUsers == nil
+        if record.isOnKubernetes {
+            own.growsVolumes = objectDefaults != nil
+            own.honorsEmptySecurityContext = objectDefaults != nil
+            own.leavesAmbientMesh = objectDefaults ?? 0 >= 2
+            // Agents of 0.3.0 to 0.5.0 report alike. This key, from 0.4.0, rules the first out.
+            own.trustsUnreportedImages = expiresTimelines == true
+        }
+        record.defaults = own
+    }
+}
