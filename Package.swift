@@ -199,9 +199,9 @@ let kubernetes: [Target] = [
         name: "Agent",
         dependencies: [
             "Adapters", "AgentProtocol", "BackupJobs", "ClusterAPI", "ClusterModel",
-            "Controller", "Cryptography", "DiskIO", "Encoding", "EtcdClient", "EtcdProto", "GRPC",
-            "HTTPClient", "HostAdapters", "ProcessesAndFiles", "TLS", nioCore, nioPosix, logging,
-            nioHTTP1,
+            "Controller", "Cryptography", "DiskIO", "Encoding", "Essentials", "EtcdClient",
+            "EtcdProto", "GRPC", "HTTPClient", "HostAdapters", "ProcessesAndFiles", "TLS", nioCore,
+            nioPosix, logging, nioHTTP1,
         ]
     ),
     .target(

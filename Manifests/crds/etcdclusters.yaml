@@ -418,7 +418,8 @@ spec:
                     enum:
                     - Revoke
                     - Keep
-                    description: What a restore, recovery or promotion does with leases. Revoke deletes them and their keys, so that lock holders learn that history changed. Keep restarts them. Defaults to Revoke, but to Keep for a cluster that was created before this field existed, or with a spec.image other than the operator's.
+                    description: What a restore, recovery or promotion does with leases. Revoke deletes them and their keys, so that lock holders learn that history changed. Keep restarts them.
+                    default: Revoke
                   quorumLoss:
                     type: object
                     description: Recovery after a majority of the members have permanently lost their data.
@@ -2693,7 +2694,7 @@ spec:
                 x-kubernetes-list-type: atomic
               conditions:
                 type: array
-                description: 'Current conditions of the cluster. Types: Ready, Available, Progressing, Degraded, QuorumHealthy, DataConsistent, SpecMissing, BackupHealthy, RestoreDrillPassed, AuthenticationEnforced, CertificatesValid, Reconciling, Stalled.'
+                description: 'Current conditions of the cluster. Types: Ready, Available, Progressing, Degraded, QuorumHealthy, DataConsistent, SpecMissing, BackupHealthy, RestoreDrillPassed, CertificatesValid, Reconciling, Stalled.'
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys:
                 - type
@@ -2763,6 +2764,9 @@ spec:
                     version:
                       type: string
                       description: etcd version reported by the member.
+                    release:
+                      type: string
+                      description: Release of etcd-operator that the member's binary or agent is from, or a bound such as <0.6.0 if it does not report one.
                     dbSize:
                       type: integer
                       format: int64

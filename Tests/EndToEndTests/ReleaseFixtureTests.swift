@@ -149,13 +149,10 @@ extension EndToEndTests {
         static let releases = ["10a1ba88"] + releasesWithOrigins
         /// They also build all members of a restore or standby at once.
         static let releasesWithOrigins = ["55a1731c"] + releasesWithHeartbeats
-        /// They also back up an external etcd, and their clusters revoke leases by default.
-        static let releasesWithHeartbeats = ["65faf0b6", "512585be"]
-
-        private static func promotedKeys(of release: String) -> String {
-            let leased = releasesWithHeartbeats.contains(release) ? "" : "leased\nyes\n"
-            return "greeting\ngrüß dich\nlast\nwrite\n" + leased
-        }
+        /// They also back up an external etcd.
+        static let releasesWithHeartbeats = ["65faf0b6", "512585be", "5f462170"]
+        /// The key with a lease is gone, whichever release created the standby.
+        private static let promotedKeys = "greeting\ngrüß dich\nlast\nwrite\n"
 
         @Test(arguments: releasesWithHeartbeats)
         func
@@ -210,7 +207,7 @@ extension EndToEndTests {
                 try await fixture.awaitRestored("copies", incarnation: 1)
                 #expect(try fixture.memberNames("copies") == ["copies-0", "copies-1", "copies-2"])
                 let keys = try await fixture.keys(of: "copies")
-                #expect(keys == Self.promotedKeys(of: release))
+                #expect(keys == Self.promotedKeys)
             }
         }
 
@@ -250,7 +247,7 @@ extension EndToEndTests {
             try await fixture.withOperator {
                 try await fixture.awaitRestored("standby", incarnation: 1)
                 let keys = try await fixture.keys(of: "standby")
-                #expect(keys == Self.promotedKeys(of: release))
+                #expect(keys == Self.promotedKeys)
                 let record = try fixture.record("standby")
                 #expect(!record.keys.contains("isStandby"))
             }
@@ -301,6 +298,35 @@ extension EndToEndTests {
             try await fixture.withOperator {
                 try await fixture.awaitRestored("two-stores", incarnation: 2)
                 #expect(try await fixture.keys(of: "two-stores") == "greeting\nhello\n")
+            }
+        }
+
+        /// The pinned binary is a script that runs `etcd-member` in the archive's root.
+        @Test func `members below the floor serve, and are restored after the printed upgrade`()
+            async throws
+        {
+            let fixture = try await ReleaseFixture("512585be", case: "restored")
+            defer { fixture.directory.remove() }
+            let program = "\(fixture.directory.path)/etcd-member"
+            let script = """
+                #!/bin/sh
+                [ "$1" = --version ] || exec '\(builtPrograms())/etcd-member' "$@"
+                printf 'etcd Version: 3.5.33\\nImplementation: etcd-member\\nRelease: 0.4.0\\n'
+                """
+            try Data(script.utf8).write(to: URL(fileURLWithPath: program), options: .atomic)
+            try FileManager.default.setAttributes([.posixPermissions: 0o755], ofItemAtPath: program)
+            try fixture.edit("restored.yaml", replacing: "id: undo", with: "id: again")
+            try await fixture.withOperator {
+                try await eventually("the restore is refused", within: .seconds(60)) {
+                    let text = try await fixture.run("describe", "restored")
+                    return text.contains("release 0.4.0") && text.contains("Healthy since")
+                        && text.contains("RestoreFailed")
+                        && text.contains("`etcd-operator rollout restart restored`")
+                }
+                #expect(try fixture.record("restored")["incarnation"] as? Int == 2)
+                try await fixture.run("rollout", "restart", "restored")
+                try await fixture.awaitRestored("restored", incarnation: 3)
+                #expect(try await fixture.keys(of: "restored") == "greeting\nhello\n")
             }
         }
 

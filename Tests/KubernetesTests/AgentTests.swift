@@ -84,8 +84,6 @@ final class FakeContainer: ProcessHost, RecoveryTools {
         throw OperatorError(.process, "this test has no database")
     }
 
-    func enforcesAuthentication(_ binary: String) async throws(OperatorError) -> Bool { true }
-
     func stage(
         _ directory: String,
         snapshot: String?,

@@ -23,26 +23,6 @@ import Testing
         PodTemplate(of: record.members[1], in: record, defaultImage: image)
     }
 
-    @Test func `members upgrade from 3.5 only once they run the current operator image`() {
-        var record = ClusterRecord(
-            cluster: EtcdCluster(metadata: Metadata(name: "orders")),
-            uid: "u1",
-            token: "orders-u1",
-            slots: [.init(member: "orders-0", domain: "example")],
-            source: ""
-        )
-        record.members[0].launch = MemberLaunchConfig(
-            program: "operator:1",
-            sha256: "",
-            arguments: []
-        )
-        var spec = ClusterSpec()
-        #expect(ImageStore(image: "operator:2").updateNeeded(before: spec, in: record) == nil)
-        spec.engine = .embedded(compatibility: "3.6")
-        #expect(ImageStore(image: "operator:2").updateNeeded(before: spec, in: record) != nil)
-        #expect(ImageStore(image: "operator:1").updateNeeded(before: spec, in: record) == nil)
-    }
-
     @Test func `a member's configuration pins both the operator and the etcd image`() {
         var record = newRecord()
         record.applied.spec.engine = engine

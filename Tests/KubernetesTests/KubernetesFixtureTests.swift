@@ -11,12 +11,14 @@ import Synchronization
 import TestKit
 import Testing
 
-/// The data that earlier releases stored on Kubernetes, and their agent messages, still decode.
+/// The data that earlier releases stored on Kubernetes, and the last one's agent messages, decode.
 /// `Tests/FixtureTools/make-kubernetes-fixture` records the archives.
 @Suite struct KubernetesFixtureTests {
     static let releases = ["0306a36"] + releasesWithRecords
     /// Their archives also have a declared user, and each state that three records went through.
-    static let releasesWithRecords = ["10a1ba88", "55a1731c", "65faf0b6", "512585be"]
+    static let releasesWithRecords = ["10a1ba88", "55a1731c", "65faf0b6", "512585be", previous]
+    /// Its agents run beside this operator, so its archive also has their messages.
+    static let previous = "5f462170"
 
     @Test(arguments: releases)
     func `an older release's cluster record, action journal and status load without loss`(
@@ -34,7 +36,7 @@ import Testing
         let record = try #require(try await records.load())
         let file = try parse(stored["cluster.json"])
         #expect(file["format"] == 4)
-        #expect(try lostFields(of: file["body"], in: record) == [])
+        #expect(try lostFields(of: file["body"], in: record).allSatisfy(isMigratedKey))
         #expect(String(records.epoch - 1) == stored["epoch"])
         #expect(records.nodes == (try parse(stored["nodes"]).stringFields))
 
@@ -50,7 +52,7 @@ import Testing
     }
 
     /// Loading a record writes it back with a new epoch. Agents of the release still decode it, so
-    /// it must neither lose nor gain a field.
+    /// it must neither lose nor gain a field, apart from the migration of its defaults.
     @Test(arguments: releasesWithRecords)
     func `an older release's cluster records for standby, restore and adoption resave unchanged`(
         release: String
@@ -76,8 +78,9 @@ import Testing
             let written = server.object(key)
             let new = try parse(written["data", "cluster.json"].stringValue)
             #expect(written["data", "epoch"] != stored["data", "epoch"], "\(state)")
-            #expect(differences(old, new, at: "") == [], "\(state): lost or changed")
-            #expect(differences(new, old, at: "") == [], "\(state): added or changed")
+            let (before, after) = (old["body"], new["body"])
+            let changed = differences(before, after, at: "") + differences(after, before, at: "")
+            #expect(changed.filter { !isMigratedKey($0) } == [], "\(state)")
         }
     }
 
@@ -112,9 +115,10 @@ import Testing
 
     /// A message that loses nothing when it is decoded and encoded again works in both directions:
     /// from an old sender, and to an old receiver.
-    @Test(arguments: releases)
-    func `an older release's agent messages keep every field`(release: String) async throws {
-        let exchanges = try await read("messages.json", of: release).fields
+    @Test func `the previous release's agent messages keep every field`() async throws {
+        var exchanges = try await read("messages.json", of: Self.previous).fields
+        // That release only warns if this question fails, and this one never asks it.
+        exchanges["order-isAuthenticationEnabled-200"] = nil
         let paths = Set(exchanges.values.compactMap { $0["path"].stringValue })
         #expect(paths == Set(Self.routes.keys))
         for (name, exchange) in exchanges {
@@ -128,11 +132,25 @@ import Testing
         }
     }
 
+    @Test func `an agent that reports no release is above the floor if it writes users`()
+        async throws
+    {
+        let exchange = try await read("messages.json", of: Self.previous)["observe-200"]
+        var report = try parse(exchange["response"].stringValue)
+        func release() throws -> MemberRelease {
+            try JSON.decode(AgentReport.self, from: report.json.utf8).release
+        }
+        #expect(try release().description == "<0.6.0" && !release().isBelowFloor)
+        for key in ["buildsSeedsTogether", "canLeaveService", "revokesLeases", "writesUsers"] {
+            report[key] = .null
+        }
+        #expect(try release().isBelowFloor)
+    }
+
     /// A recording may lack these.
     @Test func `rarely used agent commands keep their JSON encoding`() throws {
         let orders: [(any Encodable, String)] = [
             (MemberCommand.markDamaged(reason: "torn"), #"{"markDamaged":{"reason":"torn"}}"#),
-            (MemberCommand.isAuthenticationEnabled, #"{"isAuthenticationEnabled":{}}"#),
             (MemberCommand.clusterVersion, #"{"clusterVersion":{}}"#),
             (WorkCommand.cancelFetch, #"{"cancelFetch":{}}"#),
             (WorkCommand.dropFetchedSnapshot, #"{"dropFetchedSnapshot":{}}"#),
@@ -140,6 +158,15 @@ import Testing
         for (order, json) in orders {
             #expect(String(decoding: JSON.encode(order, pretty: false), as: UTF8.self) == json)
         }
+    }
+
+    /// What every record gets when it is loaded. 0.5.0 knows all of these keys.
+    private func isMigratedKey(_ path: String) -> Bool {
+        [
+            ".spec.healing.leases", ".defaultLeases", ".compactsHistory",
+            ".defaults.spec.engine.embedded",
+        ]
+        .contains(where: path.hasSuffix)
     }
 
     private typealias Message = any (Codable & Sendable).Type

@@ -33,7 +33,11 @@ import Testing
 
     private func report(_ state: DirectoryState, processID: Int32?) -> AgentReport {
         let cursor = AgentReport.Cursor(agent: "a", exits: 0)
-        var report = AgentReport(cursor: cursor, volume: VolumeObservation(state: state))
+        var report = AgentReport(
+            cursor: cursor,
+            volume: VolumeObservation(state: state),
+            certificates: .init(directory: "/pki", digest: nil)
+        )
         report.processID = processID
         return report
     }

@@ -266,20 +266,6 @@ import Testing
         #expect(try file("server.pem", bench) != first)
     }
 
-    @Test
-    func `an outdated Pod agent blocks enabling TLS only if the operator image tag is unchanged`()
-        async throws
-    {
-        let upgraded = try await SecurityBench(image: "b", hasOldAgent: true)
-        let waiting = try #require(try await upgraded.reconcile())
-        #expect(waiting.trustHash != nil)
-        #expect(waiting.problem == nil)
-        let sameTag = try await SecurityBench(hasOldAgent: true)
-        let blocked = try #require(try await sameTag.reconcile())
-        #expect(blocked.trustHash == nil)
-        #expect(blocked.problem?.contains("a new tag") == true)
-    }
-
     @Test func `an agent writes certificates only to their directory`() async throws {
         let pod = try AgentFixture()
         let files = [CertificateFile(name: "../record.json", content: "x")]

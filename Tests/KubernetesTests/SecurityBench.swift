@@ -20,7 +20,7 @@ private struct DirectAgent: AgentConnection {
     ) async throws(OperatorError) -> AgentReport {
         let request = AgentRequest.Observe(to: pod.recipient, record: record, cursor: cursor)
         var report = try await pod.agent.observe(request)
-        if isOld { report.certificates = nil }
+        if isOld { (report.reportedRelease, report.writesUsers) = (nil, nil) }
         return report
     }
 

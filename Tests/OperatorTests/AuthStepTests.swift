@@ -208,24 +208,4 @@ import Testing
         #expect(bench.members.now.passwords == before.passwords)
         #expect(bench.members.now.saved == before.saved)
     }
-
-    @Test
-    func `a spec edit that would upgrade members is rejected until auth is enforced or disabled`()
-        async
-    {
-        var record = Sample.record(.serving)
-        var status = ClusterStatus()
-        let now = Timestamp(seconds: 0)
-        status.set(.authenticationEnforced, .false, reason: "Any", message: "", at: now)
-        let admission = Admission(programs: FakePrograms())
-        var upgrade = ClusterSpec()
-        upgrade.tls.mode = .auto
-        let refused = await admission.problems(of: upgrade, in: record, status)
-        #expect(refused.map(\.path) == ["spec.auth"])
-        var cleared = ClusterSpec()
-        cleared.auth.enabled = false
-        #expect(await admission.problems(of: cleared, in: record, status).isEmpty)
-        record.accepted.spec = upgrade
-        #expect(await admission.problems(of: ClusterSpec(), in: record, status).isEmpty)
-    }
 }

@@ -12,10 +12,6 @@ struct CopyingTools: RecoveryTools {
 
     func traits(of path: String) async throws(OperatorError) -> DatabaseTraits { found }
 
-    func enforcesAuthentication(_ binary: String) async throws(OperatorError) -> Bool {
-        !binary.hasSuffix("older")
-    }
-
     func salvage(_ copy: SurvivorCopy) async throws(OperatorError) -> Recovery.SourceSnapshot {
         #expect(copy.etcd == nil)
         do throws(DiskError) {

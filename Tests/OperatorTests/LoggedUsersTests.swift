@@ -85,7 +85,7 @@ import Testing
     }
 
     @Test
-    func `a standby cluster syncs auth changes without a full backup, except on older releases`()
+    func `a standby cluster syncs auth changes without a full backup`()
         throws
     {
         try log(5, after: 1, 10, at: 110)
@@ -96,8 +96,6 @@ import Testing
             StandbySyncPlan(order, named: nil, in: store.contents, saved: 0, waits: .none)
         }
         #expect(course()?.users?.authRevision == 5 && course()?.base == nil)
-        order.needsUsersInSnapshot = true
-        #expect(course()?.base?.authRevision == 5)
         order.staged?.authRevision = 5
         #expect(course()?.users == nil && course()?.base == nil)
     }

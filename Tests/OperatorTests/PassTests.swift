@@ -41,6 +41,24 @@ import Testing
     }
 
     @Test(.timeLimit(.minutes(1)))
+    func `rule 41: a new member gets the installed binary if the others' is below the floor`()
+        async throws
+    {
+        let stage = try WorkerStage()
+        try await stage.bringUp()
+        var record = try #require(try stage.cluster.record())
+        for index in 0..<3 { record.members[index].launch?.sha256 = "old" }
+        try stage.cluster.save(record)
+        let next = try WorkerStage(after: stage)
+        try await next.bringUp()
+        #expect(try next.cluster.status()?.members.allSatisfy { $0.release == .unreported } == true)
+        next.declare("replicas: 4")
+        await next.pass(4)
+        let binaries = try next.cluster.record()?.members.map(\.launch?.sha256)
+        #expect(binaries == ["old", "old", "old", "00"])
+    }
+
+    @Test(.timeLimit(.minutes(1)))
     func `a stuck reconcile sets conditions to Unknown while it lasts, and emits a warning`()
         async throws
     {
@@ -138,7 +156,7 @@ import Testing
         var record = try #require(try stage.cluster.record())
         // The record as an operator with different defaults would have left it.
         let beat = Duration.milliseconds(150)
-        record.defaults?.wrappedValue.spec.settings.heartbeatInterval = beat
+        record.defaults.spec.settings.heartbeatInterval = beat
         record.accepted.spec.settings.heartbeatInterval = beat
         record.applied.spec.settings.heartbeatInterval = beat
         try stage.cluster.save(record)
@@ -186,29 +204,12 @@ import Testing
         let stage = try WorkerStage()
         try await stage.bringUp()
         var old = try #require(try stage.cluster.record())
-        var defaults = try #require(old.defaults).wrappedValue
-        defaults.spec.engine = .embedded(compatibility: "3.6")
-        old.defaults = Shared(wrappedValue: defaults)
+        old.defaults.spec.engine = .embedded(compatibility: "3.6")
         try stage.cluster.save(old)
         let next = try WorkerStage(after: stage)
         next.declare("replicas: 3")
         await next.pass()
         #expect(try next.cluster.record()?.accepted == old.accepted)
-    }
-
-    @Test(.timeLimit(.minutes(1)))
-    func `rule 35: defaults missing from an old cluster record are persisted at once`() async throws
-    {
-        let stage = try WorkerStage()
-        try await stage.bringUp()
-        var old = try #require(try stage.cluster.record())
-        old.defaults = nil
-        try stage.cluster.save(old)
-        let next = try WorkerStage(after: stage)
-        next.declare("replicas: 3")
-        await next.pass()
-        let spec = try next.cluster.record()?.defaults?.wrappedValue.spec
-        #expect(spec == ClusterSpec())
     }
 
     @Test(.timeLimit(.minutes(1)))

@@ -35,8 +35,6 @@ extension RecoveryTools {
         throw OperatorError(.process, "this test has no database")
     }
 
-    func enforcesAuthentication(_ binary: String) async throws(OperatorError) -> Bool { true }
-
     func stage(
         _ directory: String,
         snapshot: String?,

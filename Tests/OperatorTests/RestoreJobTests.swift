@@ -310,37 +310,13 @@ import Testing
         #expect(allowed == "backup full-1")
     }
 
-    @Test(arguments: ["member-00/member", "member-00/older"])
-    func `with spec.auth.enabled, data with users is restored if the binary enforces auth`(
-        program: String
-    ) async throws {
-        let result = try await restore(DatabaseTraits(isAuthEnabled: true)) { record in
-            record.accepted.spec.auth.enabled = true
-            record.members[0].launch = MemberLaunchConfig(
-                program: program,
-                sha256: "00",
-                arguments: ["--compatibility=3.5"]
-            )
-        }
-        #expect(result.contains(program.hasSuffix("older") ? "does not enforce" : "backup full-1"))
-        #expect((result == "backup full-1") == program.hasSuffix("member"))
-    }
-
-    @Test(arguments: ["member-00/member", "member-00/older"])
-    func `with a credentials file, data with users is restored if the binary enforces auth`(
-        program: String
-    ) async throws {
-        let result = try await restore(DatabaseTraits(isAuthEnabled: true)) { record in
-            record.accepted.spec.auth.credentialsFile = "/operator.user"
-            record.members[0].launch = MemberLaunchConfig(
-                program: program,
-                sha256: "00",
-                arguments: ["--compatibility=3.5"]
-            )
-        }
-        let isOld = program.hasSuffix("older")
-        #expect(result.contains("does not enforce") == isOld)
-        #expect((result == "backup full-1") == !isOld)
+    @Test func `data with users is restored with spec.auth.enabled, or a credentials file`()
+        async throws
+    {
+        let secured = DatabaseTraits(isAuthEnabled: true)
+        let managed = try await restore(secured) { $0.accepted.spec.auth.enabled = true }
+        let kept = try await restore(secured) { $0.accepted.spec.auth.credentialsFile = "/user" }
+        #expect([managed, kept] == ["backup full-1", "backup full-1"])
     }
 
     @Test func `data with auth is restored only once all members have switched to upstream etcd`()

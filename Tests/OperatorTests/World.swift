@@ -211,6 +211,10 @@ struct FakePrograms: BinaryStore {
         PinnedBinary(program: "member-00/member", sha256: "00")
     }
 
+    func release(of pinned: PinnedBinary) async -> MemberRelease? {
+        pinned.sha256 == "old" ? .unreported : nil
+    }
+
     func path(of pinned: PinnedBinary, from source: String) throws(OperatorError) -> String {
         "/bin/\(pinned.program)"
     }

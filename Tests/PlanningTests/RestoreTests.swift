@@ -360,25 +360,6 @@ import Testing
     }
 
     @Test
-    func `a cluster that does not enforce authentication says so in a condition, and stays Ready`()
-    {
-        var seen = Orders.healthy()
-        func report(after previous: ClusterStatus? = nil) -> ClusterStatus {
-            status(of: seen, plan: plan(seen), failure: nil, previous: previous)
-        }
-        seen.isAuthenticationIgnored = true
-        let warned = report()
-        #expect(warned.condition(.authenticationEnforced)?.reason == "AuthenticationIgnored")
-        #expect(warned.condition(.ready)?.status == .true)
-        seen.spec.auth.allowsUnauthenticated = true
-        #expect(report().condition(.authenticationEnforced)?.reason == "UnauthenticatedAllowed")
-        seen.isAuthenticationIgnored = nil
-        #expect(report(after: warned).condition(.authenticationEnforced)?.status == .false)
-        seen.isAuthenticationIgnored = false
-        #expect(report(after: warned).condition(.authenticationEnforced) == nil)
-    }
-
-    @Test
     func `a new cluster looks for no backup if it has no store or its dataLoss policy is Never`() {
         #expect(plan(Self.new(.never)).steps.first == .begin)
         var seen = Self.new()

@@ -25,11 +25,11 @@ import Testing
     @Test func `Reasons.md lists every event and condition reason in the source`() throws {
         let page = try SourceFile(reading: "Sources/Documentation/Reasons.md").lines.joined()
         let listed = Set(page.split(separator: "`"))
-        // CamelCase words that are not reasons: systemd settings, gRPC codes, Kubernetes values.
+        // CamelCase words that are not reasons: systemd settings, gRPC codes, Kubernetes values,
+        // lines of `--version`.
         let others: Set<Substring> = [
             "Canceled", "Create", "Delegate", "Delete", "Update", "KillMode", "List",
-            "PermissionDenied", "Restart",
-            "Unauthenticated",
+            "Implementation", "PermissionDenied", "Release", "Restart", "Unauthenticated",
             "Unavailable", "Unknown", "Unreadable", "None", "Recycle", "Retain",
         ]
         let targets = [

@@ -13,7 +13,7 @@ import Testing
         "Kubernetes": ["APIError", "ClusterObjects+Pod"],
         "Google Cloud Storage": ["GCSFailure"],
         "the Swift runtime": ["WorkerProcess"],
-        "a release": ["PodAdvice", "RetiredMarker"],
+        "a release": ["RetiredMarker"],
     ]
 
     @Test

@@ -42,21 +42,19 @@ package struct Admission: Sendable {
             }
         }
         var problems = EtcdCluster.schema.problems(of: transition)
-        if let message = programs.updateNeeded(before: wanted, in: record) {
+        // Agents get the record, and one below the floor may be unable to decode a newer version.
+        let outdated = reported.filter { $0.release?.isBelowFloor == true }.map(\.name)
+        if record.isOnKubernetes, !outdated.isEmpty, let version = wanted.embeddedVersion,
+            version > .oldestEmbedded, version != old.embeddedVersion,
+            version != record.applied.spec.embeddedVersion
+        {
+            let message = Remedy.upgrade(record, old).appended(
+                to: "cannot be raised while \(belowFloor(outdated)); undo this change",
+                for: record.cluster,
+                onKubernetes: true
+            )
             let path = "spec.engine.embedded.compatibility"
             problems.append(SpecProblem(severity: .error, path: path, message: message, mark: nil))
-        }
-        // A new binary would refuse the members' data. Reverting an earlier edit stays possible.
-        if wanted.isEmbedded, wanted.renewsProgram(of: old),
-            wanted.renewsProgram(of: record.applied.spec),
-            status?.condition(.authenticationEnforced) != nil
-        {
-            let message =
-                "this change would upgrade etcd-member, but \(unenforcedAuthentication); undo it, "
-                + "then \(unenforcedAuthenticationRemedy)"
-            problems.append(
-                SpecProblem(severity: .error, path: "spec.auth", message: message, mark: nil)
-            )
         }
         return problems
     }

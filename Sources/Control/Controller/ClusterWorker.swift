@@ -42,7 +42,6 @@ package actor ClusterWorker {
     var refusal: String?
     var commands = CommandQueue()
     var backgroundStep: BackgroundStep?
-    var authenticationCheck = AuthenticationCheck()
     var authObserver = AuthObserver()
     /// Nil if the runtime manages no users.
     var userState: UserState?
@@ -280,7 +279,6 @@ package actor ClusterWorker {
             seen.record = record
         }
         seen.specWarnings = spec.warnings + userWarnings
-        if plan.steps.isEmpty { seen.isAuthenticationIgnored = await isAuthenticationIgnored(seen) }
         await reporter.updateStatus(seen, plan, failure: failure)
         await reporter.updateBackupRequests(spec.backupRequests, seen)
     }

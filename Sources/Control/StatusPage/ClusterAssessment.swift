@@ -63,7 +63,6 @@ struct ClusterAssessment {
         check(.dataConsistent, .false, .critical, "Members hold different data")
         check(.degraded, .true, .warning, "Degraded")
         check(.certificatesValid, .false, .warning, "Certificates are unusable")
-        check(.authenticationEnforced, .false, .warning, "Authentication is not enforced")
         check(.backupHealthy, .false, .warning, "Backups are unhealthy")
         if cluster.isExternal, !isStopped, !isStarting, status.backup?.recoverable == nil {
             // Backups are all that the operator does for it.

@@ -49,10 +49,6 @@ struct DirectoryReader: VolumeReader, DirectoryPort {
         return try walEnd(in: files.data)
     }
 
-    func isAuthenticationEnabled(in member: String) async throws(OperatorError) -> Bool {
-        try await tools.traits(of: directory.member(member).data).isAuthEnabled
-    }
-
     func databaseEnd(of member: String) async throws(OperatorError) -> DatabaseEnd {
         try await volumes.memberData.checkUnused(member)
         let files = directory.member(member)

@@ -140,8 +140,6 @@ extension MemberAgent {
                 throw OperatorError(.refused, "cannot start \(member): its Pod has no etcd binary")
             }
             try await volumes.memberData.verifyWAL(of: member, binary: etcd.path, in: record)
-        case .isAuthenticationEnabled:
-            result.flag = try await volumes.reader.isAuthenticationEnabled(in: member)
         case .checkSpaceToSalvage:
             try await volumes.replacedData.checkSpaceToSalvage(member)
         case .salvage:
@@ -182,6 +180,7 @@ extension MemberAgent {
                 token: token,
                 in: record
             )
+            // An operator of 0.5.0 requires it for several seeds.
             result.flag = true
             _ = try await volumes.replacedData.clearRecoveryWork()
         case .stageStandby(var fetched, let sha256, let record):
@@ -247,7 +246,7 @@ extension MemberCommand {
     /// Only one exclusive command runs at a time, even if the operator has stopped waiting for it.
     fileprivate var isExclusive: Bool {
         switch self {
-        case .stop, .state, .isAuthenticationEnabled, .checkSpaceToSalvage, .readSnapshot: false
+        case .stop, .state, .checkSpaceToSalvage, .readSnapshot: false
         case .leaveService, .replaceCertificates, .transfer(.offer), .transfer(.withdraw): false
         default: true
         }

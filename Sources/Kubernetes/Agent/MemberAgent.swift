@@ -3,6 +3,7 @@ import ClusterAPI
 import ClusterModel
 package import Controller
 import DiskIO
+import Essentials
 import HostAdapters
 package import Logging
 package import ProcessesAndFiles
@@ -130,11 +131,9 @@ package final class MemberAgent: Sendable {
             return state
         }
         let cursor = AgentReport.Cursor(agent: instance, exits: known.exitCount)
-        var report = AgentReport(cursor: cursor, volume: observed)
-        report.buildsSeedsTogether = true
-        report.canLeaveService = true
-        report.revokesLeases = true
-        report.writesUsers = true
+        let certificates = volume.certificateFiles
+        var report = AgentReport(cursor: cursor, volume: observed, certificates: certificates)
+        report.reportedRelease = MemberRelease(Release.current)
         let now = clocks.monotonicNow()
         if case .running(let id, let since) = process.state {
             report.processID = id
@@ -159,7 +158,6 @@ package final class MemberAgent: Sendable {
         // An unreadable sentinel is reported through the volume's state.
         let owner: String? = try? volume.owner()
         if owner == request.record.uid { report.revision = known.serial?.revision }
-        report.certificates = volume.certificateFiles
         return report
     }
 

@@ -88,7 +88,7 @@ package final class AgentClient: AgentConnection {
                 .seconds(1800)
             // These also read the whole database.
             case .readSnapshot, .installStandby: .seconds(1800)
-            case .walEnd, .isAuthenticationEnabled: .seconds(120)
+            case .walEnd: .seconds(120)
             case .clusterVersion, .verifyWAL, .clearSeed, .clearRecoveryWork: .seconds(120)
             case .updateCopy, .replaceCertificates, .leaveService: .seconds(3)
             default: .seconds(15)

@@ -1,3 +1,4 @@
+package import ClusterAPI
 package import ClusterModel
 package import Controller
 
@@ -52,20 +53,24 @@ package struct AgentReport: Sendable, Codable {
     package var epoch: UInt64 = 0
     /// The record revision of the newest command; nil if the volume is not this cluster's.
     package var revision: UInt64?
-    /// Nil if the agent is too old for TLS.
-    package var certificates: CertificateFiles?
-    /// Nil if the agent is too old to build one of several seeds.
-    package var buildsSeedsTogether: Bool?
-    /// Nil if the agent is too old for `MemberCommand.leaveService`.
-    package var canLeaveService: Bool?
-    /// Nil if the agent is too old to build a seed without leases.
-    package var revokesLeases: Bool?
-    /// Nil if the agent is too old to write the declared users into a seed's data.
-    package var writesUsers: Bool?
+    package var certificates: CertificateFiles
+    /// The release of the agent, and of the `etcd-member` in its image. Absent before 0.6.0.
+    package var reportedRelease: MemberRelease?
+    /// Absent only below the floor.
+    package var writesUsers: Bool? = true
+    // An operator of 0.5.0 refuses rebuilds without these, and without `writesUsers`.
+    private var buildsSeedsTogether: Bool? = true
+    private var canLeaveService: Bool? = true
+    private var revokesLeases: Bool? = true
 
-    package init(cursor: Cursor, volume: VolumeObservation) {
+    package init(cursor: Cursor, volume: VolumeObservation, certificates: CertificateFiles) {
         self.cursor = cursor
         self.volume = volume
+        self.certificates = certificates
+    }
+
+    package var release: MemberRelease {
+        reportedRelease ?? (writesUsers == true ? .unreportedByAgent : .unreported)
     }
 
     /// - Parameter now: When the report arrived, on the operator's monotonic clock.
@@ -76,6 +81,7 @@ package struct AgentReport: Sendable, Codable {
         } else if let foreignProcess {
             observed.state = .foreign(foreignProcess)
         }
+        observed.release = release
         if let killedAge { observed.killedAt = now - killedAge }
         return observed
     }

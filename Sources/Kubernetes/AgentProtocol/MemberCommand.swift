@@ -32,7 +32,6 @@ package indirect enum MemberCommand: Sendable, Codable {
     case clusterVersion
     case verifyWAL(record: ClusterRecord)
     /// Sets `flag`.
-    case isAuthenticationEnabled
     case checkSpaceToSalvage
     /// Sets `salvaged`.
     case salvage
@@ -40,12 +39,11 @@ package indirect enum MemberCommand: Sendable, Codable {
     case readSnapshot(path: String, offset: Int64)
     /// Stores a chunk for `seed`. Offset 0 discards what was stored before.
     case writeSnapshot(chunk: SnapshotChunk, offset: Int64)
-    /// Replaces `readSnapshot` and `writeSnapshot`, which remain for older agents.
+    /// Preferred to `readSnapshot` and `writeSnapshot`, which serve when its port is blocked.
     case transfer(order: TransferCommand)
     /// Restores what `writeSnapshot` stored, if it has this hash. `record` is the old cluster's.
     /// `rootUsers` is `RootUsers.file`, if the cluster has managed users.
     /// `cluster` is all new members, if there are several. An agent that knows it sets `flag`.
-    /// `users` is ignored by an agent without `AgentReport.writesUsers`.
     case seed(
         member: ClusterRecord.Member,
         snapshot: Recovery.SourceSnapshot,

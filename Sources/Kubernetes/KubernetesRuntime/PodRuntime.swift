@@ -70,12 +70,6 @@ package final class PodRuntime: Runtime {
         try await agents.send(order, to: member, uid: currentRecord().uid)
     }
 
-    func hasAgentThatIgnoresUsers(among members: [ClusterRecord.Member]) -> Bool {
-        members.contains { each in
-            agents[each.name].evidence.report.map { $0.writesUsers != true } ?? false
-        }
-    }
-
     // MARK: - Upkeep
 
     package func maintain(_ record: ClusterRecord) async {

@@ -63,8 +63,7 @@ struct RestorePreflight {
         if let backup {
             source = "backup \(backup.name)"
             // etcd's auth revision is 1 until a user or role is added.
-            let hasUsers = (backup.authRevision ?? 0) > 1
-            mayHaveAuth = hasUsers || status?.condition(.authenticationEnforced) != nil
+            mayHaveAuth = (backup.authRevision ?? 0) > 1
         } else {
             source = name
             mayHaveAuth = snapshot?.traits == nil

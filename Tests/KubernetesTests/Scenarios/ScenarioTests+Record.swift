@@ -21,7 +21,7 @@ extension ScenarioTests {
         }
     }
 
-    private func withoutOperator(_ body: () async throws -> Void) async throws {
+    func withoutOperator(_ body: () async throws -> Void) async throws {
         let namespace = ScenarioOperator.namespace
         let deployment = "deployment/etcd-operator"
         let replicas = try await namespace.get(deployment, "{.spec.replicas}")

@@ -34,6 +34,19 @@ extension ScenarioTests {
                 try await cluster.plugin(command, prints: "2 already current")
                 try await cluster.namespace.kubectl("delete", "etcdclusters", "-l", "wave=1")
             }
+            let releases = try await cluster.get("{.status.members[*].release}")
+            try #require(releases == "<0.6.0 <0.6.0 <0.6.0")
+            try await cluster.step("rebuild the record from the old agents' copies") {
+                let defaults = try await cluster.recordedDefaults()
+                try await withoutOperator {
+                    try await cluster.namespace.kubectl("delete", "configmap/quickstart-record")
+                }
+                try await pollKubernetes("the record has its defaults again") {
+                    (try? await cluster.recordedDefaults()) == defaults
+                }
+                let after = try await cluster.pods()
+                try #require(after == before)
+            }
             try await cluster.step("delete the leader's Pod") { try await deleteLeader(cluster) }
             try await cluster.step("delete a PVC and its Pod") {
                 let victims = Array(try await cluster.followers().prefix(1))
@@ -73,6 +86,20 @@ extension ScenarioCluster {
             "--output=jsonpath={.items[*].spec.containers[*].image}"
         )
         return Set(output.components(separatedBy: " "))
+    }
+
+    /// The keys of the record that hold its defaults, and the spec that it has accepted.
+    fileprivate func recordedDefaults() async throws -> NSDictionary {
+        let text = try await namespace.get("configmap/quickstart-record", #"{.data.cluster\.json}"#)
+        let file = try JSONSerialization.jsonObject(with: Data(text.utf8)) as? [String: Any]
+        let record = file?["body"] as? [String: Any] ?? [:]
+        let keys = [
+            "defaults", "expiresTimelines", "expiresAncestors", "compactsHistory", "defaultLeases",
+            "ownUsers", "objectDefaults", "scheduleOffset", "accepted",
+        ]
+        let found = record.filter { keys.contains($0.key) }
+        if found.count < keys.count { throw ScenarioFailure("the record has only \(found.keys)") }
+        return NSDictionary(dictionary: found)
     }
 
     fileprivate func requireMembers(toRun image: String) async throws {

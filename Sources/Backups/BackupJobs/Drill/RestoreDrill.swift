@@ -203,7 +203,8 @@ package final class RestoreDrill: Sendable {
             await client.close()
             throw OperatorError(
                 .member,
-                "a request to the member restored from \(name) failed: \(error)",
+                "a request to the member restored from \(name) failed: "
+                    + "\(Quotation(error.description))",
                 at: log
             )
         }

@@ -95,10 +95,6 @@ package struct StandbySyncPlan: Hashable, Sendable {
         if order.isFinal { inheritance?.replace(contents.ends) }
         if let point, timeline.id == point.timeline {
             continueData(at: point, with: timeline, in: contents, saved: saved)
-            if users != nil, order.needsUsersInSnapshot == true {
-                segments = []
-                load(timeline, in: contents)
-            }
         } else {
             load(timeline, in: contents)
         }

@@ -109,6 +109,7 @@ package struct ClusterDescription {
         var facts = ["revision \(member.revision.map { "\($0)" } ?? "unknown")"]
         if let size = member.dbSize { facts.append(Quantity(bytes: size).rounded) }
         if let version = member.version { facts.append("version \(version)") }
+        if let release = member.release { facts.append("release \(release)") }
         var lines = [
             inner.pair(
                 "State",

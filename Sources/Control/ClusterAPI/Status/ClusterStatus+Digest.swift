@@ -18,7 +18,7 @@ extension ClusterStatus {
             case .backupHealthy, .restoreDrillPassed: return true
             case .available: return !isReady || other.status != .true
             case .degraded, .stalled, .specMissing: return other.status != .false
-            case .dataConsistent, .authenticationEnforced, .certificatesValid:
+            case .dataConsistent, .certificatesValid:
                 return other.status != .true
             // These repeat `Ready`, `Available` or the plan.
             case .ready, .reconciling, .quorumHealthy, .progressing: return false

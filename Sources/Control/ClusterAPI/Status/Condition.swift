@@ -19,8 +19,6 @@ package struct Condition: Hashable, Sendable, Codable {
         case backupHealthy = "BackupHealthy"
         /// The last drill restored the backups and verified the result.
         case restoreDrillPassed = "RestoreDrillPassed"
-        /// Present, and false, only while members ignore the authentication in their data.
-        case authenticationEnforced = "AuthenticationEnforced"
         /// Present while TLS is in use: the wanted certificates are usable and have not expired.
         case certificatesValid = "CertificatesValid"
         /// Not ready, and expected to become so without help. Flux and kstatus read this.
@@ -50,10 +48,30 @@ extension Condition {
     package var needsAttention: Bool {
         switch type {
         case .stalled, .degraded, .specMissing: status == .true
-        case .dataConsistent, .backupHealthy, .restoreDrillPassed, .authenticationEnforced,
-            .certificatesValid:
+        case .dataConsistent, .backupHealthy, .restoreDrillPassed, .certificatesValid:
             status == .false
         case .ready, .available, .quorumHealthy, .progressing, .reconciling: false
         }
+    }
+}
+
+extension KeyedDecodingContainer {
+    /// Synthesized coding picks this overload. It skips the types that only another release has, so
+    /// that the rest of a stored status still loads.
+    func decode(_: [Condition].Type, forKey key: Key) throws -> [Condition] {
+        try decode([StoredCondition].self, forKey: key).compactMap(\.known)
+    }
+}
+
+private struct StoredCondition: Decodable {
+    private enum Key: CodingKey {
+        case type
+    }
+
+    let known: Condition?
+
+    init(from decoder: any Decoder) throws {
+        let type = try decoder.container(keyedBy: Key.self).decode(String.self, forKey: .type)
+        known = Condition.Kind(rawValue: type) == nil ? nil : try Condition(from: decoder)
     }
 }

@@ -123,6 +123,11 @@ extension EtcdCluster {
         .text("message", "Explanation of the member's health."),
         .time("since", "Time at which the member's health last changed."),
         .text("version", "etcd version reported by the member."),
+        .text(
+            "release",
+            "Release of etcd-operator that the member's binary or agent is from, or a bound such "
+                + "as <0.6.0 if it does not report one."
+        ),
         .integer("dbSize", "Size of the member's database, in bytes."),
         .integer("revision", "Latest revision on the member."),
         .time("revisionTime", "Time at which the member was last found healthy at a new revision."),

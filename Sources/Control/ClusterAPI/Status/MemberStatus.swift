@@ -28,6 +28,8 @@ package struct MemberStatus: Hashable, Sendable, Codable {
     /// When `health` last changed.
     package var since: Timestamp
     package var version: String?
+    /// As last known; nil for upstream etcd on one machine.
+    package var release: MemberRelease?
     package var dbSize: Int64?
     package var revision: Int64?
     /// When the member was last found healthy at a new revision.

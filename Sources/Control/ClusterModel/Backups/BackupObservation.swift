@@ -149,7 +149,8 @@ package struct BackupObservation: Hashable, Sendable, Codable {
 
     var zoneProblem: String? {
         unknownZone.map {
-            "time zone \($0) is unknown on this host, so the schedule uses UTC (install tzdata)"
+            "time zone \($0) is unknown on this host, so the schedule uses UTC "
+                + "(use an IANA name, or install tzdata)"
         }
     }
 }

@@ -1,3 +1,5 @@
+package import ClusterAPI
+
 package struct MemberObservation: Hashable, Sendable {
     package var name: String
     package var directory: DirectoryState
@@ -63,6 +65,8 @@ package struct MemberObservation: Hashable, Sendable {
     package var withoutClientsAt: Duration?
     /// How another container keeps its Pod from being ready.
     package var podFault: String?
+    /// As last known; nil if it is unknown, and for upstream etcd without an agent.
+    package var release: MemberRelease?
     /// Nil where members have no PVCs.
     package var claim: PVCObservation?
     /// False if its host name has not resolved to its current address yet.

@@ -100,8 +100,6 @@ package struct Observation: Hashable, Sendable {
     @Shared package var staged: StagedData?
     /// When this operator first saw `spec.standby.promote`; nil while that is not true.
     package var promotionAsked: Timestamp?
-    /// Members ignore that their data has authentication enabled; nil if unknown.
-    package var isAuthenticationIgnored: Bool?
     /// Nil if the cluster shows no sign of authentication or TLS.
     package var auth: AuthObservation?
     /// Nil if the cluster uses no TLS.

@@ -74,6 +74,17 @@ extension Remedy {
             "bring \(member) back, or if it is stopped and its data is lost for good, add \(id) "
                 + "to the annotation etcd-operator.dev/lost-members"
         case .replace(let member): "to give up on \(member), \(replace(member))"
+        case .upgradeMembers(let isPinned, let isScaledDown, let isDown):
+            "to upgrade, "
+                + (isDown ? "run `\(program) up \(cluster.argument)`, then " : "")
+                + (isScaledDown ? "raise spec.replicas, then " : "")
+                + (isPinned
+                    ? "set spec.image to a newer release, or remove it"
+                    : "run `\(program) rollout restart \(cluster.argument)`")
+        case .restoreIntoNewCluster:
+            "they cannot be upgraded without a quorum, so declare a new cluster that restores this "
+                + "one's backups (spec.restore.from.cluster: \(cluster)), or restore a surviving "
+                + "member's data into it (`\(program) restore NEW --from-file`)"
         case .investigate: "see `\(program) describe \(cluster.argument)` and the members' logs"
         case .approveRecovery(let id):
             "to recover the cluster from the most up-to-date surviving member, which may lose "

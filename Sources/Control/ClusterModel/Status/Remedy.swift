@@ -35,6 +35,10 @@ package enum Remedy: Hashable, Sendable, Codable {
     /// known.
     case declareLost(String, id: String)
     case replace(String)
+    /// Members are below the floor. Only a running cluster rolls out.
+    case upgradeMembers(isPinned: Bool, isScaledDown: Bool, isDown: Bool)
+    /// Members are below the floor, and have lost their quorum.
+    case restoreIntoNewCluster
     /// Nothing more is known.
     case investigate
 
@@ -83,6 +87,7 @@ package enum Remedy: Hashable, Sendable, Codable {
             "an-edit-does-not-finish"
         case .revertSettings, .stopMember: "a-setting-keeps-members-from-serving"
         case .declareLost: "a-majority-is-unreachable"
+        case .upgradeMembers, .restoreIntoNewCluster: "members-are-too-old"
         case .replace: "a-member-is-unresponsive"
         case .approveRecovery, .recoverFromLearner, .recoverWithoutVoter, .restoreFromVoter,
             .restoreFromVoters, .removeVoter:

@@ -38,7 +38,6 @@ package func status(
     let compaction = plan.notes.filter { $0.reason == .compactionDisabled }
     let warnings = seen.warnings + compaction.map(\.message)
     status.warnings = warnings.isEmpty ? nil : warnings
-    status.judgeAuthentication(seen)
     status.auth = seen.authStatus
     status.tls = seen.tlsStatus
     status.adoption = seen.adoptionStatus(plan)
@@ -108,6 +107,7 @@ private func describe(
             ? .learner : member.id == leaderID ? .leader : .follower
     }
     status.version = observed.probe.version ?? old?.version
+    status.release = observed.release
     status.dbSize = observed.probe.dbSize ?? old?.dbSize
     status.revision = observed.probe.revision ?? old?.revision
     status.revisionTime = observed.revisionTime(after: old, at: seen.now.wall)

@@ -4,7 +4,7 @@ import ClusterModel
 extension Executor {
     func checkBinary(of spec: ClusterSpec) async throws(OperatorError) {
         let installed = programs.path(for: spec)
-        _ = try programs.pin(installed)
+        _ = try await pinCurrentBinary(for: spec)
         if !spec.isEmbedded, spec.tls.client.allowPlaintext,
             let why = spec.plaintextProblem(with: try await programs.version(of: installed))
         {
@@ -14,6 +14,21 @@ extension Executor {
             let why = spec.hindrance(of: try await programs.version(of: installed))
         else { return }
         throw OperatorError(.refused, why, at: "spec.engine.etcd.version")
+    }
+
+    /// Pins the binary for new members, unless it is below the floor.
+    func pinCurrentBinary(for spec: ClusterSpec) async throws(OperatorError) -> PinnedBinary {
+        let installed = programs.path(for: spec)
+        let pinned = try programs.pin(installed)
+        guard spec.isEmbedded, await programs.release(of: pinned)?.isBelowFloor == true else {
+            return pinned
+        }
+        throw OperatorError(
+            .refused,
+            "the installed etcd-member is from a release before \(MemberRelease.floor)",
+            at: installed,
+            remedy: "install the operator's release of it, or correct --member-binary"
+        )
     }
 
     /// Saves the record of a new cluster, with addresses for `count` members.
@@ -30,30 +45,20 @@ extension Executor {
         var predecessors = planned?.predecessors
         if planned == nil { predecessors = try await storage.predecessors(of: cluster) }
         let slots = try await placement.place(members: count, in: cluster.spec.network, uid: uid)
-        // An image that the spec names may be of a release that lacks the newest version.
-        let isCurrent = programs.path(for: cluster.spec) == programs.embeddedPath
         var record = ClusterRecord(
-            cluster: cluster.defaultingCompatibility(
-                to: isCurrent ? .newestEmbedded : .oldestEmbedded
-            ),
+            cluster: cluster.defaultingCompatibility(to: .newestEmbedded),
             uid: uid,
             token: "\(cluster.name.name)-\(uid)",
             slots: slots,
             source: source
         )
-        if planned == nil || planned?.defaultLeases != nil {
-            record.chooseDefaultLeases(operatorImage: programs.embeddedPath)
-        }
         if let planned {
+            record.defaults = planned.defaults
             record.want(planned.desired)
             record.sourceFolder = planned.sourceFolder
             record.inheritance = planned.inheritance
         }
         record.predecessors = predecessors
-        record.ownUsers = []
-        record.expiresTimelines = true
-        record.expiresAncestors = planned == nil ? true : planned?.expiresAncestors
-        record.compactsHistory = planned == nil ? true : planned?.compactsHistory
         if cluster.spec.standby != nil {
             record.advance(.standBy(planned?.activity.reservedSeed))
             if let planned, planned.activity.isStandby { record.nextOrdinal = planned.nextOrdinal }
@@ -76,7 +81,6 @@ extension Executor {
         let runtime = placement.runtimeKind
         var record = ClusterRecord(external: cluster, uid: newUID(), source: source, on: runtime)
         record.predecessors = try await storage.predecessors(of: cluster)
-        record.expiresTimelines = true
         try await storage.initialize(uid: record.uid)
         try await records.commit(record)
         return record

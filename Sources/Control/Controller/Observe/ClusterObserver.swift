@@ -25,6 +25,7 @@ final class ClusterObserver {
     private let volumes: any VolumeReader
     private let replacedData: any ReplacedData
     private let members: any Members
+    private let programs: any BinaryStore
     private let backups: (any BackupReader)?
     private let fleet: Fleet
     private let watchdog: Watchdog
@@ -39,6 +40,7 @@ final class ClusterObserver {
         volumes = executor.volumes
         replacedData = executor.replacedData
         members = executor.members
+        programs = executor.programs
         self.backups = backups
         self.fleet = fleet
         self.watchdog = watchdog
@@ -53,7 +55,7 @@ final class ClusterObserver {
 
     /// - Parameters:
     ///   - base: Has the time, the spec and the record.
-    ///   - lastStatus: Supplies the restart counts of the previous operator.
+    ///   - lastStatus: Supplies the restart counts and releases that the previous operator knew.
     ///   - mayReuseProbes: After an exit, do not wait for the other members to respond: they may be
     ///     electing a leader.
     func observe(
@@ -89,7 +91,10 @@ final class ClusterObserver {
         }
 
         if memberHistories.isEmpty {
-            for member in lastStatus?.members ?? [] { self[member.name].restarts = member.restarts }
+            for member in lastStatus?.members ?? [] {
+                self[member.name].restarts = member.restarts
+                self[member.name].release = member.release
+            }
         }
         let exits = await takeExits(record)
         for member in record.members {
@@ -182,8 +187,22 @@ final class ClusterObserver {
             observed.received = volume.received
             observed.processedBytes = volume.processedBytes
         }
+        observed.release = await release(of: member, process, in: record)
         addUnmarkedDamage(to: &observed)
         return observed
+    }
+
+    private func release(
+        of member: ClusterRecord.Member,
+        _ process: ProcessObservation,
+        in record: ClusterRecord
+    ) async -> MemberRelease? {
+        if record.isOnKubernetes {
+            self[member.name].release = process.release ?? self[member.name].release
+            return self[member.name].release
+        }
+        guard let launch = member.launch, launch.isEmbedded else { return nil }
+        return await programs.release(of: .init(program: launch.program, sha256: launch.sha256))
     }
 
     private func addUnmarkedDamage(to member: inout MemberObservation) {

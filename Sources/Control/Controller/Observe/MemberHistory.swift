@@ -1,9 +1,12 @@
+import ClusterAPI
 package import ClusterModel
 
 /// What this operator has observed of one member over time. All times are monotonic.
 package struct MemberHistory {
     package var exits = ExitHistory()
     var restarts = 0
+    /// Kept for the time in which the member has no Pod.
+    var release: MemberRelease?
     /// Why the member's data is corrupt, until its volume is marked.
     var unmarkedDamage: String?
     private(set) var lastProbe = Probe(.unknown)

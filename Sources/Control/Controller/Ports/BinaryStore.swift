@@ -15,8 +15,8 @@ package protocol BinaryStore: Sendable {
     /// The etcd version that a binary reports.
     func version(of source: String) async throws(OperatorError) -> EtcdVersion
 
-    /// Why the members must be updated before the record may hold this spec; nil if they need not.
-    func updateNeeded(before spec: ClusterSpec, in record: ClusterRecord) -> String?
+    /// The release of a pinned `etcd-member`; nil if it cannot be run here, or is another program.
+    func release(of pinned: PinnedBinary) async -> MemberRelease?
 
     /// Makes a copy of a binary that upgrades do not change.
     func pin(_ source: String) throws(OperatorError) -> PinnedBinary
@@ -29,8 +29,8 @@ package protocol BinaryStore: Sendable {
 extension BinaryStore {
     package func path(for spec: ClusterSpec) -> String { path(of: spec.engine) }
 
-    /// For members that never read the record.
-    package func updateNeeded(before spec: ClusterSpec, in record: ClusterRecord) -> String? { nil }
+    /// For a runtime whose members report their release themselves.
+    package func release(of pinned: PinnedBinary) async -> MemberRelease? { nil }
 
     /// The etcd version that members of this spec would report. Throws if the binary cannot be run.
     package func version(for spec: ClusterSpec) async throws(OperatorError) -> EtcdVersion {

@@ -116,6 +116,8 @@ package struct ProcessObservation: Hashable, Sendable {
     package var podFault: String?
     /// False if its host name has not resolved to its current address yet.
     package var isNameResolved = true
+    /// As its agent reports it; nil without an agent that responds.
+    package var release: MemberRelease?
 
     package init(state: ProcessState, isStopping: Bool = false, killedAt: Duration? = nil) {
         self.state = state

@@ -40,9 +40,6 @@ package protocol VolumeReader: Sendable {
 
     /// Where the database of a stopped member ends.
     func databaseEnd(of member: String) async throws(OperatorError) -> DatabaseEnd
-
-    /// Whether an embedded member's data has authentication enabled. The member may be running.
-    func isAuthenticationEnabled(in member: String) async throws(OperatorError) -> Bool
 }
 
 package struct VolumeObservation: Hashable, Sendable, Codable {

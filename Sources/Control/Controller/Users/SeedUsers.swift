@@ -24,15 +24,6 @@ package struct SeedUsers: Hashable, Sendable, Codable, CustomStringConvertible, 
 
     package var description: String { "\(users.count) users" }
     package var customMirror: Mirror { Mirror(self, children: [:]) }
-
-    /// The users that an agent that cannot write users must delete instead, so that old data brings
-    /// back no access. The operator creates the declared ones again once the cluster serves.
-    package func usersToLeaveOut(ofOldData isOld: Bool) -> [String] {
-        let declared = users.filter {
-            $0.isDeclared && !$0.sparesAdministrator && $0.password != nil
-        }
-        return deletedUsers + (isOld ? declared.map(\.name) : [])
-    }
 }
 
 /// Finds the passwords for a rebuild. One user's failure must not keep a cluster down, and that

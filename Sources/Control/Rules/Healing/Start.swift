@@ -92,7 +92,7 @@ extension ClusterView {
     }
 
     private func shouldRun(_ member: MemberView) -> Bool {
-        guard !member.isRunning, !hasLeft(member) else { return false }
+        guard !member.isRunning, !hasLeft(member), !awaitsNewerImage(member) else { return false }
         guard let departure = member.departure, departure.isFinal, departure.cause != .removed
         else { return true }
         // It is being replaced, but its removal needs a quorum, which may need its vote.

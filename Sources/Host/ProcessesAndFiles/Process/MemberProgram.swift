@@ -30,9 +30,9 @@ package final class MemberProgram: BinaryStore {
     /// Serializes copies, because clusters pin concurrently. A caller whose copy already exists
     /// does not take this lock, since a copy may block on a hung network file system.
     private let copyLock = Mutex(())
-    /// Cached results of `--version`.
-    private let versions = Mutex<[File: EtcdVersion]>([:])
-    /// The most recent failure to run `--version`, and when it happened.
+    /// Cached output of `--version`.
+    private let versions = Mutex<[File: [String: String]]>([:])
+    /// Each binary's last failure to run `--version`, and when it happened.
     private let versionFailures = Mutex<[File: (error: OperatorError, at: Duration)]>([:])
     private let runner: ToolRunner
 
@@ -51,8 +51,30 @@ package final class MemberProgram: BinaryStore {
         self.disk = disk
     }
 
-    /// Runs the binary with `--version`. The result is cached until the file changes.
     package func version(of source: String) async throws(OperatorError) -> EtcdVersion {
+        let text = try await versionFields(of: source)["etcd Version"]
+        guard let version = text.flatMap({ EtcdVersion($0) }) else {
+            throw OperatorError(
+                .binaryMissing,
+                "the binary does not report an etcd version with --version",
+                at: source,
+                remedy: "correct spec.engine.etcd.binary"
+            )
+        }
+        return version
+    }
+
+    package func release(of pinned: PinnedBinary) async -> MemberRelease? {
+        // A start reports a copy that is lost, corrupt or cannot be run.
+        guard (try? isIntact(pinned)) == true,
+            let fields = try? await versionFields(of: "\(folder)/\(pinned.program)"),
+            fields["Implementation"]?.hasPrefix("etcd-member") == true
+        else { return nil }
+        return fields["Release"].flatMap { MemberRelease($0) } ?? .unreported
+    }
+
+    /// The `name: value` lines of `--version`. They are cached until the file changes.
+    private func versionFields(of source: String) async throws(OperatorError) -> [String: String] {
         try checkAccess(source)
         let file: File
         do throws(DiskError) {
@@ -63,7 +85,7 @@ package final class MemberProgram: BinaryStore {
         } catch {
             throw OperatorError(state: error)
         }
-        if let version = versions.withLock({ $0[file] }) { return version }
+        if let fields = versions.withLock({ $0[file] }) { return fields }
         if let known = versionFailures.withLock({ $0[file] }),
             monotonicNow() - known.at < .seconds(60)
         {
@@ -74,21 +96,16 @@ package final class MemberProgram: BinaryStore {
             output = try await runner.answer(of: source, ["--version"], within: .seconds(10))
         } catch {
             // Cache the failure, because an immediate retry would block for just as long.
-            versionFailures.withLock { $0 = [file: (error, monotonicNow())] }
+            versionFailures.withLock { $0[file] = (error, monotonicNow()) }
             throw error
         }
-        let prefix = "etcd Version: "
-        let line = output.split(whereSeparator: \.isNewline).first { $0.hasPrefix(prefix) }
-        guard let version = line.flatMap({ EtcdVersion($0.dropFirst(prefix.count)) }) else {
-            throw OperatorError(
-                .binaryMissing,
-                "the binary does not report an etcd version with --version",
-                at: source,
-                remedy: "correct spec.engine.etcd.binary"
-            )
+        var fields: [String: String] = [:]
+        for line in output.split(whereSeparator: \.isNewline) {
+            let parts = line.split(separator: ": ", maxSplits: 1).map(String.init)
+            if parts.count == 2 { fields[parts[0]] = parts[1] }
         }
-        versions.withLock { $0[file] = version }
-        return version
+        versions.withLock { [fields] in $0[file] = fields }
+        return fields
     }
 
     private func checkAccess(_ source: String) throws(OperatorError) {

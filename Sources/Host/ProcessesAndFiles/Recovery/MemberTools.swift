@@ -105,13 +105,6 @@ package struct MemberTools: RecoveryTools {
         return try toolResult(DatabaseEnd.self, in: text, failure: "`tail` printed no result")
     }
 
-    package func enforcesAuthentication(_ binary: String) async throws(OperatorError) -> Bool {
-        // All releases report the same etcd version, but this flag came with authentication.
-        let arguments = ["snapshot", "restore", "--help"]
-        let help = try await runner.answer(of: binary, arguments, within: .seconds(30))
-        return help.contains("set-root-users")
-    }
-
     private struct ToolResult: Decodable {
         let revision: Int64
     }
@@ -192,9 +185,6 @@ package struct MemberTools: RecoveryTools {
         if member.disablesAuth { arguments.append("--disable-auth") }
         if let file = member.rootUsersFile { arguments += ["--set-root-users", file] }
         if let file = member.usersFile { arguments += ["--set-users", file] }
-        if let names = member.salvaged.deletedUsers {
-            arguments += ["--delete-users", names.joined(separator: ",")]
-        }
         if !member.salvaged.hasHash { arguments.append("--skip-hash-check") }
         arguments += member.copies.map { "\($0.key)=\($0.value)" }.sorted()
         _ = try await runner.run(programs.embeddedPath, arguments, log: member.log)

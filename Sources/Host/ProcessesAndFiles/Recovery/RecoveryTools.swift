@@ -19,9 +19,6 @@ package protocol RecoveryTools: Sendable {
         export: (after: Int64, path: String)?
     ) async throws(OperatorError) -> DatabaseEnd
 
-    /// False for an `etcd-member` release that ignores the authentication in its data.
-    func enforcesAuthentication(_ binary: String) async throws(OperatorError) -> Bool
-
     /// Creates the data directories of a new cluster's member and of its copies from a snapshot.
     func restore(_ member: SeedParameters) async throws(OperatorError)
 

@@ -16,10 +16,7 @@ package struct WorkPodBackups: BackupWork, BackupReader {
     // MARK: - Jobs
 
     package func run(_ job: BackgroundJob) async throws(OperatorError) {
-        guard case .follow(var order) = job else { return try await runtime.work.run(job) }
-        let members = try runtime.currentRecord().withCopies.members
-        if runtime.hasAgentThatIgnoresUsers(among: members) { order.needsUsersInSnapshot = true }
-        try await runtime.work.run(.follow(order))
+        try await runtime.work.run(job)
     }
 
     package func cancelFetch() async {

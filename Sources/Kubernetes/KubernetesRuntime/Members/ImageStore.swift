@@ -1,5 +1,5 @@
 package import ClusterAPI
-package import ClusterModel
+import ClusterModel
 package import Controller
 import KubernetesModel
 
@@ -30,25 +30,6 @@ package struct ImageStore: BinaryStore {
             throw OperatorError(.refused, "\(version) is not an etcd version", at: source)
         }
         return stated
-    }
-
-    /// Agents of a release that knows only 3.5 cannot decode a record with another compatibility.
-    /// The operator cannot tell an image's release, so it requires the one that the spec asks for.
-    package func updateNeeded(before spec: ClusterSpec, in record: ClusterRecord) -> String? {
-        func isRecent(_ spec: ClusterSpec) -> Bool {
-            (spec.embeddedVersion ?? .oldestEmbedded) != .oldestEmbedded
-        }
-        guard isRecent(spec), !isRecent(record.accepted.spec), !isRecent(record.applied.spec) else {
-            return nil
-        }
-        let image = spec.image ?? embeddedPath
-        let agents = record.members.compactMap {
-            $0.launch.map { MemberImages(program: $0.program) }
-        }
-        guard let old = agents.first(where: { $0.agent != image }) else { return nil }
-        return "members still run \(old.agent), which may know only 3.5; undo this change, update "
-            + "them to \(image) with `kubectl etcd-operator rollout restart` or spec.image, and "
-            + "then repeat it"
     }
 
     package func pin(_ source: String) throws(OperatorError) -> PinnedBinary {

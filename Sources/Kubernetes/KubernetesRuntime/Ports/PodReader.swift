@@ -41,10 +41,6 @@ struct PodReader: VolumeReader, PodPort {
         try await send(.walEnd, to: member).required(\.walEnd)
     }
 
-    func isAuthenticationEnabled(in member: String) async throws(OperatorError) -> Bool {
-        try await send(.isAuthenticationEnabled, to: member).required(\.flag)
-    }
-
     func databaseEnd(of member: String) async throws(OperatorError) -> DatabaseEnd {
         try await send(.databaseEnd, to: member).required(\.databaseEnd)
     }
@@ -60,18 +56,16 @@ struct PodReader: VolumeReader, PodPort {
         }
         var absences: [String: UnavailableReason] = [:]
         for seed in seeds { absences[seed] = absence(ofSeed: seed) }
-        if seeds.count > 1, let report = agents[seeds[0]].evidence.report,
-            report.buildsSeedsTogether != true
-        {
-            let message = "the members' image is too old to build several members at once"
-            absences[seeds[1]] = UnavailableReason(message, isTransient: false)
-        }
         return absences
     }
 
     private func absence(ofSeed seed: String) -> UnavailableReason? {
-        if isReachable(seed) { return nil }
         let known = agents[seed]
+        if isReachable(seed) {
+            // Its agent would keep leases and revoked users.
+            guard known.evidence.report?.release.isBelowFloor == true else { return nil }
+            return UnavailableReason(belowFloor([seed]), isTransient: false, cause: .podCannotRun)
+        }
         var absence = UnavailableReason(
             "\(seed), a member of the new cluster: \(known.absence.message)",
             isTransient: known.absence.isTransient,

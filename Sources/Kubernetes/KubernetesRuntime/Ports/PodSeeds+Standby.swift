@@ -42,22 +42,12 @@ extension PodSeeds {
         _ users: SeedUsers?,
         in record: ClusterRecord
     ) async throws(OperatorError) -> PromotedData {
-        // An older agent would build a cluster of one.
-        for each in record.activity.reservedSeed == nil ? [] : record.withCopies.members
-        where agents[each.name].evidence.report?.buildsSeedsTogether != true {
-            throw OperatorError(.refused, "the agent of \(each.name) is unreachable or too old")
-        }
-        if record.origin?.revokesLeases == true {
-            try checkCanRevokeLeases(record.withCopies.members)
-        }
         let rootUsers = runtime.identity.withLock { $0.rootUsers }
-        // All members must have the same users, so write none if any agent is too old to.
-        let hasOldAgent = runtime.hasAgentThatIgnoresUsers(among: record.withCopies.members)
         let order = MemberCommand.promoteStandby(
             point: point,
             record: record,
             rootUsers: rootUsers,
-            users: hasOldAgent ? nil : users
+            users: users
         )
         let result = try await send(order, to: member)
         return PromotedData(leases: result.leases, accounts: result.accounts)

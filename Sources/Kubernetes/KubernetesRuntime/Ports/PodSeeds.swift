@@ -16,7 +16,6 @@ struct PodSeeds: SeedBuilder, PodPort {
         token: String,
         in record: ClusterRecord
     ) async throws(OperatorError) {
-        if snapshot.revokesLeases == true { try checkCanRevokeLeases(members) }
         let targets = members.map { SnapshotHolder.member($0.name) }
         let digest: String
         if let restore = record.activity.recovery?.restore {
@@ -26,59 +25,19 @@ struct PodSeeds: SeedBuilder, PodPort {
                 record.activity.recovery?.source.map { SnapshotHolder.member($0.survivor) } ?? .work
             digest = try await runtime.copySnapshot(snapshot.snapshot, from: source, to: targets)
         }
-        var sent = record
-        // Older agents keep the data's authentication in a restore that has not begun, and in a
-        // cluster without TLS.
-        switch record.restoredAuth(of: members[0]) {
-        case .disabled where record.activity.recovery == nil:
-            sent.accepted.spec.auth.enabled = false
-        case .managed where !record.applied.spec.tls.isEnabled: sent.applied.spec.tls.mode = .auto
-        default: break
-        }
         let rootUsers = runtime.identity.withLock { $0.rootUsers }
-        var (data, written) = (snapshot, users)
-        // All seeds must have the same users, so write none if any agent is too old to.
-        if members.contains(where: { agents[$0.name].evidence.report?.writesUsers != true }) {
-            let isRestore =
-                record.activity.recovery == nil || record.activity.recovery?.restore != nil
-            let names = users?.usersToLeaveOut(ofOldData: isRestore) ?? []
-            (data.deletedUsers, written) = (names.isEmpty ? nil : names, nil)
-        }
-        _ = try await members.concurrentMap {
-            [self, sent, data, written] member throws(OperatorError) in
+        _ = try await members.concurrentMap { [self] member throws(OperatorError) in
             let order = MemberCommand.seed(
                 member: member,
-                snapshot: data,
+                snapshot: snapshot,
                 sha256: digest,
                 token: token,
-                record: sent,
+                record: record,
                 rootUsers: rootUsers,
                 cluster: members.count > 1 ? members : nil,
-                users: written
+                users: users
             )
-            let result = try await send(order, to: member.name)
-            // Each seed would otherwise start as a cluster of its own.
-            guard members.count == 1 || result.flag == true else {
-                throw OperatorError(
-                    .refused,
-                    "the agent of \(member.name) ignored the other members"
-                )
-            }
-        }
-    }
-
-    /// An older agent would ignore the request, and keep the leases.
-    func checkCanRevokeLeases(_ seeds: [ClusterRecord.Member]) throws(OperatorError) {
-        for seed in seeds {
-            guard let report = agents[seed.name].evidence.report else {
-                throw OperatorError(.control, "the agent of \(seed.name) is unreachable")
-            }
-            if report.revokesLeases == true { continue }
-            throw OperatorError(
-                .refused,
-                "the image of \(seed.name) is too old to revoke leases",
-                remedy: "set spec.healing.leases to Keep until the members are updated"
-            )
+            return try await send(order, to: member.name)
         }
     }
 

@@ -33,13 +33,6 @@ package struct PodCertificates: Certificates {
         } catch {
             observed.problem = observed.problem ?? "spec.tls.adminSecret: \(error)"
         }
-        // The rollout would keep that Pod, and stop a member that it then cannot start.
-        if !record.hasMembersWithTLS, let name = record.members.map(\.name).first(where: isStuck) {
-            observed.trustHash = nil
-            observed.problem =
-                "Pod \(name) runs an older build of \(runtime.context.memberImage), which has no "
-                + "TLS; give the operator's image a new tag"
-        }
         return observed
     }
 
@@ -73,13 +66,6 @@ package struct PodCertificates: Certificates {
         for key in ["tls.crt", "tls.key"] { held[key] = secret?.secretText(key) }
         let files = try await manager.administratorFiles(held: held, in: record, at: now)
         try await runtime.secrets.update(name, with: files, of: record)
-    }
-
-    /// The member's agent has no TLS, although its Pod names the current image.
-    private func isStuck(_ member: String) -> Bool {
-        let evidence = runtime.agents[member].evidence
-        guard let report = evidence.report, report.certificates == nil else { return false }
-        return evidence.pod?.image == runtime.context.memberImage
     }
 }
 
@@ -156,9 +142,8 @@ private struct AgentDelivery: CertificateDelivery {
         let name = member.name
         let known = runtime.agents[name]
         guard let report = known.evidence.report else { return "\(name): \(known.absence.message)" }
-        guard let held = report.certificates else { return runtime.lacksTLS(name).description }
         let digest = AgentReport.CertificateFiles.digest(of: files)
-        if held.digest == digest { return nil }
+        if report.certificates.digest == digest { return nil }
         do throws(OperatorError) {
             try await runtime.send(.replaceCertificates(files: files), to: name)
         } catch {
@@ -166,7 +151,7 @@ private struct AgentDelivery: CertificateDelivery {
             if error.code == .control || error.code == .refused { return error.description }
             throw error
         }
-        runtime.agents.update(name) { $0.evidence.report?.certificates?.digest = digest }
+        runtime.agents.update(name) { $0.evidence.report?.certificates.digest = digest }
         return nil
     }
 
@@ -175,9 +160,7 @@ private struct AgentDelivery: CertificateDelivery {
         guard members.isEmpty else { return }
         runtime.identity.withLock { $0.certificates = nil }
         for member in try runtime.currentRecord().members {
-            guard runtime.agents[member.name].evidence.report?.certificates != nil else {
-                continue
-            }
+            guard runtime.agents[member.name].evidence.report != nil else { continue }
             if let why = try await deliver([], to: member) { throw OperatorError(.control, why) }
         }
     }
@@ -204,13 +187,9 @@ extension PodRuntime {
     func certificateArguments(of member: ClusterRecord.Member) throws(OperatorError) -> [String] {
         guard let tls = (member.next ?? member.launch)?.tls else { return [] }
         guard let files = agents[member.name].evidence.report?.certificates else {
-            throw lacksTLS(member.name)
+            throw OperatorError(.control, "the agent of \(member.name) is unreachable")
         }
         return tls.fileArguments(directory: files.directory)
-    }
-
-    fileprivate func lacksTLS(_ member: String) -> OperatorError {
-        OperatorError(.refused, "Pod \(member) runs an image that is too old for TLS")
     }
 }
 

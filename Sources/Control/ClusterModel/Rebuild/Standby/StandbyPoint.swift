@@ -60,8 +60,6 @@ package struct StandbyFetchRequest: Hashable, Sendable, Codable {
     package var operatorSince: Timestamp?
     /// A promotion waits for the result.
     package var isFinal = false
-    /// A member's agent is from a release that would ignore the users in a segment.
-    package var needsUsersInSnapshot: Bool?
 
     package init(staged: StandbyPoint?, stagedAt: Timestamp, asked: Timestamp) {
         self.staged = staged

@@ -103,8 +103,6 @@ package struct Recovery: Hashable, Sendable, Codable {
         package var bump: Int64
         /// When the snapshot was made; nil in records written before this field existed.
         package var at: Timestamp?
-        /// The users that a seed's data must not have. Only for agents that take no `SeedUsers`.
-        package var deletedUsers: [String]?
         /// The number of leases in a survivor's snapshot; nil if unknown.
         package var leases: Int64?
         /// The names of its accounts; nil if unknown.

@@ -10,6 +10,8 @@ extension ClusterView {
             findings.note(.unmet, .restoreFailed, message)
         }
         guard record.activity.hasBootstrapped, let wanted = wantedRestore else { return [] }
+        let action = "start restore \(wanted.id)"
+        if refuseBelowFloor(to: action, as: .restoreFailed, &findings) != nil { return [] }
         if let wait = record.waitOfStoppedRestore {
             // A backup that cannot be fetched is reported already.
             if !beginRestore(wanted, &findings).isEmpty {
@@ -64,7 +66,8 @@ extension ClusterView {
 
     /// A restore is wanted, and nothing shows that it cannot run.
     var isRestoreInEarnest: Bool {
-        guard let wanted = wantedRestore, seen.backupsBlocker == nil else { return false }
+        guard let wanted = wantedRestore, seen.backupsBlocker == nil, seen.floorViolation == nil
+        else { return false }
         if seen.seedAbsence?.cause == .podCannotRun { return false }
         // An edit may find the room, but it reaches the seeds only through the members.
         if hasGivenUpInVain, record.rollout != nil { return false }
