@@ -42,6 +42,7 @@ import Testing
             ("missesSpecEdits", "convergence"), ("keepsOldUsers", "right access"),
             ("ignoresReadiness", "the operator judges through the Service"),
             ("holdsRevertInPods", "convergence"),
+            ("ignoresFloor", "no member is built or joins below the floor"),
         ] as [(String, String)]
     )
     func `a bug injected into the Kubernetes simulation is found by its checker`(

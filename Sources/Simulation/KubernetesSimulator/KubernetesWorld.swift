@@ -15,6 +15,7 @@ final class KubernetesWorld: @unchecked Sendable {  // because one thread drives
     static let cluster = ClusterName(namespace: "default", name: "db")
     static let recordName = "db-record"
     static let workPodName = "db-work"
+    static let firstImage = "etcd-operator:simulated"
     static let defaultClass = "standard"
     static let logger = Logger(label: "world") { _ in SwiftLogNoOpLogHandler() }
 
@@ -41,6 +42,9 @@ final class KubernetesWorld: @unchecked Sendable {  // because one thread drives
     /// When another operator can have the Lease.
     var leaseFreeAt = 0
     private var operatorCount = 0
+    /// The image that is below the floor, once the operator has been upgraded from it.
+    private(set) var outdatedImage: String?
+    var operatorImage: String { outdatedImage == nil ? Self.firstImage : "etcd-operator:upgraded" }
 
     var faultEnds: [Fault: Int] = [:]
     /// Set while `Fault.lostSeed` waits for one of several seeds to be built.
@@ -104,6 +108,7 @@ final class KubernetesWorld: @unchecked Sendable {  // because one thread drives
             statefulSet?.reconcile()
             runControlPlane()
             if options.hasUsers { tenants.collectGarbage() }
+            upgradeOperator()
             electOperator()
         }
     }
@@ -116,6 +121,14 @@ final class KubernetesWorld: @unchecked Sendable {  // because one thread drives
     }
 
     var activeOperator: OperatorProcess? { operators.first { !$0.isDeposed } }
+
+    private func upgradeOperator() {
+        guard options.startsBelowFloor, outdatedImage == nil, record?.activity == .serving else {
+            return
+        }
+        outdatedImage = Self.firstImage
+        for process in operators { process.kill("because it is upgraded") }
+    }
 
     private func electOperator() {
         guard activeOperator == nil, stage.now >= leaseFreeAt, !isActive(.apiOutage) else { return }

@@ -148,10 +148,6 @@ package struct SimulatedTools: RecoveryTools, BinaryStore {
         }
     }
 
-    package func enforcesAuthentication(_ binary: String) async throws(OperatorError) -> Bool {
-        true
-    }
-
     package func stage(
         _ directory: String,
         snapshot: String?,

@@ -27,6 +27,10 @@ package struct KubernetesOptions: Hashable, Sendable, CustomStringConvertible {
     package var removesMemberOnStop = false
     /// Whether the cluster requires authentication and has EtcdUsers.
     package var hasUsers = false
+    /// Whether a release below the floor creates the cluster, and the operator is then upgraded.
+    package var startsBelowFloor = false
+    /// Whether `spec.image` names that release.
+    package var pinsFirstImage = false
     package var bug: KubernetesBug?
 
     package var description: String {
@@ -46,6 +50,8 @@ package struct KubernetesOptions: Hashable, Sendable, CustomStringConvertible {
         if originals > 0 { parts.append("adopts \(originals) members") }
         if removesMemberOnStop { parts.append("their preStop hook removes them") }
         if hasUsers { parts.append("has users") }
+        if startsBelowFloor { parts.append("starts below the floor") }
+        if pinsFirstImage { parts.append("spec.image pins that release") }
         if let bug { parts.append("injected bug \(bug.rawValue)") }
         return parts.joined(separator: ", ")
     }
@@ -77,6 +83,8 @@ package enum KubernetesBug: String, Sendable, CaseIterable {
     case ignoresStranding
     /// A reverted setting waits for a healthy cluster.
     case holdsRevertInPods
+    /// The operator takes every agent for a current one.
+    case ignoresFloor
 
     /// The faults that expose the bug.
     fileprivate var faults: [Fault] {
@@ -87,7 +95,7 @@ package enum KubernetesBug: String, Sendable, CaseIterable {
         case .skipsEvictionHold: [.eviction, .settings]
         case .truncatesSnapshot: [.claimDeletion]
         case .missesSpecEdits, .staysInService: [.settings]
-        case .losesSafetyBackup: [.restore]
+        case .losesSafetyBackup, .ignoresFloor: [.restore]
         case .ignoresReadiness: [.badSidecar]
         case .ignoresStranding: [.nodePool]
         case .holdsRevertInPods: [.harmfulFlag]
@@ -131,6 +139,9 @@ extension Options {
             faults[.nodePartition] = 60_000
         }
         guard generator.chance(0.25) else {
+            var releases = seed.generator(for: 19)
+            kubernetes.startsBelowFloor = releases.chance(0.15)
+            kubernetes.pinsFirstImage = kubernetes.startsBelowFloor && releases.chance(0.5)
             drawUsers(&requests)
             return drawSecondDay(seed, &requests)
         }
@@ -166,6 +177,7 @@ extension Options {
     mutating func inject(_ bug: KubernetesBug) {
         kubernetes.bug = bug
         kubernetes.hasUsers = bug == .keepsOldUsers
+        (kubernetes.startsBelowFloor, kubernetes.pinsFirstImage) = (bug == .ignoresFloor, false)
         kubernetes.originals = 0
         kubernetes.removesMemberOnStop = false
         kubernetes.hasSpareNodes = true

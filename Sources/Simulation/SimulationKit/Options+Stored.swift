@@ -101,6 +101,8 @@ extension Options {
             Field("hasSpareNodes", \.kubernetes.hasSpareNodes),
             Field("hasLargeMembers", \.kubernetes.hasLargeMembers),
             Field("isUserFrugal", \.kubernetes.isUserFrugal),
+            Field("startsBelowFloor", \.kubernetes.startsBelowFloor),
+            Field("pinsFirstImage", \.kubernetes.pinsFirstImage),
             Field("mayLoseAllData", \.kubernetes.mayLoseAllData),
             Field("originals", \.kubernetes.originals, in: 0...7),
             Field("removesMemberOnStop", \.kubernetes.removesMemberOnStop),

@@ -18,8 +18,9 @@ final class KubernetesChecker: @unchecked Sendable {  // because one thread driv
     static let access = "right access"
     static let readiness = "the operator judges through the Service"
     static let edits = "no edit makes a healthy cluster worse"
+    static let floor = "no member is built or joins below the floor"
     static let allNames = [
-        service, access, readiness, edits,
+        service, access, readiness, edits, floor,
         oneCluster, neededClaims, quorum, durability, restores, adoption, patience, convergence,
     ]
 

@@ -33,6 +33,7 @@ final class SimulatedUser {
     /// The numeric suffixes of `spec.image` and the storage class; 0 omits the field.
     private var image = 0
     private var storageClass = 0
+    private var restartedAt: String?
     /// The node pool that the spec selects. There is no selector until this is first set.
     var pool = "a" { didSet { selectsPool = true } }
     private var selectsPool = false
@@ -78,6 +79,8 @@ final class SimulatedUser {
             world.note(.fault, "the user's action is \(action.rawValue)")
         }
         if hasBadSidecar { spec["pod", "sidecars"] = [["name": "exporter", "image": "exporter"]] }
+        if options.pinsFirstImage { spec["image"] = .string(KubernetesWorld.firstImage) }
+        if let restartedAt { spec["restartedAt"] = .string(restartedAt) }
         if image > 0 { spec["image"] = .string("etcd-operator:\(image)") }
         if storageClass > 0 { spec["storage", "storageClassName"] = .string(className) }
         if hasVolumeTypo {
@@ -180,6 +183,15 @@ final class SimulatedUser {
         } else {
             followRemedy(record)
         }
+    }
+
+    /// Takes the step that upgrades the members, once.
+    func upgradeMembers(isPinned: Bool) {
+        guard image == 0, restartedAt == nil else { return }
+        world.note(.ask, "the user upgrades the members")
+        world.stage.count(.upgradedAsAdvised)
+        if isPinned { image += 1 } else { restartedAt = world.wallNow.description }
+        applySpec()
     }
 
     func correctSpec() {

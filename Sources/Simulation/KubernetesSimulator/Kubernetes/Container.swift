@@ -3,6 +3,7 @@ import ClusterAPI
 import ClusterModel
 import Controller
 import DiskIO
+import KubernetesAPI
 import OperatorSimulator
 import ProcessesAndFiles
 import SimulationKit
@@ -12,6 +13,7 @@ import StorageDoubles
 final class Container: ProcessHost, @unchecked Sendable {  // because one thread drives the world
     private unowned let world: KubernetesWorld
     let podUID: String
+    private let image: String
     let node: SimulatedNode
     let volume: SimulatedVolume
     let startedAt: Int
@@ -29,9 +31,9 @@ final class Container: ProcessHost, @unchecked Sendable {  // because one thread
     private var exits: [ExitedProcess] = []
     private var logPath = ""
 
-    init(_ world: KubernetesWorld, podUID: String, node: SimulatedNode, volume: SimulatedVolume) {
+    init(_ world: KubernetesWorld, pod: Object, node: SimulatedNode, volume: SimulatedVolume) {
         self.world = world
-        self.podUID = podUID
+        (podUID, image) = (pod.uid, pod.image)
         self.node = node
         self.volume = volume
         startedAt = world.stage.now
@@ -43,11 +45,8 @@ final class Container: ProcessHost, @unchecked Sendable {  // because one thread
     /// agent.
     var isOriginal: Bool { world.statefulSet?.podNames.contains(volume.member) == true }
 
-    /// Whether the agent lacks `MemberCommand.leaveService`, as in earlier releases. The Pod is
-    /// then still ready when the member stops, and only the raised PDB blocks evictions.
-    var hasOldAgent: Bool {
-        volume.member.hasSuffix("1") || world.options.bug == .skipsEvictionHold
-    }
+    /// Whether its image is one that the present operator must treat as below the floor.
+    var isBelowFloor: Bool { image == world.outdatedImage }
 
     func startAgent() {
         if isOriginal { return }

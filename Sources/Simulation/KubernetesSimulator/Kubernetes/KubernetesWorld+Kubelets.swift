@@ -82,7 +82,7 @@ extension KubernetesWorld {
             return
         }
         note(.start, "the agent of \(pod.name) starts in Pod \(pod.uid) on \(node.name)")
-        let started = Container(self, podUID: pod.uid, node: node, volume: volume)
+        let started = Container(self, pod: pod, node: node, volume: volume)
         containers.append(started)
         started.startAgent()
         state["state", "running", "startedAt"] = .string("\(wallNow)")

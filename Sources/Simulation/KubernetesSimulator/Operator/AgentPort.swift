@@ -25,8 +25,8 @@ struct AgentPort: AgentConnection {
         var report = try await agent(in: container).observe(request)
         // Normally set by the agent's daemon, which is not simulated.
         report.isNameResolved = world.stage.now - container.startedAt >= 1_000_000
-        if container.hasOldAgent || world.options.bug == .staysInService {
-            report.canLeaveService = nil
+        if container.isBelowFloor, world.options.bug != .ignoresFloor {
+            (report.reportedRelease, report.writesUsers) = (nil, nil)
         }
         return report
     }
@@ -44,6 +44,13 @@ struct AgentPort: AgentConnection {
     ) async throws(OperatorError) -> AgentCommandResult {
         await process.delayMutation()
         let container = try await connect()
+        world.checker.operatorOrders(order, of: container)
+        if case .leaveService = order,
+            world.options.bug == .staysInService || world.options.bug == .skipsEvictionHold
+        {
+            // The Pod is still ready when the member stops, so only the PDB blocks evictions.
+            return AgentCommandResult()
+        }
         let request = AgentRequest.Execute(order, to: recipient, uid: uid, serial: serial)
         let sender = "\(process.name) (epoch \(serial.epoch), sequence \(serial.sequence))"
         let summary = "\(order.label) from \(sender)"

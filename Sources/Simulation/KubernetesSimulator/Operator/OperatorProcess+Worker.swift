@@ -9,8 +9,6 @@ import SeededRandom
 import SimulationKit
 
 extension OperatorProcess {
-    private static let image = "etcd-operator:simulated"
-
     /// Connects the real worker to the simulated ports, as `Supervisor` does to the real ones.
     func makeWorker() -> ClusterWorker {
         let logger = KubernetesWorld.logger
@@ -31,7 +29,7 @@ extension OperatorProcess {
             placement: runtime.placement,
             volumes: runtime.volumes,
             members: MembersPort(process: self),
-            programs: ImageStore(image: Self.image),
+            programs: ImageStore(image: world.operatorImage),
             passwords: PodPasswords(runtime),
             clocks: world.clocks,
             newUID: { [self] in String(world.stage.generator.next(), radix: 16) },
@@ -63,7 +61,7 @@ extension OperatorProcess {
             name: KubernetesWorld.cluster,
             api: APIPort(process: self),
             owner: ["kind": "EtcdCluster", "name": .string(KubernetesWorld.cluster.name)],
-            memberImage: Self.image,
+            memberImage: world.operatorImage,
             pullPolicy: nil,
             pods: { [self] in cache.all(.pods) },
             claims: { [self] in cache.all(.claims) },

@@ -222,6 +222,9 @@ package enum CoverageCounter: String, CaseIterable, Sendable {
     case newMemberVolumeLost
     case newMemberKeptOldPod
     case newMemberHalfDropped
+    /// A member joined a cluster that has members below the floor.
+    case joinedAboveFloor
+    case upgradedAsAdvised
 
     // Counters of the sites world.
 
