@@ -7,6 +7,7 @@ import NIOHTTP1
 import NIOPosix
 import Server
 import SwiftProtobuf
+import TestKit
 import Testing
 
 extension RunningMembers {
@@ -188,6 +189,37 @@ extension RunningMembers {
                     await renewals.end()
                     for id in 1...20 as ClosedRange<Int64> { _ = try await client.leaseRevoke(id) }
                 }
+            }
+        }
+
+        @Test func `bursts of renewals through a follower reuse its connections to the leader`()
+            async throws
+        {
+            try await TestCluster.with(size: 3) { cluster in
+                try await cluster.startAll()
+                let leader = try await cluster.leader()
+                _ = try await cluster.client(leader).leaseGrant(id: 1, ttl: 600)
+                let suffix = ":" + String(await cluster.peerPort(leader), radix: 16).uppercased()
+                // The kernel lists a closed connection for another minute.
+                func connections() async throws -> Set<Substring> {
+                    let table = try await Program.run("/bin/cat", ["/proc/net/tcp"]).output
+                    let rows = table.split(separator: "\n").map { $0.split(separator: " ") }
+                    return Set(rows.filter { $0[2].hasSuffix(suffix) }.map { $0[1] })
+                }
+                var streams: [Renewals] = []
+                for _ in 0..<30 { streams.append(try await Renewals(cluster, (leader + 1) % 3)) }
+                let before = try await connections()
+                try #require(!before.isEmpty)
+                for _ in 0..<40 {
+                    for stream in streams { try await stream.ask(1) }
+                    for index in streams.indices {
+                        let answer = try await streams[index].answer()
+                        #expect(answer.ttl == 600)
+                    }
+                }
+                let opened = try await connections().subtracting(before).count
+                #expect(opened <= 40, "a burst needs at most 30")
+                for stream in streams { await stream.end() }
             }
         }
 

@@ -1,5 +1,6 @@
 import NIOCore
 import NIOHTTP1
+import TLS
 
 struct PeerRequest {
     var path: String
@@ -25,9 +26,11 @@ struct PeerRequest {
 
 /// An HTTP client for peers, with a connection pool. Each request has a connection to itself until
 /// its response arrives.
+///
+/// TLS handshakes run on the Raft loop. So a burst of requests opens only a few connections at a
+/// time, waits for whichever is free first, and leaves all of them for the next burst.
 final class PeerClient {
     enum Failure: Error {
-        case tooMany
         case tooLarge
         case closed
         case timeout
@@ -35,14 +38,39 @@ final class PeerClient {
 
     typealias Reply = (Result<BufferedHTTPResponse, any Error>) -> Void
 
+    /// A request without a connection.
+    private final class Waiter {
+        /// Nil once it has timed out.
+        var question: PeerConnection.PendingRequest?
+        var timer: Scheduled<Void>?
+    }
+
+    /// The connections to one URL that are free or being opened, and the requests that need one.
+    private final class Pool {
+        var idle: [PeerConnection] = []
+        var dialCount = 0
+        var waiters = CircularBuffer<Waiter>()
+
+        var oldest: PeerConnection.PendingRequest? {
+            while let first = waiters.first, first.question == nil { waiters.removeFirst() }
+            return waiters.first?.question
+        }
+
+        func takeOldest() -> PeerConnection.PendingRequest? {
+            guard let question = oldest else { return nil }
+            waiters.removeFirst().timer?.cancel()
+            return question
+        }
+    }
+
     private let dialer: PeerDialer
     private let eventLoop: any EventLoop
-    private var idle: [ListenURL: [PeerConnection]] = [:]
+    private var pools: [ListenURL: Pool] = [:]
     private var openCount = 0
 
-    /// Beyond this, a request fails at once; the caller may retry.
     private static let maxConnections = 256
-    private static let maxIdle = 8
+    /// For each URL, at once.
+    private static let maxDials = 4
 
     init(dialer: PeerDialer, eventLoop: any EventLoop) {
         self.dialer = dialer
@@ -57,35 +85,80 @@ final class PeerClient {
             deadline: .now() + request.timeout,
             reply: reply
         )
-        if let connection = idle[url]?.popLast() { return connection.ask(question) }
-        guard openCount < Self.maxConnections else { return reply(.failure(Failure.tooMany)) }
+        let pool = pool(of: url)
+        if let connection = pool.idle.popLast() { return connection.ask(question) }
+        let waiter = Waiter()
+        waiter.question = question
+        waiter.timer = eventLoop.assumeIsolated().scheduleTask(deadline: question.deadline) {
+            (waiter.question, waiter.timer) = (nil, nil)
+            reply(.failure(Failure.timeout))
+        }
+        pool.waiters.append(waiter)
+        dialAsNeeded()
+    }
+
+    private func pool(of url: ListenURL) -> Pool {
+        let pool = pools[url] ?? Pool()
+        pools[url] = pool
+        return pool
+    }
+
+    private func dialAsNeeded() {
+        for (url, pool) in pools {
+            while let question = pool.oldest,
+                pool.dialCount < min(Self.maxDials, pool.waiters.count)
+            {
+                guard openCount < Self.maxConnections else {
+                    // Such as one to a former leader. Its end leads here again.
+                    pools.values.first { !$0.idle.isEmpty }?.idle.removeFirst().close()
+                    return
+                }
+                dial(url, for: pool, within: question.request.timeout)
+            }
+            if pool.idle.isEmpty, pool.dialCount == 0, pool.waiters.isEmpty { pools[url] = nil }
+        }
+    }
+
+    private func dial(_ url: ListenURL, for pool: Pool, within timeout: TimeAmount) {
         openCount += 1
+        pool.dialCount += 1
         let client = NIOLoopBound(self, eventLoop: eventLoop)
-        let connected = dialer.connect(to: url, within: request.timeout, on: eventLoop) {
+        let connected = dialer.connect(to: url, within: timeout, on: eventLoop) {
             PeerConnection(client.value, channel: $0, to: url)
+        }
+        func finish(_ error: (any Error)?) {
+            // A failure can be immediate, and the next dial must not nest in this one.
+            eventLoop.assumeIsolated().execute {
+                pool.dialCount -= 1
+                if let error {
+                    self.openCount -= 1
+                    pool.takeOldest()?.reply(.failure(error))
+                }
+                self.dialAsNeeded()
+            }
         }
         connected.assumeIsolated()
             .whenComplete { result in
                 do {
                     let pipeline = try result.get().pipeline.syncOperations
-                    try pipeline.handler(type: PeerConnection.self).ask(question)
+                    try pipeline.handler(type: PeerConnection.self).open(finish)
                 } catch {
-                    self.openCount -= 1
-                    reply(.failure(error))
+                    finish(error)
                 }
             }
     }
 
     fileprivate func release(_ connection: PeerConnection) {
-        let url = connection.url
-        guard idle[url, default: []].count < Self.maxIdle else { return connection.close() }
-        idle[url, default: []].append(connection)
+        let pool = pool(of: connection.url)
+        if let question = pool.takeOldest() { return connection.ask(question) }
+        pool.idle.append(connection)
+        if openCount >= Self.maxConnections { dialAsNeeded() }
     }
 
     fileprivate func closed(_ connection: PeerConnection) {
         openCount -= 1
-        idle[connection.url]?.removeAll { $0 === connection }
-        if idle[connection.url]?.isEmpty == true { idle[connection.url] = nil }
+        pools[connection.url]?.idle.removeAll { $0 === connection }
+        dialAsNeeded()
     }
 }
 
@@ -106,6 +179,8 @@ private final class PeerConnection: ChannelInboundHandler {
     private var question: PendingRequest?
     private var answer: BufferedHTTPResponse?
     private var staysOpen = false
+    private var awaitsHandshake: Bool
+    private var opening: (((any Error)?) -> Void)?
     private var wasOpened = false
     private var timer: Scheduled<Void>?
 
@@ -116,15 +191,31 @@ private final class PeerConnection: ChannelInboundHandler {
         self.client = client
         self.channel = channel
         self.url = url
+        awaitsHandshake = url.usesTLS
+    }
+
+    /// Hands a new connection to the client after any handshake, and calls back with nil or the
+    /// error. The client learns of its end only if it was opened.
+    func open(_ done: @escaping ((any Error)?) -> Void) {
+        opening = done
+        guard channel.isActive else { return finishOpening(PeerClient.Failure.closed) }
+        if !awaitsHandshake { finishOpening(nil) }
+    }
+
+    private func finishOpening(_ error: (any Error)?) {
+        guard let done = opening else { return }
+        (opening, wasOpened) = (nil, error == nil)
+        done(error)
+        if wasOpened { becomeIdle() }
+    }
+
+    private func becomeIdle() {
+        timer = channel.eventLoop.assumeIsolated().scheduleTask(in: Self.idleTime) { self.close() }
+        client.release(self)
     }
 
     func ask(_ question: PendingRequest) {
-        wasOpened = true
-        guard channel.isActive else {
-            client.closed(self)
-            wasOpened = false
-            return question.reply(.failure(PeerClient.Failure.closed))
-        }
+        guard channel.isActive else { return question.reply(.failure(PeerClient.Failure.closed)) }
         self.question = question
         timer?.cancel()
         timer = channel.eventLoop.assumeIsolated().scheduleTask(deadline: question.deadline) {
@@ -150,14 +241,7 @@ private final class PeerConnection: ChannelInboundHandler {
         self.question = nil
         answer = nil
         timer?.cancel()
-        if case .success = result, staysOpen {
-            timer = channel.eventLoop.assumeIsolated().scheduleTask(in: Self.idleTime) {
-                self.close()
-            }
-            client.release(self)
-        } else {
-            close()
-        }
+        if case .success = result, staysOpen { becomeIdle() } else { close() }
         question.reply(result)
     }
 
@@ -178,13 +262,23 @@ private final class PeerConnection: ChannelInboundHandler {
         }
     }
 
+    func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
+        if event is TLSHandshakeCompleted {
+            awaitsHandshake = false
+            finishOpening(nil)
+        }
+        context.fireUserInboundEventTriggered(event)
+    }
+
     func channelInactive(context: ChannelHandlerContext) {
+        finishOpening(PeerClient.Failure.closed)
         if wasOpened { client.closed(self) }
         finish(.failure(PeerClient.Failure.closed))
         context.fireChannelInactive()
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
+        finishOpening(error)
         finish(.failure(error))
         context.close(promise: nil)
     }
