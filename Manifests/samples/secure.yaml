@@ -2,7 +2,7 @@
 #
 #   etcd-operator run Manifests/samples/secure.yaml
 #   etcd-operator exec secure -- etcdctl put hello world
-#   etcd-operator credentials secure --output-dir ./secure-client
+#   etcd-operator credentials secure --user root --output-dir ./secure-admin
 apiVersion: etcd-operator.dev/v1alpha1
 kind: EtcdCluster
 metadata:

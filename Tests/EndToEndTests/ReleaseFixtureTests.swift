@@ -497,7 +497,7 @@ private struct ReleaseFixture {
 
     func login(to cluster: String) async throws -> Login {
         let output = "\(directory.path)/credentials"
-        try await run("credentials", cluster, "--output-dir", output)
+        try await run("credentials", cluster, "--user", "root", "--output-dir", output)
         func text(_ name: String) throws -> String {
             String(decoding: try readFile("\(output)/\(name)"), as: UTF8.self)
         }

@@ -29,10 +29,20 @@ extension EndToEndTests {
                 _ = try await cluster.operatorCommand(
                     "credentials",
                     "quickstart",
+                    "--user=root",
                     "--output-dir",
                     path
                 )
                 let root = String(decoding: try readFile(path + "/root-password"), as: UTF8.self)
+                let plain = try await cluster.operatorCommand(
+                    "credentials",
+                    "quickstart",
+                    "--output-dir",
+                    path
+                )
+                let leftover = try? readFile(path + "/root-password")
+                #expect(leftover == nil)
+                #expect(plain.errors.contains("warning: removed"), "\(plain.errors)")
                 let get = [
                     "--cacert=\(path)/ca.crt", "--cert=\(path)/tls.crt", "--key=\(path)/tls.key",
                     "get", "hello",

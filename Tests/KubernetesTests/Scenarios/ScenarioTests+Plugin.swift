@@ -21,10 +21,13 @@ extension ScenarioTests {
                     return try await cluster.plugin("top quickstart").contains("/hidden-key/")
                 }
                 try await cluster.plugin("exec quickstart-1 -- etcdctl user list", prints: "root")
-                let wrote = "gateway.key, root-password, tls.crt, tls.key"
                 try await cluster.plugin(
                     "credentials quickstart --output-dir \(directory.path)",
-                    prints: wrote
+                    prints: "gateway.key, tls.crt, tls.key"
+                )
+                try await cluster.plugin(
+                    "credentials quickstart --user root --output-dir \(directory.path)",
+                    prints: "gateway.key, root-password, tls.crt, tls.key"
                 )
             }
             try await cluster.step("move the leadership, and replace the leader") {

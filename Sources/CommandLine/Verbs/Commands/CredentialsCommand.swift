@@ -3,20 +3,23 @@ import ClusterAPI
 import DiskIO
 import Libc
 
+private let rootPasswordFile = "root-password"
+
 package struct CredentialsCommand<Source: ClusterSource>: AsyncParsableCommand {
     package static var configuration: CommandConfiguration {
         Source.kind.command(
             "credentials",
-            "Write the TLS files that a cluster's clients need, and root's password.",
+            "Write the files that a cluster's clients need.",
             """
             Writes ca.crt, tls.crt and tls.key, readable only by you, and replaces files with \
             those names. Clients of the JSON gateway use gateway.crt and gateway.key instead. If \
             spec.tls.mode is Provided, writes only ca.crt.
 
-            If spec.auth.enabled is true, also writes root-password. Use it to create the \
-            applications' users, and keep it from the applications.
+            With authentication, that certificate has no permissions, so pass --user. It writes \
+            that EtcdUser's certificate, username, password and endpoints.
 
-            With --user, writes that EtcdUser's certificate, username, password and endpoints.
+            Only --user root writes root-password, beside the cluster's TLS files. Any other run \
+            removes that file from the directory.
 
             Run it again after a renewal, and in each stage of a CA rotation.
 
@@ -28,8 +31,11 @@ package struct CredentialsCommand<Source: ClusterSource>: AsyncParsableCommand {
             follow renewals.
 
             EXAMPLES
-              # Give an application its certificate
-              etcd-operator credentials secure --output-dir /etc/shop/etcd
+              # Give an application the credentials of its EtcdUser
+              etcd-operator credentials secure --user shop --output-dir /etc/shop/etcd
+
+              # Get root's password, for an administrator
+              etcd-operator credentials secure --user root --output-dir ./admin
             """
         )
     }
@@ -43,7 +49,7 @@ package struct CredentialsCommand<Source: ClusterSource>: AsyncParsableCommand {
     )
     var outputDir: String
 
-    @Option(help: "Write the credentials of this EtcdUser instead.")
+    @Option(help: "Write the credentials of this EtcdUser, or of root.")
     var user: String?
 
     @OptionGroup var source: Source
@@ -59,8 +65,9 @@ package struct CredentialsCommand<Source: ClusterSource>: AsyncParsableCommand {
         let cluster = try source.cluster(words)
         let resource = try cluster.resource()
         try resource.checkManaged(to: "write credentials for")
-        if let user { return try writeCredentials(of: user, in: cluster) }
         let spec = resource.spec
+        if user == "root" { return try await writeRootCredentials(in: cluster, spec) }
+        if let user { return try writeCredentials(of: user, in: cluster) }
         guard try cluster.usesTLS(spec) else {
             throw CommandFailure(
                 .unsafe,
@@ -68,15 +75,34 @@ package struct CredentialsCommand<Source: ClusterSource>: AsyncParsableCommand {
                 remedy: "set spec.tls.mode to Auto"
             )
         }
-        var files = try await cluster.clientFiles()
-        if spec.auth.enabled == true {
-            files["root-password"] = try cluster.rootPassword(spec)
-            if files["root-password"] == nil {
-                let advice =
-                    "run `\(Source.kind.program) describe \(cluster.name.argument)` to see why"
-                Terminal.standardError.write("warning: root has no saved password; \(advice)\n")
-            }
+        let files = try await cluster.clientFiles()
+        try cluster.asCaller { try write(files) }
+        if spec.auth.enabled == true, files["tls.crt"] != nil {
+            Terminal.standardError.write(
+                "note: this certificate has no permissions; pass --user with an EtcdUser, or root\n"
+            )
         }
+    }
+
+    private func writeRootCredentials(in cluster: Source.Cluster, _ spec: ClusterSpec) async throws
+    {
+        guard spec.auth.enabled == true else {
+            throw CommandFailure(
+                .notFound,
+                "the operator does not manage root's password in \(cluster.name.argument)",
+                remedy: "set spec.auth.enabled to true, or leave out --user"
+            )
+        }
+        guard let password = try cluster.rootPassword(spec) else {
+            throw CommandFailure(
+                .failed,
+                "root has no saved password",
+                remedy: "run `\(Source.kind.program) describe \(cluster.name.argument)` to see why"
+            )
+        }
+        var files: [String: String] = [:]
+        if try cluster.usesTLS(spec) { files = try await cluster.clientFiles() }
+        files[rootPasswordFile] = password
         try cluster.asCaller { try write(files) }
     }
 
@@ -98,6 +124,13 @@ package struct CredentialsCommand<Source: ClusterSource>: AsyncParsableCommand {
         let output = absolutePath(outputDir)
         do throws(DiskError) {
             try FileDisk().createDirectory(output)
+            // The directory may go to an application, which must not get root's password.
+            let stale = "\(output)/\(rootPasswordFile)"
+            if files[rootPasswordFile] == nil, try FileDisk().status(stale) != nil {
+                try FileDisk().remove(stale)
+                let warning = "warning: removed \(stale), which only --user root writes"
+                Terminal.standardError.write(warning.escapingControls() + "\n")
+            }
             for (name, text) in files {
                 try FileDisk().replace("\(output)/\(name)", with: Array(text.utf8))
             }
