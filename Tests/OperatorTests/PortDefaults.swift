@@ -5,7 +5,7 @@ import ProcessesAndFiles
 
 // What a test double does with the requests that its test is not about.
 
-private struct NoAuthentication: AuthRequests {
+struct NoAuthentication: AuthRequests {
     func requiresAuthentication(at urls: [String]) async -> Bool? { false }
 
     func logIn(as account: Account, at url: String) async throws(MemberError) -> Login {

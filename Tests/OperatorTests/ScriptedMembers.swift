@@ -21,6 +21,7 @@ final class ScriptedMembers: Members {
             MemberProbeResult(probe: Probe(.unknown))
         }
         var asked: [String] = []
+        var auth: any AuthRequests = NoAuthentication()
     }
 
     private let state: Mutex<State>
@@ -29,6 +30,7 @@ final class ScriptedMembers: Members {
         state = Mutex(State(list: list))
     }
 
+    var auth: any AuthRequests { state.withLock { $0.auth } }
     var asked: [String] { state.withLock { $0.asked } }
     var list: MemberList { state.withLock { $0.list } }
     var look: @Sendable (String, MemberList) -> MemberProbeResult { state.withLock { $0.look } }

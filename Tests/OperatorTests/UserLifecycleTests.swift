@@ -8,6 +8,8 @@ import Testing
 
 @Suite struct UserLifecycleTests {
     private static let spec = "replicas: 3"
+    private static let tls = "tls: { mode: Auto }"
+    private static let standby = "standby: { cluster: db, store: { file: { path: /b } } }"
     private static let read = "{ prefix: /shop/, access: Read }"
 
     private let etcd = MemoryUsers()
@@ -155,7 +157,7 @@ import Testing
 
     @Test func `a standby issues certificates only to users that its source manages`() async throws
     {
-        let spec = "tls: { mode: Auto }, standby: { cluster: db, store: { file: { path: /b } } }"
+        let spec = "\(Self.tls), auth: { enabled: true }, \(Self.standby)"
         let users: [String: String] = ["shop": Self.read, "admin": Self.read]
         let first = try WorkerStage(userRequests: etcd)
         first.setClock(by: CertificateBench.start)
@@ -173,5 +175,86 @@ import Testing
         #expect(shop["tls.crt"] != nil && shop["password"] == early["password"])
         let admin = try files("admin", in: next)
         #expect(admin["password"] != nil && admin["tls.crt"] == nil && admin["tls.key"] == nil)
+    }
+
+    private func stageWithTLS() async throws -> WorkerStage {
+        let stage = try WorkerStage(userRequests: etcd)
+        stage.setClock(by: CertificateBench.start)
+        stage.declare(Self.tls)
+        await stage.pass(4)
+        try await stage.bringUp(Self.tls)
+        return stage
+    }
+
+    @Test func `while authentication is off, a first certificate needs auth.enabled false`()
+        async throws
+    {
+        let stage = try await stageWithTLS()
+        stage.declare(Self.tls, users: ["shop": Self.read])
+        await stage.pass(3)
+        let names: [String] = try files("shop", in: stage).keys.sorted()
+        #expect(names == ["ca.crt", "endpoints", "password", "username"])
+        let condition = try #require(try ready("shop", in: stage))
+        #expect(condition.reason == "AuthenticationDisabled")
+        #expect(condition.message.contains("auth: {enabled: true}"))
+
+        stage.declare("\(Self.tls), auth: { enabled: false }", users: ["shop": Self.read])
+        await stage.pass(3)
+        let issued = try #require(try files("shop", in: stage)["tls.crt"])
+
+        stage.declare(Self.tls, users: ["shop": Self.read, "cart": ""])
+        await stage.pass(3)
+        #expect(try files("shop", in: stage)["tls.crt"] == issued)
+        #expect(try files("cart", in: stage)["tls.crt"] == nil)
+
+        stage.setClock(by: 340 * CertificateBench.day)
+        await stage.pass(35)
+        let renewed = try #require(try files("shop", in: stage)["tls.crt"])
+        #expect(renewed != issued)
+    }
+
+    @Test func `a new user gets no credentials until the wanted authentication is on`() async throws
+    {
+        let stage = try await stageWithTLS()
+        stage.declare("\(Self.tls), auth: { enabled: true }", users: ["shop": Self.read])
+        await stage.pass(3)
+        #expect(try files("shop", in: stage).isEmpty)
+        #expect(try ready("shop", in: stage)?.reason == "AuthenticationPending")
+
+        let auth = AuthMembers()
+        stage.members.change { $0.auth = auth }
+        await stage.pass(15)
+        #expect(auth.now.isEnabled)
+        #expect(try files("shop", in: stage)["tls.crt"] != nil)
+    }
+
+    @Test func `a user gets its certificate once authentication is turned on with etcdctl`()
+        async throws
+    {
+        let stage = try await stageWithTLS()
+        stage.declare(Self.tls, users: ["shop": Self.read])
+        await stage.pass(3)
+        #expect(try files("shop", in: stage)["tls.crt"] == nil)
+
+        let auth = AuthMembers()
+        auth.state.withLock { $0.isEnabled = true }
+        stage.members.change { $0.auth = auth }
+        await stage.pass(10)
+        #expect(try files("shop", in: stage)["tls.crt"] != nil)
+    }
+
+    @Test func `a standby whose spec omits authentication issues no certificates`() async throws {
+        let spec = "\(Self.tls), \(Self.standby)"
+        let first = try WorkerStage(userRequests: etcd)
+        first.setClock(by: CertificateBench.start)
+        first.declare(spec)
+        await first.pass(8)
+        let next = try restart(first) { $0.inheritance = InheritedMetadata(users: ["shop"]) }
+        next.setClock(by: CertificateBench.start + 60)
+        next.declare(spec, users: ["shop": Self.read])
+        await next.pass(3)
+        let shop = try files("shop", in: next)
+        #expect(shop["password"] != nil && shop["tls.crt"] == nil && shop["gateway.crt"] == nil)
+        #expect(try ready("shop", in: next)?.reason == "AuthenticationDisabled")
     }
 }

@@ -84,7 +84,7 @@ final class WorkerStage: Sendable {
     ) -> MemberProbeResult {
         guard let record,
             let member = record.members.first(where: {
-                $0.slot.clientURL == url
+                $0.slot.clientURL == url || $0.clientURL == url
             })
         else { return MemberProbeResult(probe: Probe(.unreachable)) }
         var probe = Probe(.serving)

@@ -67,7 +67,7 @@ package struct CredentialsCommand<Source: ClusterSource>: AsyncParsableCommand {
         try resource.checkManaged(to: "write credentials for")
         let spec = resource.spec
         if user == "root" { return try await writeRootCredentials(in: cluster, spec) }
-        if let user { return try writeCredentials(of: user, in: cluster) }
+        if let user { return try writeCredentials(of: user, in: cluster, spec) }
         guard try cluster.usesTLS(spec) else {
             throw CommandFailure(
                 .unsafe,
@@ -76,7 +76,7 @@ package struct CredentialsCommand<Source: ClusterSource>: AsyncParsableCommand {
             )
         }
         let files = try await cluster.clientFiles()
-        try cluster.asCaller { try write(files) }
+        try cluster.asCaller { try write(files, mode: spec.tls.mode) }
         if spec.auth.enabled == true, files["tls.crt"] != nil {
             Terminal.standardError.write(
                 "note: this certificate has no permissions; pass --user with an EtcdUser, or root\n"
@@ -103,10 +103,12 @@ package struct CredentialsCommand<Source: ClusterSource>: AsyncParsableCommand {
         var files: [String: String] = [:]
         if try cluster.usesTLS(spec) { files = try await cluster.clientFiles() }
         files[rootPasswordFile] = password
-        try cluster.asCaller { try write(files) }
+        try cluster.asCaller { try write(files, mode: spec.tls.mode) }
     }
 
-    private func writeCredentials(of user: String, in cluster: Source.Cluster) throws {
+    private func writeCredentials(of user: String, in cluster: Source.Cluster, _ spec: ClusterSpec)
+        throws
+    {
         guard let declared = try cluster.user(named: user), declared.cluster == cluster.name else {
             throw CommandFailure(.notFound, "\(cluster.name.argument) has no EtcdUser \(user)")
         }
@@ -116,11 +118,16 @@ package struct CredentialsCommand<Source: ClusterSource>: AsyncParsableCommand {
             let what = "\(declared.metadata.name) has no credentials yet"
             throw CommandFailure(.failed, what, remedy: why)
         }
-        try cluster.asCaller { try write(files) }
+        try cluster.asCaller { try write(files, mode: spec.tls.mode) }
+        if spec.tls.mode == .auto, files["tls.crt"] == nil {
+            let why = declared.status?.ready?.message ?? "is the operator running?"
+            let warning = "warning: \(declared.metadata.name) has no certificate: \(why)"
+            Terminal.standardError.write(warning.escapingControls() + "\n")
+        }
     }
 
     /// - Parameter files: Their contents, by name.
-    private func write(_ files: [String: String]) throws {
+    private func write(_ files: [String: String], mode: ClusterSpec.TLS.Mode) throws {
         let output = absolutePath(outputDir)
         do throws(DiskError) {
             try FileDisk().createDirectory(output)
@@ -138,7 +145,7 @@ package struct CredentialsCommand<Source: ClusterSource>: AsyncParsableCommand {
             throw CommandFailure(.failed, error.description, remedy: "check --output-dir")
         }
         var report = "wrote \(files.keys.sorted().joined(separator: ", ")) to \(output)"
-        if files["tls.crt"] == nil, files["ca.crt"] != nil {
+        if mode != .auto, files["tls.crt"] == nil, files["ca.crt"] != nil {
             report += "; get client certificates from your own CA"
         }
         Terminal.standardOutput.write(report.escapingControls() + "\n")

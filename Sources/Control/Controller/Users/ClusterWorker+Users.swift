@@ -11,6 +11,8 @@ struct UserState {
         let withdrawn: Set<String>
         let clusterID: String
         let isEnabled: Bool?
+        /// `spec.auth.enabled`.
+        let isWanted: Bool?
         let certificates: CertificateObservation?
         let endpoints: [String]
         /// The declared users that a standby's source manages; nil unless the cluster is a standby.
@@ -77,6 +79,7 @@ extension ClusterWorker {
             withdrawn: seen.users.withdrawn,
             clusterID: record.clusterID,
             isEnabled: seen.auth?.isEnabled,
+            isWanted: seen.spec.auth.enabled,
             certificates: certificates,
             endpoints: state.ports.store.endpoints(of: record),
             sourceUsers: sourceUsers
@@ -88,7 +91,7 @@ extension ClusterWorker {
             if let url {
                 await reconciler.reconcile(seen, record, at: url)
             } else {
-                await reconciler.prepare(seen.users, record)
+                await reconciler.prepare(seen, record)
             }
             await self.userPassEnded(reconciler, inputs)
         }

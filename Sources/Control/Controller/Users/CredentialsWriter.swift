@@ -8,6 +8,35 @@ struct CredentialsWriter: Sendable {
         /// Nil unless the declared password is stored, so that etcd never has one that is lost.
         var password: String?
         var failures: [String] = []
+        /// The user has no certificate, because authentication is off.
+        var isWithheld = false
+    }
+
+    /// What a user without a certificate gets. While authentication is off, any certificate opens
+    /// every key. A user that has one always keeps it, with its renewals.
+    enum FirstCertificate {
+        case issue
+        /// The other credentials are written without it.
+        case withhold
+        /// Authentication is about to be on, so a new user's credentials wait to be complete.
+        case postpone
+
+        /// - Parameters:
+        ///   - isWanted: `spec.auth.enabled`. False is the owner's consent, as in a migration.
+        ///   - isEnabled: Whether authentication is known to be on.
+        init(isWanted: Bool?, isEnabled: Bool) {
+            if isEnabled || isWanted == false {
+                self = .issue
+            } else {
+                self = isWanted == true ? .postpone : .withhold
+            }
+        }
+
+        /// For a restored or promoted cluster, which has the wanted authentication from its first
+        /// request.
+        init(beforeRebuildWith spec: ClusterSpec) {
+            self = spec.auth.enabled == nil ? .withhold : .issue
+        }
     }
 
     let store: any UserStore
@@ -17,6 +46,7 @@ struct CredentialsWriter: Sendable {
     func update(
         _ user: UserResource,
         in record: ClusterRecord,
+        first: FirstCertificate,
         withCertificate: Bool = true,
         at now: Timestamp
     ) async -> Outcome {
@@ -43,6 +73,13 @@ struct CredentialsWriter: Sendable {
             } catch {
                 wanted.files = kept
                 outcome.failures.append("cannot issue the certificates: \(error)")
+            }
+            if first != .issue, kept["tls.crt"] == nil, wanted.files["tls.crt"] != nil {
+                if first == .postpone, held == nil { return Outcome(isWithheld: true) }
+                outcome.isWithheld = true
+                for name in ["tls.crt", "tls.key", "gateway.crt", "gateway.key"] {
+                    wanted.files[name] = nil
+                }
             }
             if !withCertificate { (wanted.files["tls.crt"], wanted.files["tls.key"]) = (nil, nil) }
         }

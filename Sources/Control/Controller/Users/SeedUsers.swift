@@ -111,7 +111,12 @@ struct SeedUsersReader {
         // Any other name may be an administrator's, whose certificate would grant root.
         guard user.isManaged else { return declared ?? stored }
         if savesCredentials {
-            let saved = await writer.update(resource, in: record, at: executor.clocks.wallNow())
+            let saved = await writer.update(
+                resource,
+                in: record,
+                first: .init(beforeRebuildWith: record.accepted.spec),
+                at: executor.clocks.wallNow()
+            )
             if let password = saved.password, spec.password != .init() || password != text {
                 return password
             }

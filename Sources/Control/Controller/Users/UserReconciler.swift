@@ -35,6 +35,11 @@ struct UserReconciler: Sendable {
     /// The recheck interval for etcd 3.4, which reports no auth revision.
     private static let blindInterval = Duration.seconds(300)
 
+    private static let withheld =
+        "no certificate is issued while authentication is off, because it would open every key; "
+        + "add `auth: {enabled: true}` to the cluster's spec, or `auth: {enabled: false}` to "
+        + "issue it anyway, as in a migration"
+
     private let ports: UserPorts
     private let writer: CredentialsWriter
     private let clocks: Clocks
@@ -81,8 +86,12 @@ struct UserReconciler: Sendable {
         } catch {
             fail(seen.users, error)
         }
+        let first = CredentialsWriter.FirstCertificate(
+            isWanted: seen.spec.auth.enabled,
+            isEnabled: isEnabled
+        )
         for user in seen.users.valid {
-            let problem = await reconcile(user, record, isEnabled: isEnabled, at: url)
+            let problem = await reconcile(user, record, first: first, isEnabled: isEnabled, at: url)
             problems[user.name] = problem ?? problems[user.name]
         }
     }
@@ -95,11 +104,12 @@ struct UserReconciler: Sendable {
 
     /// Writes a standby's credentials ahead of its promotion, without a request to etcd. A user
     /// whose credentials are ready gets the reason `Standby`.
-    mutating func prepare(_ users: DeclaredUsers, _ record: ClusterRecord) async {
+    mutating func prepare(_ seen: Observation, _ record: ClusterRecord) async {
+        let users = seen.users
         (problems, isUnfinished) = ([:], false)
         noteDeclarations(users)
         for user in users.valid {
-            let state = await writeInAdvance(user, record)
+            let state = await writeInAdvance(user, record, spec: seen.spec)
             problems[user.name] = state
         }
         for name in dueForDeletion where users.isSurelyUndeclared(name) {
@@ -109,21 +119,29 @@ struct UserReconciler: Sendable {
         if awaitsDeletion(users) { isUnfinished = true }
     }
 
-    private mutating func writeInAdvance(_ user: UserResource, _ record: ClusterRecord) async
-        -> Problem
-    {
+    private mutating func writeInAdvance(
+        _ user: UserResource,
+        _ record: ClusterRecord,
+        spec: ClusterSpec
+    ) async -> Problem {
         if let conflict = UserObservation().conflict(over: user.name) {
             return (.userConflict, conflict)
         }
         // Any other name may be an administrator's, whose certificate would grant root.
         let isManaged = record.sourceManages(user: user.name)
-        let now = clocks.wallNow()
-        let written = await writer.update(user, in: record, withCertificate: isManaged, at: now)
+        let written = await writer.update(
+            user,
+            in: record,
+            first: .init(beforeRebuildWith: spec),
+            withCertificate: isManaged,
+            at: clocks.wallNow()
+        )
         guard written.failures.isEmpty else {
             isUnfinished = true
             let what = "the credentials are not ready for the standby's promotion"
             return (.notServing, "\(what): \(written.failures.joined(separator: "; "))")
         }
+        if written.isWithheld { return (.authenticationDisabled, Self.withheld) }
         let ready = "the credentials are ready, and take effect with the standby's promotion"
         if isManaged || record.tlsSpec?.mode != .auto { return (.standby, ready) }
         let delay =
@@ -226,10 +244,12 @@ struct UserReconciler: Sendable {
     private mutating func reconcile(
         _ user: UserResource,
         _ record: ClusterRecord,
+        first: CredentialsWriter.FirstCertificate,
         isEnabled: Bool,
         at url: String
     ) async -> Problem? {
         var failures: [String] = []
+        var isWithheld = false
         let isManaged = claimed.contains(user.name) || record.users?[user.name]?.isManaged == true
         do throws(MemberError) {
             if let conflict = try await applyAccess(of: user, isManaged: isManaged, at: url) {
@@ -240,8 +260,9 @@ struct UserReconciler: Sendable {
         }
         // A certificate with an administrator's name would grant root.
         if isManaged || claimed.contains(user.name) {
-            let written = await writer.update(user, in: record, at: clocks.wallNow())
+            let written = await writer.update(user, in: record, first: first, at: clocks.wallNow())
             failures += written.failures
+            isWithheld = written.isWithheld
             do throws(MemberError) {
                 if let password = written.password {
                     try await apply(user, password: password, isEnabled: isEnabled, at: url)
@@ -253,6 +274,10 @@ struct UserReconciler: Sendable {
         guard failures.isEmpty else {
             isUnfinished = true
             return (.stepFailed, failures.joined(separator: "; "))
+        }
+        if isWithheld {
+            guard first == .postpone else { return (.authenticationDisabled, Self.withheld) }
+            return (.authenticationPending, "the certificate is issued once authentication is on")
         }
         guard isEnabled else {
             let message = "the permissions are not enforced; set the cluster's spec.auth.enabled"
