@@ -193,6 +193,7 @@ import Testing
         let next = try await SecurityBench(after: bench)
         let problem: String = try await next.reconcile()?.problem ?? ""
         #expect(problem.contains("Secret orders-pki, which holds the CAs in use, does not exist"))
+        #expect(try await next.reconcile()?.loss?.contains("no client is locked out yet") == true)
         #expect(next.secret("orders-pki").isNull)
         #expect(try file("server.pem", next) == served)
     }

@@ -34,7 +34,12 @@ struct AuthorityState: Hashable, Sendable, Codable {
     private var formerSerialNumbers: [String]?
     /// Applications' renewed certificates, by common name, until the old ones have expired.
     private var renewals: [String: CertificateChanges.Replacement]?
+    /// When a new CA took over from a lost one, in Unix seconds, for as long as that is reported.
+    private var lossReplacedAt: Int64?
 
+    /// In seconds. A client that is locked out completes no handshake, so no member can report
+    /// when the last one has its new files.
+    private static let lossReportPeriod: Int64 = 7 * 86400
     /// A grace period ends this many seconds before the current certificates stop working.
     private static let margin: Int64 = 86400
     /// TLS libraries limit the length of a chain.
@@ -51,6 +56,21 @@ struct AuthorityState: Hashable, Sendable, Codable {
     var isRotating: Bool { next != nil || !retired.isEmpty || isDroppingTrust }
 
     var isDamaged: Bool { current.isDamaged || next?.isDamaged == true }
+
+    /// Which clients a lost CA locks out; nil unless one is being replaced, or was recently.
+    var loss: String? {
+        let holders =
+            "the cluster's `-client` Secret, an EtcdUser's Secret or `etcd-operator credentials`"
+        if case .lost = current, case .own? = next {
+            return "the CA's key is lost, so a rotation replaces the CA; no client is locked out "
+                + "yet, but stage 2 locks out each one that has not loaded the new ca.crt from "
+                + holders
+        }
+        guard let lossReplacedAt else { return nil }
+        let time = Timestamp(seconds: lossReplacedAt)
+        return "the CA was lost, and was replaced at \(time); each client whose ca.crt lacks the "
+            + "new CA is locked out; restart it with the new files from \(holders)"
+    }
 
     /// Starts, changes or cancels a rotation to reach `goal`.
     mutating func aim(at goal: Goal, _ needs: CertificateNeeds, now: Int64) throws(PKIError) {
@@ -181,11 +201,13 @@ struct AuthorityState: Hashable, Sendable, Codable {
         crossSigned = valid.isEmpty ? nil : Array(valid)
         renewals = renewals?.filter { now < $0.value.worksUntil.seconds }
         if renewals?.isEmpty == true { renewals = nil }
+        if let time = lossReplacedAt, now - time >= Self.lossReportPeriod { lossReplacedAt = nil }
     }
 
     private mutating func replaceCurrent(with issuer: Issuer, at now: Int64) throws(PKIError) {
         next = nil
         guard issuer != current else { return }
+        if case .lost = current, case .own = issuer { lossReplacedAt = now }
         let earlier = (crossSigned ?? []).prefix(Self.maxCrossSigned - 1)
         crossSigned = try current.crossSign(issuer).map { [$0] + earlier }
         let former = (current.providedSerialNumbers + (formerSerialNumbers ?? [])).prefix(1_000)

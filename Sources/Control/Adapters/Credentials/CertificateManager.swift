@@ -37,6 +37,10 @@ package actor CertificateManager: Certificates {
 
     /// In seconds.
     private static let decisionLifetime: Int64 = 60
+    /// For a store that waits for a user's decision instead of starting over.
+    private static let missingCA =
+        "the stored CA is missing; no client is locked out yet, but every client will be if the CA "
+        + "is replaced instead of restored; see the condition CertificatesValid"
 
     package init(store: any CertificateStore, delivery: any CertificateDelivery) {
         self.store = store
@@ -57,10 +61,12 @@ package actor CertificateManager: Certificates {
         survey = clients
         var problems: [String] = []
         var isCurrent = false
+        var isMissing = false
         do throws(OperatorError) {
             if let defect = try await update(record, spec, now.seconds) { problems.append(defect) }
             isCurrent = true
         } catch {
+            isMissing = error.code == .notFound && spec.mode == .auto
             problems.append(error.description)
         }
         let isComplete = await distribute(record, &problems)
@@ -72,6 +78,7 @@ package actor CertificateManager: Certificates {
             problem: problems.first,
             expiresAt: expiry.map { Timestamp(seconds: $0) },
             rotation: impact.rotationSummary,
+            loss: isMissing ? Self.missingCA : state?.loss,
             clients: impact.advice
         )
     }

@@ -11,6 +11,8 @@ package struct CertificateObservation: Hashable, Sendable {
     package var expiresAt: Timestamp?
     /// A CA rotation in progress, as a sentence.
     package var rotation: String?
+    /// Which clients a lost CA locks out. Each change of the text is an event.
+    package var loss: String?
     package var clients: ClientAdvice
 
     package init(
@@ -18,12 +20,14 @@ package struct CertificateObservation: Hashable, Sendable {
         problem: String? = nil,
         expiresAt: Timestamp? = nil,
         rotation: String? = nil,
+        loss: String? = nil,
         clients: ClientAdvice = ClientAdvice()
     ) {
         self.trustHash = trustHash
         self.problem = problem
         self.expiresAt = expiresAt
         self.rotation = rotation
+        self.loss = loss
         self.clients = clients
     }
 }

@@ -36,6 +36,7 @@ extension Observation {
                     + "empty or missing: \(usersInDoubt.joined(separator: ", "))"
             )
         }
+        if let loss = certificates?.loss { warnings.append(loss) }
         return warnings + (certificates?.clients.warnings ?? [])
     }
 }

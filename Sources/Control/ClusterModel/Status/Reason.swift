@@ -25,6 +25,7 @@ package enum Reason: String, Hashable, Sendable, CaseIterable, CustomStringConve
     case bootstrapRefused = "BootstrapRefused"
     case bootstrapped = "Bootstrapped"
     case bootstrapping = "Bootstrapping"
+    case caLost = "CALost"
     case certificatesExpired = "CertificatesExpired"
     case certificatesInvalid = "CertificatesInvalid"
     case certificatesPending = "CertificatesPending"

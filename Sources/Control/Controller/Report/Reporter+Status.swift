@@ -3,7 +3,8 @@ import ClusterModel
 import Logging
 
 extension Reporter {
-    /// Writes the status, and emits events for changes of availability and member health.
+    /// Writes the status, and emits events for a lost CA, and for changes of availability and
+    /// member health.
     func updateStatus(_ seen: Observation, _ plan: Plan, failure: String?) async {
         var previous = statusWriter.last
         if case .absent = seen.record {
@@ -27,6 +28,9 @@ extension Reporter {
         let outcome = await statusWriter.write(new)
         if let error = outcome.failure { logError("cannot write the status", error) }
         guard outcome.isNew else { return }
+        if let loss = seen.certificates?.loss, previous?.warnings?.contains(loss) != true {
+            await emitOrLog(.warning, .caLost, loss)
+        }
         await reportAvailability(previous, new)
         for member in new.members {
             let old = previous?.members.first { $0.name == member.name }
