@@ -45,6 +45,24 @@ import YAML
         return FieldTree(.map(fields))
     }
 
+    @Test func `a restore can name a Secret with its URL, as its only source`() throws {
+        let secret = "urlSecretRef: {name: link, key: url}"
+        let declared = try cluster("restore: {id: a, from: {\(secret)}}")
+        #expect(declared.spec.restore?.urlSecretRef?.name == "link")
+        #expect(declared.problems(on: .kubernetes).isEmpty)
+        let refusal = try #require(declared.problems(on: .machine).first)
+        #expect(refusal.message.contains("put the URL in spec.restore.from.url"))
+        let record = try JSONEncoder().encode(declared)
+        #expect(try JSONDecoder().decode(EtcdCluster.self, from: record) == declared)
+        for invalid in [
+            "from: {urlSecretRef: {name: link}}", "from: {\(secret), url: 'https://a/b'}",
+            "from: {\(secret)}, to: {revision: 5}",
+        ] {
+            let decoded = EtcdCluster.decode(try tree("restore: {id: a, \(invalid)}"))
+            #expect(decoded.resource == nil, "\(invalid)")
+        }
+    }
+
     @Test func `pod settings survive a JSON round trip`() throws {
         let declared = try cluster(Self.pod + ", storage: {size: 20Gi, storageClassName: ''}")
         let pod = declared.spec.pod

@@ -203,12 +203,15 @@ extension FieldSamples {
         let origins: [Edits] = [
             without("adopt"), without("adopt"), without("adopt"), without("standby"),
         ]
-        let restores: [Edits] = [
-            without("from.file", "from.url", "to.time"),
-            without("from.file", "from.url", "to.revision"),
-            without("from.backup", "from.cluster", "from.timeline", "restore.to", "from.url"),
-            without("from.backup", "from.cluster", "from.timeline", "restore.to", "from.file"),
+        let noBackup = without("from.backup", "from.cluster", "from.timeline", "restore.to")
+        var restores: [Edits] = [
+            without("from.file", "from.url", "from.urlSecretRef", "to.time"),
+            without("from.file", "from.url", "from.urlSecretRef", "to.revision"),
+            without("from.url", "from.urlSecretRef", setting: noBackup),
+            without("from.file", "from.urlSecretRef", setting: noBackup),
         ]
+        restores += Array(restores.prefix(3))
+        restores.append(without("from.file", "from.url", setting: noBackup))
         return [engines, secrets, services, stores, encryption, origins, restores]
     }
 

@@ -514,9 +514,20 @@ import Testing
         #expect(ClusterSpec.Restore(argument: wanted.argument) == wanted)
         let shown = wanted
         wanted.url = "https://me:secret@example.com/a.db"
+        wanted.secretURL = wanted.url
         #expect(!wanted.argument.contains("secret"))
         #expect(ClusterSpec.Restore(argument: wanted.argument) == shown)
         #expect(ClusterSpec.Restore(argument: "back") == nil)
+    }
+
+    @Test func `a fetch reports why the Secret with its URL is unusable`() async throws {
+        let answer = try await Desk().fetch { wanted in
+            wanted.id = "back"
+            wanted.backup = nil
+            wanted.urlSecretRef = ClusterSpec.Backup.SecretRef()
+            wanted.secretURLProblem = "Secret link does not exist"
+        }
+        #expect(answer.contains("Secret link does not exist"))
     }
 
     @Test func `rule 25: restoring outdated users and roles requires allowOldUsers`() async throws {

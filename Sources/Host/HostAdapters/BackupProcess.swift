@@ -58,7 +58,9 @@ package struct BackupProcess: BackupWork {
             defer { fetching.process.withLock { $0 = nil } }
             // Every user of the machine can read the arguments, and the URL may hold a secret.
             let secret = restore.url == nil ? [] : ["--url-of-spec"]
-            try await run("prepare", ["--restore", restore.argument] + secret) { process in
+            let options: [String] = ["--restore", restore.argument] + secret
+            let variable = "\(ClusterSpec.Restore.secretURLVariable)=\(restore.secretURL ?? "")"
+            try await run("prepare", options, variables: [variable]) { process in
                 fetching.process.withLock { $0 = process }
             }
         case .rewind(let order): try await run("rewind", ["--order", jsonArgument(order)])
@@ -71,6 +73,7 @@ package struct BackupProcess: BackupWork {
     private func run(
         _ command: String,
         _ options: [String],
+        variables: [String] = [],
         niceness: Int32? = nil,
         begun: (ToolProcess) -> Void = { _ in }
     ) async throws(OperatorError) {
@@ -81,11 +84,12 @@ package struct BackupProcess: BackupWork {
                 "backup", command, cluster.name.name, "--namespace", cluster.name.namespace,
                 "--state-dir", stateDirectory, "--member-binary", memberBinary,
             ] + options
+        let added: [String] = variables + [folder.credentialCacheSetting(at: credentialCache)]
         // The running binary, even if it was replaced since. It may need credentials.
         _ = try await ToolRunner(events: events, niceness: niceness).run(
             "/proc/self/exe",
             arguments,
-            environment: wholeEnvironment() + [folder.credentialCacheSetting(at: credentialCache)],
+            environment: wholeEnvironment() + added,
             log: "\(folder.path)/\(command).log",
             begun: begun
         )
@@ -93,10 +97,14 @@ package struct BackupProcess: BackupWork {
 }
 
 extension ClusterSpec.Restore {
+    /// The environment variable that passes `secretURL` to the job.
+    package static let secretURLVariable = "ETCD_OPERATOR_SECRET_URL"
+
     /// The restore as JSON for a command line, without its URL.
     package var argument: String {
         var shown = self
         shown.url = nil
+        shown.secretURL = nil
         return jsonArgument(shown)
     }
 

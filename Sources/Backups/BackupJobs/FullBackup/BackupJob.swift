@@ -364,11 +364,13 @@ package struct BackupJob: Sendable {
 
 extension EtcdCluster {
     /// The resource as stored in a manifest. Manifests are unencrypted, and a restore URL may
-    /// contain a secret.
+    /// contain a secret. A Secret with that URL may be deleted with the cluster.
     var toKeep: EtcdCluster {
         var cluster = self
         cluster.status = nil
-        if cluster.spec.restore?.url != nil { cluster.spec.restore = nil }
+        if spec.restore?.url != nil || spec.restore?.urlSecretRef != nil {
+            cluster.spec.restore = nil
+        }
         return cluster
     }
 }

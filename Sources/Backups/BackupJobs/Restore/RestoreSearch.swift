@@ -105,6 +105,13 @@ struct RestoreSearch {
             return try backup(stored, wanted)
         }
         if let url = wanted.url { return (.web(WebFile(url, pause: host.block)), past) }
+        if let secret = wanted.urlSecretRef {
+            guard let url = wanted.secretURL else {
+                let unsent = "the operator has not sent the URL in Secret \(secret.name)"
+                throw OperatorError(.store, wanted.secretURLProblem ?? unsent)
+            }
+            return (.web(WebFile(url, pause: host.block)), past)
+        }
         guard let file = wanted.file else {
             let (source, own) = try backup(wanted.backup ?? "", wanted)
             return (source, own ?? past)
@@ -245,7 +252,7 @@ struct RestoreSearch {
         {
             var known = BackupSeries.Contents()
             known.add(origins: record.origins ?? [])
-            if let source = try repetition(of: origin, in: known, nil, record) {
+            if let source = try repetition(of: origin, for: wanted, in: known, nil, record) {
                 return (source, nil)
             }
         }
@@ -300,7 +307,7 @@ struct RestoreSearch {
         let isEnd = wanted.time == nil && wanted.revision == nil
         if isEnd, let record, id.uid == uid, let timeline, timeline.backups.isEmpty,
             let origin = timeline.origin,
-            let source = try repetition(of: origin, in: contents, series, record)
+            let source = try repetition(of: origin, for: wanted, in: contents, series, record)
         {
             return (source, past)
         }
@@ -351,6 +358,7 @@ struct RestoreSearch {
     /// store. Nil if the store has that data, or the spec no longer names its source.
     private func repetition(
         of last: TimelineOrigin,
+        for wanted: ClusterSpec.Restore,
         in contents: BackupSeries.Contents,
         _ own: BackupSeries?,
         _ record: ClusterRecord
@@ -371,9 +379,11 @@ struct RestoreSearch {
             let listed = try storing { () throws(StoreError) in try series.contents() }
             guard let first = listed.route(to: parent) else { return nil }
             source = .backup(try PastSnapshot(first, in: listed, series, spec))
-        } else if let declared = record.accepted.spec.restore, declared.id == origin.restore,
+        } else if var declared = record.accepted.spec.restore, declared.id == origin.restore,
             declared.backup == nil
         {
+            declared.secretURL = wanted.secretURL
+            declared.secretURLProblem = wanted.secretURLProblem
             source = try self.source(of: declared, record).0
         } else {
             return nil

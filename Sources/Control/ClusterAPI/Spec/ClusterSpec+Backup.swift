@@ -20,7 +20,7 @@ extension ClusterSpec {
         package init() {}
     }
 
-    /// A restore request. Exactly one of `backup`, `file` and `url` is set.
+    /// A restore request. Exactly one of `backup`, `file`, `url` and `urlSecretRef` is set.
     package struct Restore: Hashable, Sendable, Codable {
         /// Each ID is restored at most once, so a request left in the spec never restores again.
         package var id = ""
@@ -34,6 +34,11 @@ extension ClusterSpec {
         package var file: String?
         /// The URL of a snapshot file. It may contain a secret, so never show it in full.
         package var url: String?
+        package var urlSecretRef: Backup.SecretRef?
+        /// The URL in the spec's `urlSecretRef`, or why the operator could not read one there. Set
+        /// only in the command that starts a fetch, and never stored.
+        package var secretURL: String?
+        package var secretURLProblem: String?
         /// The point in time to restore to. If this and `revision` are nil, the source is restored
         /// in full.
         package var time: Timestamp?
@@ -44,6 +49,13 @@ extension ClusterSpec {
         package var revokesLeases: Bool?
 
         package init() {}
+
+        /// The URL in a Secret or an argument; nil if `spec.restore.from.url` would reject it.
+        package static func parseURL(_ text: String) -> String? {
+            let words: [Substring] = text.split(whereSeparator: \.isWhitespace)
+            guard words.count == 1, TextRule.url.accepts(String(words[0])) else { return nil }
+            return TextRule.url.normalized(String(words[0]))
+        }
     }
 }
 
@@ -95,7 +107,7 @@ extension ClusterSpec.Backup {
     }
 
     /// A key of a Secret of the cluster's namespace.
-    package struct SecretRef: Hashable, Sendable {
+    package struct SecretRef: Hashable, Sendable, Codable {
         package var name = ""
         /// Nil only for S3 or Azure credentials, which are then in keys with standard names.
         package var key: String?

@@ -1,4 +1,6 @@
 extension EtcdCluster {
+    package static let restoreSecretPath = "spec.restore.from.urlSecretRef"
+
     static let backupGroups = [
         FieldGroup("spec.backup", "Backup schedule, store and retention."),
         FieldGroup(
@@ -34,8 +36,9 @@ extension EtcdCluster {
         FieldGroup(
             "spec.restore.from",
             isAlternative: true,
-            "Source of the restore. Set exactly one of backup, file and url."
+            "Source of the restore. Set exactly one of backup, file, url and urlSecretRef."
         ),
+        FieldGroup.secret(restoreSecretPath, replacing: "url"),
         FieldGroup(
             "spec.restore.to",
             isAlternative: true,
@@ -176,7 +179,20 @@ extension EtcdCluster {
             "spec.restore.from.url",
             optional: \.spec.restore[or: .init()].url,
             .url,
-            "URL to download a snapshot file from, such as a presigned object store URL."
+            "URL to download a snapshot file from, such as a presigned object store URL. Every "
+                + "reader of the spec sees it, so on Kubernetes prefer urlSecretRef."
+        ),
+        .text(
+            "spec.restore.from.urlSecretRef.name",
+            optional: \.spec.restore[or: .init()].urlSecretRef[or: .init()].name.orNil,
+            .objectName,
+            secretSummary
+        ),
+        .text(
+            "spec.restore.from.urlSecretRef.key",
+            optional: \.spec.restore[or: .init()].urlSecretRef[or: .init()].key,
+            .secretKey,
+            "Key that holds the URL of a snapshot file."
         ),
         .time(
             "spec.restore.to.time",
@@ -199,7 +215,8 @@ extension EtcdCluster {
     ]
 
     private static let restoreNeeds =
-        "needs an id, and either to or exactly one of from.backup, from.file and from.url"
+        "needs an id, and either to or exactly one of from.backup, from.file, from.url and "
+        + "from.urlSecretRef"
 
     /// CEL for whether a restore names a time or a revision.
     private static func hasPoint(_ restore: String) -> String {
@@ -207,6 +224,7 @@ extension EtcdCluster {
     }
 
     static let restoreRules: [SpecRule<EtcdCluster>] = [
+        requires(["name", "key"], in: restoreSecretPath),
         .error(
             "spec.restore.id",
             cel: CELRule(
@@ -226,18 +244,22 @@ extension EtcdCluster {
             "spec.restore.from.backup",
             "spec.restore.from.file",
             "spec.restore.from.url",
+            restoreSecretPath,
             "spec.restore.to.time",
             "spec.restore.to.revision",
             cel: CELRule(
                 at: "spec.restore",
                 "has(self.id) && (\(hasPoint("self")) || has(self.from) && [has(self.from.backup), "
-                    + "has(self.from.file), has(self.from.url)].filter(given, given).size() == 1)",
+                    + "has(self.from.file), has(self.from.url), has(self.from.urlSecretRef)]"
+                    + ".filter(given, given).size() == 1)",
                 says: restoreNeeds
             )
         ) { subject in
             guard subject.has("spec.restore") else { return nil }
             let restore = subject.cluster.spec.restore
-            let sources = [restore?.backup, restore?.file, restore?.url].count { $0 != nil }
+            let texts: [String?] = [restore?.backup, restore?.file, restore?.url]
+            let secrets = subject.has(EtcdCluster.restoreSecretPath) ? 1 : 0
+            let sources = texts.count(where: { $0 != nil }) + secrets
             return subject.has("spec.restore.id") && sources == 1 ? nil : restoreNeeds
         },
         .error(
@@ -295,8 +317,10 @@ extension EtcdCluster {
             cel: CELRule(
                 at: "spec.restore",
                 "!\(hasPoint("self")) || (has(self.to.time) != has(self.to.revision) "
-                    + "&& !(has(self.from) && (has(self.from.file) || has(self.from.url))))",
-                says: "to takes either time or revision, and neither from.file nor from.url"
+                    + "&& !(has(self.from) && (has(self.from.file) || has(self.from.url) "
+                    + "|| has(self.from.urlSecretRef))))",
+                says: "to takes either time or revision, and none of from.file, from.url and "
+                    + "from.urlSecretRef"
             )
         ) { subject in
             let targets = ["time", "revision"].filter { subject.has("spec.restore.to.\($0)") }
@@ -304,7 +328,8 @@ extension EtcdCluster {
             if targets.isEmpty { return nil }
             if targets.count != 1 { return "set either time or revision, not both" }
             return subject.cluster.spec.restore?.backup != nil
-                ? nil : "does not apply to from.file or from.url; remove one of them"
+                ? nil
+                : "does not apply to from.file, from.url or from.urlSecretRef; remove one of them"
         },
         requiresStore(
             "continuous.enabled",

@@ -16,7 +16,8 @@ extension EtcdCluster {
         inferRetentionPolicy(isSet: isSet)
         // Only a backup store can provide a point in time.
         if ["time", "revision"].contains(where: { isSet("spec.restore.to.\($0)") }),
-            !["backup", "file", "url"].contains(where: { isSet("spec.restore.from.\($0)") })
+            !["backup", "file", "url"].contains(where: { isSet("spec.restore.from.\($0)") }),
+            spec.restore?.urlSecretRef == nil
         {
             spec.restore?.backup = "latest"
         }

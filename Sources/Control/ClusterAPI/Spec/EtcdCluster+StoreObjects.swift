@@ -77,6 +77,11 @@ extension EtcdCluster {
             "put the same keys in a file, and use spec.backup.encryption.keyFile"
         )
         add(
+            Self.restoreSecretPath,
+            if: spec.restore?.urlSecretRef != nil,
+            "put the URL in spec.restore.from.url"
+        )
+        add(
             Self.accountPath,
             if: backup.serviceAccountName != nil,
             "use the store's credentialsFile, or the operator's environment"

@@ -16,7 +16,8 @@ package struct WorkPodBackups: BackupWork, BackupReader {
     // MARK: - Jobs
 
     package func run(_ job: BackgroundJob) async throws(OperatorError) {
-        try await runtime.work.run(job)
+        let complete = await runtime.addingSecretURL(to: job)
+        try await runtime.work.run(complete)
     }
 
     package func cancelFetch() async {

@@ -115,7 +115,8 @@ struct PodSeeds: SeedBuilder, PodPort {
         if let declared = record.accepted.spec.restore, declared.id == restore.id {
             wanted = declared
         }
-        try await runtime.work.run(.fetch(wanted)) { await runtime.inspectWork(record) }
+        let job = await runtime.addingSecretURL(to: .fetch(wanted))
+        try await runtime.work.run(job) { await runtime.inspectWork(record) }
         if let path = fetchedPath(of: restore) { return path }
         throw OperatorError(
             .store,

@@ -66,6 +66,12 @@ final class SecretCache: Sendable {
         try await texts(of: [reference.key ?? ""], in: reference.name, field: field)[0]
     }
 
+    /// Makes the next read of this Secret ask the API server.
+    func expire(_ name: String) {
+        let now = context.clocks.monotonicNow()
+        entries.withLock { $0[name]?.expiresAt = now }
+    }
+
     // MARK: - The operator's Secrets
 
     /// Nil if the Secret does not exist, and this process has never seen it. One that was deleted

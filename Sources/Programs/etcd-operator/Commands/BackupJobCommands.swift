@@ -4,6 +4,7 @@ import BackupJobs
 import ClusterAPI
 import ClusterModel
 import HostAdapters
+import Libc
 import ProcessesAndFiles
 
 // The subcommands of `backup` that the operator runs as jobs.
@@ -37,6 +38,7 @@ struct BackupPrepare: AsyncParsableCommand {
         let root = try job.state.open()
         let name = job.namespace.name(cluster)
         if urlOfSpec { wanted.url = try root.resource(name).spec.restore?.url }
+        wanted.secretURL = environment(ClusterSpec.Restore.secretURLVariable)
         try await RestoreJob(of: name, in: root, memberBinary: job.memberBinary).run(wanted)
     }
 }

@@ -114,8 +114,11 @@ extension ClusterSpec.Restore {
         // Adding `allowOldUsers` to a refused request makes it a new request.
         let consent = allowsOldUsers == true ? ["old users"] : []
         let choice = timeline.map { ["timeline \($0)"] } ?? []
-        return ([backup, cluster, file, url].map { $0 ?? "" } + target + consent + choice)
-            .joined(separator: "\n")
+        var lines: [String] = [backup, cluster, file, url].map { $0 ?? "" }
+        lines += target + consent + choice
+        // The record stores the request, so it names the Secret and never has `secretURL`.
+        if let secret = urlSecretRef { lines.append("secret \(secret.name)/\(secret.key ?? "")") }
+        return lines.joined(separator: "\n")
     }
 }
 
