@@ -40,6 +40,7 @@ import Testing
         *" exec "*killed*) echo 'command terminated with exit code 137' >&2; exit 137 ;;
         *" exec "*--from-file=-*--print-request*)
             cat >>"$0.log"; echo '{"id": "r", "from": {"file": "/var/lib/etcd/piped"}}' ;;
+        *--as=editor*" create "* | *--as=keeper*" patch "*) echo forbidden >&2; exit 1 ;;
         *" create --filename=- "*) cat >>"$0.log"; echo '{"metadata": {"name": "db-x"}}' ;;
         *" get etcdbackups.etcd-operator.dev/db-x "*)
             echo '{"status": {"phase": "Taken", "backup": "full-1", "revision": 7}}' ;;
@@ -148,6 +149,35 @@ import Testing
 
             (text, calls) = try await run("backup log db --prefix --since 1h -n shop -- -key", 0)
             #expect(calls.hasSuffix("--prefix --since=1h --namespace=shop -- -key\n"))
+        }
+    }
+
+    @Test func `restore --from-url passes the URL only to a Secret that the cluster owns`()
+        async throws
+    {
+        try await withPlugin { _, run in
+            let url = "https://me:HIDDEN@example.com/a.db?s=HIDDEN"
+            let restore = "restore db -n shop --from-url \(url)"
+            var (text, calls) = try await run(restore, 0)
+            // The log has the arguments of `create`, and then its input.
+            let parts = calls.components(separatedBy: #""stringData":{"url":"\#(url)"}"#)
+            #expect(parts.count == 2 && parts[0].contains("ownerReferences"))
+            #expect(!(text + parts.joined()).contains("HIDDEN"))
+            #expect(calls.contains(#""url":null,"urlSecretRef":{"key":"url","name":"db-x"}"#))
+            #expect(calls.contains("restore-url=db --field-selector=metadata.name!=db-x "))
+
+            for preview in ["--plan", "--dry-run"] {
+                (text, calls) = try await run("\(restore) \(preview)", 0)
+                #expect(!(text + calls).contains("HIDDEN"))
+                #expect(!calls.contains(" create ") && !calls.contains(" delete "))
+            }
+
+            (text, calls) = try await run("\(restore) --as editor", 1)
+            #expect(text.contains("may create Secrets") && !calls.contains(" patch "))
+            (text, calls) = try await run("\(restore) --as keeper", 1)
+            #expect(calls.contains(" delete secrets/db-x ") && !calls.contains("--selector"))
+            (text, calls) = try await run("restore db -n shop --from-url ftp://HIDDEN", 2)
+            #expect(calls.isEmpty && !text.contains("HIDDEN"))
         }
     }
 

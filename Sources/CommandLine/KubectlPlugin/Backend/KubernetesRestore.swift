@@ -48,6 +48,7 @@ private struct RestoreRun {
 
     func run() async throws {
         let source = try options.fromFile.map(Self.open)
+        let url = try options.readURL()
         let served = try KubernetesCluster(words, kubectl)
         if served.isExternal {
             if options.prefixes.isEmpty {
@@ -73,13 +74,14 @@ private struct RestoreRun {
         {
             try options.confirmUnlessPointIsNamed(isPreview: dryRun)
         }
+        if let url, !options.plan { return try schedule(fromURL: url, of: served) }
         if source == nil, !options.undo, !options.plan, options.goal.distance == nil {
             return try schedule(try checkedRequest(shell), of: served)
         }
         if options.undo { try await awaitSafetyBackup(of: served) }
         // Patch the spec before releasing the work Pod, so that the Pod keeps an uploaded file.
         try await shell.withPod {
-            let output = try ask(shell, uploading: source)
+            let output = try ask(shell, uploading: source, url: url)
             if options.plan {
                 return print(String(decoding: output, as: UTF8.self), terminator: "")
             }
@@ -87,20 +89,43 @@ private struct RestoreRun {
         }
     }
 
+    private func newRequest(for served: KubernetesCluster) throws -> ClusterSpec.Restore {
+        var wanted = options.goal.wanted
+        wanted.id = options.newID()
+        guard try served.record()?.hasRestored(wanted.id) != true else {
+            let what = "restore \(wanted.id) has already been performed"
+            throw CommandFailure(.unsafe, what, remedy: "use a different --id")
+        }
+        return wanted
+    }
+
+    /// Keeps the URL in a Secret, because the role `view` can read the spec.
+    private func schedule(fromURL url: String, of served: KubernetesCluster) throws {
+        var wanted = try newRequest(for: served)
+        let secrets = RestoreSecrets(cluster: served)
+        var reference = ClusterSpec.Backup.SecretRef()
+        reference.key = RestoreSecrets.key
+        if dryRun {
+            reference.name = secrets.baseName
+            Terminal.standardError.write("note: \(secrets.manualCreation)\n")
+        } else {
+            reference.name = try secrets.create(holding: url)
+        }
+        wanted.backup = nil
+        wanted.urlSecretRef = reference
+        do {
+            try schedule(Object(wanted.tree), of: served)
+        } catch {
+            if !dryRun { secrets.delete(reference.name) }
+            throw error
+        }
+    }
+
     /// Builds the request for a source that can be resolved without the work Pod. A check that
     /// cannot run does not prevent the restore, because the operator repeats it before it stops a
     /// member.
     private func checkedRequest(_ shell: WorkPodShell) throws -> Object {
-        var wanted = options.goal.wanted
-        wanted.id = options.newID()
-        guard try shell.cluster.record()?.hasRestored(wanted.id) != true else {
-            let what = "restore \(wanted.id) has already been performed"
-            throw CommandFailure(.unsafe, what, remedy: "use a different --id")
-        }
-        if let url = options.fromUrl {
-            (wanted.backup, wanted.url) = (nil, url)
-            return Object(wanted.tree)
-        }
+        let wanted = try newRequest(for: shell.cluster)
         let arguments = ["--print-request"] + options.forwarded
         let code = try shell.start(["restore"], arguments).finish().code
         if code == 0 { return Object(wanted.tree) }
@@ -113,8 +138,11 @@ private struct RestoreRun {
     }
 
     /// Runs the local `restore`, and returns its plan or its `spec.restore`.
-    private func ask(_ shell: WorkPodShell, uploading source: Int32?) throws -> [UInt8] {
-        let arguments = options.forwarded + (options.plan ? [] : ["--print-request"])
+    private func ask(_ shell: WorkPodShell, uploading source: Int32?, url: String?) throws
+        -> [UInt8]
+    {
+        var arguments: [String] = options.forwarded + (options.plan ? [] : ["--print-request"])
+        if let url { arguments.append(RestoreOptions.planArgument(forURL: url)) }
         let child = try shell.start(
             ["restore"],
             arguments,
@@ -147,11 +175,15 @@ private struct RestoreRun {
         var restore = complete(request, ["id", "to", "allowOldUsers"])
         restore["from"] = complete(
             request["from"],
-            ["backup", "cluster", "timeline", "file", "url"]
+            ["backup", "cluster", "timeline", "file", "url", "urlSecretRef"]
         )
         if !request["to"].isNull { restore["to"] = complete(request["to"], ["time", "revision"]) }
         let outcome = "scheduled for restore \(source(of: request))"
         try served.patch(spec: ["restore": restore], dryRun: dryRun, outcome: outcome)
+        let current: Object = request["from", "urlSecretRef"]
+        let earlier: Object = served.object["spec", "restore", "from", "urlSecretRef"]
+        if dryRun || (current.isNull && earlier.isNull) { return }
+        RestoreSecrets(cluster: served).deleteAll(except: current["name"].stringValue)
     }
 
     private func source(of request: Object) -> String {
@@ -209,7 +241,7 @@ private struct RestoreRun {
 
 extension RestoreOptions {
     /// The arguments for the same command in a work Pod, which reads a file from its standard
-    /// input.
+    /// input. They omit --from-url, which may hold a secret.
     fileprivate var forwarded: [String] {
         var words: [String] = plan ? ["--plan"] : []
         words.append("--to=\(to)")
@@ -220,7 +252,6 @@ extension RestoreOptions {
             let names: [String] = fromFile == "-" ? [] : StoredNames.around(absolutePath(fromFile))
             words += names.map { "--stored-name=\($0)" }
         }
-        if let fromUrl { words.append("--from-url=\(fromUrl)") }
         words += prefixes.map { "--only-prefix=\($0)" }
         if let id { words.append("--id=\(id)") }
         if revokeLeases { words.append("--revoke-leases") }

@@ -2,6 +2,7 @@ import Adapters
 package import ArgumentParser
 package import ClusterAPI
 package import Controller
+import Encoding
 import Libc
 
 package struct RestoreOptions: ParsableArguments {
@@ -38,7 +39,7 @@ package struct RestoreOptions: ParsableArguments {
     /// From the plugin, whose file is encrypted; see `StoredNames`.
     @Option(help: .private) package var storedName: [String] = []
 
-    @Option(help: "Restore from the snapshot file at this URL.")
+    @Option(help: "Restore from the snapshot file at this URL. Use - to read the URL from stdin.")
     package var fromUrl: String?
 
     @Option(
@@ -147,6 +148,22 @@ package struct RestoreOptions: ParsableArguments {
         guard answer == "y" || answer == "yes" else {
             throw CommandFailure(.unsafe, "the restore was not confirmed; nothing changed")
         }
+    }
+
+    /// The URL of --from-url; nil without that option. Call it once, since it may read a line.
+    package func readURL() throws -> String? {
+        guard let fromUrl else { return nil }
+        let text: String = fromUrl == "-" ? (readLine() ?? "") : fromUrl
+        if let url = ClusterSpec.Restore.parseURL(text) { return url }
+        throw CommandFailure(
+            .usage,
+            "--from-url: expected one http:// or https:// URL of at most 2000 characters"
+        )
+    }
+
+    /// The argument that names a URL for --plan, which downloads nothing and needs no secret.
+    package static func planArgument(forURL url: String) -> String {
+        "--from-url=\(url.withoutURLSecrets)"
     }
 
     /// The restore point selected by --to, --time and --revision.

@@ -71,7 +71,7 @@ struct RestoreRun {
                 "note: the operator will read \(path); keep it until the restore has finished\n"
             )
             (goal.wanted.backup, goal.wanted.file) = (nil, path)
-        } else if let fromUrl = options.fromUrl {
+        } else if let fromUrl = try options.readURL() {
             (goal.wanted.backup, goal.wanted.url) = (nil, fromUrl)
         } else if options.undo {
             try choose(&goal.wanted, in: directory)
