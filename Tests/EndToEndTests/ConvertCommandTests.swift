@@ -20,14 +20,15 @@ import Testing
     }
 
     @Test
-    func `convert skips unrelated kinds and warns last that the cluster will run without auth`()
+    func `convert skips unrelated kinds, keeps authentication and states the TLS mode`()
         async throws
     {
         let outcome = try await convert(Self.cluster, "apiVersion: v1\nkind: Secret")
         #expect(outcome.status == 0, "\(outcome.errors)")
         #expect(outcome.output.contains("replicas: 5"))
         #expect(outcome.errors.contains("skipped: kind \"Secret\""))
-        #expect(outcome.errors.hasSuffix("default/tenant WILL RUN WITHOUT AUTHENTICATION\n"))
+        #expect(outcome.output.contains("mode: Disabled"))
+        #expect(outcome.output.contains("enabled: true"))
     }
 
     @Test func `convert rejects two clusters with the same name`() async throws {

@@ -51,7 +51,7 @@ import YAML
         #expect(told.count == 3, "\(told)")
         #expect(told[0].hasPrefix("a.yaml:15:7: warning: dropped flag --name:"))
         #expect(told[1].hasPrefix("a.yaml:16:3: warning: spec.storageSpec: has no equivalent"))
-        #expect(told[2].hasPrefix("a.yaml:18:3: warning: spec.tls: has no equivalent"))
+        #expect(told[2].contains("warning: spec.tls: mode Auto issues"))
     }
 
     @Test func `a converted manifest omits defaults and decodes to the same cluster`() throws {
@@ -191,12 +191,11 @@ import YAML
         #expect(spec.backup.store.s3?.bucket == "vault")
         #expect(spec.backup.store.s3?.prefix == "shop/ledger")
         #expect(spec.backup.store.s3?.endpoint == "https://s3.example.com")
-        #expect(result.lostProtections == [.tls, .authentication])
+        #expect(spec.tls.mode == .auto && spec.auth.enabled == true)
         let expected: [String] = [
-            "spec.etcd.heartbeatDuration", "spec.etcd.peerUrlTls", "spec.etcd.authSecretRef",
-            "spec.backup.store", "spec.backup.store.secretRef",
+            "spec.etcd.heartbeatDuration", "spec.backup.store", "spec.backup.store.secretRef",
             "spec.backup.deltaSnapshotMemoryLimit", "spec.backup.maxBackupsLimitBasedGC",
-            "spec.backup.compression", "spec.storageCapacity",
+            "spec.backup.compression", "spec.storageCapacity", "spec.tls", "spec.auth",
         ]
         #expect(result.problems.map(\.path) == expected)
     }
@@ -235,7 +234,7 @@ import YAML
         #expect(gcs.credentialsSecretRef?.name == "key")
         #expect(gcs.credentialsSecretRef?.key == "serviceaccount.json")
         #expect(spec.backup.continuous.isEnabled)
-        #expect(result.lostProtections.isEmpty)
+        #expect(!result.losesBackups)
     }
 
     @Test(arguments: ["azure", "ABS"])
@@ -263,7 +262,7 @@ import YAML
         let text = Self.druid(backup: "fullSnapshotSchedule: '0 1 * * *', store: { \(store) }")
         let (spec, result) = try converted(text)
         #expect(spec.backup == ClusterSpec.Backup())
-        #expect(result.lostProtections == [.backups])
+        #expect(result.losesBackups)
         #expect(result.problems.last?.path == "spec.backup.fullSnapshotSchedule")
     }
 
@@ -291,8 +290,9 @@ import YAML
         #expect(spec.settings.snapshotCount == 500)
         #expect(spec.settings.electionTimeout == .seconds(2))
         #expect(spec.settings.extraArgs.map(\.value) == ["256", "true"])
-        #expect(result.lostProtections == [.tls])
-        #expect(result.problems.map(\.path) == ["", "spec.podTemplate.spec.containers.exporter"])
+        #expect(spec.tls.mode == .auto && spec.auth.enabled == nil)
+        let expected: [String] = ["", "spec.podTemplate.spec.containers.exporter", "spec.tls"]
+        #expect(result.problems.map(\.path) == expected)
     }
 
     @Test func `a Cozystack operator cluster is converted from a typed JSON list`() throws {
@@ -315,8 +315,8 @@ import YAML
         #expect(spec.replicas == 1)
         #expect(spec.settings.autoCompaction.mode == .revision)
         #expect(spec.settings.autoCompaction.revisions == 900)
-        #expect(result.lostProtections == [.tls, .authentication])
-        #expect(result.problems.last?.path == "spec.options.newOption")
+        #expect(spec.tls.mode == .auto && spec.auth.enabled == true)
+        #expect(result.problems.first?.path == "spec.options.newOption")
     }
 
     @Test(arguments: [

@@ -124,7 +124,7 @@ extension Converter {
                 isAWS || isCompatible || isAzure || isGoogle
                 ? "its bucket or endpoint is not in the manifest"
                 : "provider \"\(provider)\" is not supported"
-            let consequence = lose(.backups)
+            let consequence = loseBackups()
             return warn(path, "was dropped, because \(cause): \(consequence)", field.keyMark)
         }
         for other in fields(of: tree, at: path) where !used.contains(other.key) {

@@ -1,28 +1,11 @@
 /// Another operator's cluster resource, converted to an `EtcdCluster`.
 package struct Conversion: Sendable {
-    /// A safeguard of the original cluster that the converted one may lack.
-    package enum Protection: String, CaseIterable, Sendable {
-        case tls = "TLS"
-        case authentication = "AUTHENTICATION"
-        case backups = "BACKUPS"
-
-        var consequence: String {
-            switch self {
-            case .tls: "TLS WILL BE OFF, so traffic is unencrypted and certificates are not checked"
-            case .authentication:
-                "AUTHENTICATION WILL BE OFF, so any client can read and write every key; to enable "
-                    + "it, set spec.tls.mode and spec.auth.enabled"
-            case .backups:
-                "NO BACKUPS WILL BE TAKEN until you set spec.backup.store and spec.backup.schedule"
-            }
-        }
-    }
-
     /// Nil if any problem is an error.
     package let cluster: EtcdCluster?
     /// Errors, and a warning for each field that was dropped or changed.
     package let problems: [SpecProblem]
-    package let lostProtections: [Protection]
+    /// The original takes backups, and the converted cluster does not.
+    package let losesBackups: Bool
 
     /// The resources that can be converted, for messages.
     package static var expectation: String {
@@ -46,20 +29,20 @@ package struct Conversion: Sendable {
         var converter = Converter(origin: origin, binary: binary)
         converter.visit(tree, at: FieldPath())
         converter.finish(tree.mark)
-        let lost = converter.lost
         problems = converter.problems
-        lostProtections = Protection.allCases.filter { lost.contains($0) }
+        losesBackups = converter.losesBackups
         cluster = converter.hasErrors ? nil : converter.cluster
     }
 }
 
 /// Builds an `EtcdCluster` by applying an origin's rules to each field of a resource.
 struct Converter {
-    private let origin: ConversionOrigin
+    let origin: ConversionOrigin
     private let binary: String?
     private(set) var cluster = EtcdCluster(metadata: Metadata(name: ""))
     private(set) var problems: [SpecProblem] = []
-    private(set) var lost: Set<Conversion.Protection> = []
+    private(set) var losesBackups = false
+    private(set) var security = OriginalSecurity()
     private var compactionMode = "periodic"
     private var compactionRetention: String?
     /// As in etcd, the last value of a repeated flag wins.
@@ -102,22 +85,24 @@ struct Converter {
         case .environment: take(environment: tree, at: path)
         case .druidBackup: take(druidBackup: tree, at: path)
         case .dropped(let reason): drop(path, reason, field.keyMark)
-        case .lost(let protection, let off):
-            guard tree.value != off else { return }
-            let consequence = lose(protection)
-            drop(path, consequence, field.keyMark)
+        case .tls(let slots): security.take(tls: tree, at: path, slots)
+        case .issuedTLS: security.unmapped = "the certificate provider of \(path)"
+        case .authentication: if tree.value != .bool(false) { security.requiresLogin = true }
+        case .rootSecret: security.rootSecret = Converter.text(of: tree["name"])
         }
     }
 
     /// Sets the values that depend on several fields, and validates the resulting manifest.
     mutating func finish(_ mark: SourceMark?) {
         setCompaction(mark)
+        setTLS(mark)
+        setAuthentication(mark)
         cluster.spec.settings.extraArgs = arguments.sorted { $0.key < $1.key }
             .map { ClusterSpec.Argument(name: $0.key, value: $0.value) }
         // kubectl's copy of the original resource does not describe the converted one.
         cluster.metadata.annotations["kubectl.kubernetes.io/last-applied-configuration"] = nil
         guard !hasErrors else { return }
-        for problem in EtcdCluster.decode(cluster.brief).problems {
+        for problem in EtcdCluster.decode(cluster.briefWithTLSMode).problems {
             report(problem.severity, problem.path, problem.message, mark)
         }
     }
@@ -200,12 +185,14 @@ struct Converter {
     private mutating func take(environment tree: FieldTree, at path: FieldPath) {
         for item in items(of: tree, at: path) {
             let name = Converter.text(of: item["name"]) ?? "an entry"
-            guard name.hasPrefix("ETCD_"), let value = Converter.text(of: item["value"]) else {
+            let isFlag = name.hasPrefix("ETCD_")
+            let flag = name.dropFirst("ETCD_".count).lowercased()
+                .split(separator: "_").joined(separator: "-")
+            guard isFlag, let value = Converter.text(of: item["value"]) else {
+                if isFlag, item["valueFrom"] != nil { _ = security.take(flag: flag, nil) }
                 warn(path, "dropped \(name), which does not set an etcd flag to a value", item.mark)
                 continue
             }
-            let flag = name.dropFirst("ETCD_".count).lowercased()
-                .split(separator: "_").joined(separator: "-")
             take(flag: flag, value, item.mark)
         }
     }
@@ -236,9 +223,7 @@ struct Converter {
                 arguments[name] = value
                 return
             }
-            let suffixes = ["auto-tls", "cert-file", "key-file", "ca-file", "cert-auth"]
-            let enablesTLS = value != "false" && suffixes.contains { name.hasSuffix($0) }
-            let reason = enablesTLS ? lose(.tls) : refusal
+            let reason = security.take(flag: name, value) ? "spec.tls replaces it" : refusal
             warn(FieldPath(), "dropped flag --\(name): \(reason)", mark)
         }
     }
@@ -285,9 +270,9 @@ struct Converter {
     }
 
     /// Records the loss, and returns its consequence for a warning.
-    mutating func lose(_ protection: Conversion.Protection) -> String {
-        lost.insert(protection)
-        return protection.consequence
+    mutating func loseBackups() -> String {
+        losesBackups = true
+        return "NO BACKUPS WILL BE TAKEN until you set spec.backup.store and spec.backup.schedule"
     }
 
     mutating func drop(_ path: FieldPath, _ reason: String?, _ mark: SourceMark?) {

@@ -19,8 +19,14 @@ struct ConversionOrigin: Sendable {
         case druidBackup
         /// Has no equivalent, for this reason.
         case dropped(String)
-        /// Enables a protection that has no equivalent, unless its value is `off`.
-        case lost(Conversion.Protection, off: FieldTree.Value = .bool(false))
+        /// TLS settings that name Secrets, keyed by their paths below this field.
+        case tls([String: OriginalSecurity.Slot])
+        /// Enables TLS with certificates that the other operator issues, even as an empty map.
+        case issuedTLS
+        /// Enables authentication, unless it is false.
+        case authentication
+        /// Refers to the Secret with root's password.
+        case rootSecret
         /// Identifies the object, or was written by an API server or a controller.
         case ignored
     }
@@ -29,6 +35,8 @@ struct ConversionOrigin: Sendable {
     let groups: [String]
     /// The operator's auto-compaction retention in periodic mode, if the spec sets none.
     var defaultRetention = "0"
+    /// For Secrets whose keys are `STEM.crt`, `STEM.key` and `STEM-ca.crt`, not the standard ones.
+    var keyStems: [ClusterSpec.TLS.Provided.Role: String] = [:]
     /// Keyed by field path. Any other field is dropped with a warning.
     let rules: [String: Rule]
 
@@ -49,6 +57,45 @@ struct ConversionOrigin: Sendable {
     private static let port = Rule.dropped(
         "each member gets its own ports; see spec.network.basePort"
     )
+
+    private static let coreOSTLS = Rule.tls([
+        "static.member.serverSecret": .server,
+        "static.member.peerSecret": .peer,
+        "static.operatorSecret": .client,
+    ])
+    /// etcd-druid mounts the Secrets from the cluster's namespace, whichever one they state.
+    private static let druidClientTLS = Rule.tls([
+        "serverTLSSecretRef.name": .server,
+        "serverTLSSecretRef.namespace": .unused,
+        "clientTLSSecretRef.name": .client,
+        "clientTLSSecretRef.namespace": .unused,
+        "tlsCASecretRef.name": .clientCA,
+        "tlsCASecretRef.namespace": .unused,
+        "tlsCASecretRef.dataKey": .clientCAKey,
+    ])
+    private static let druidPeerTLS = Rule.tls([
+        "serverTLSSecretRef.name": .peer,
+        "serverTLSSecretRef.namespace": .unused,
+        "clientTLSSecretRef.name": .unused,
+        "clientTLSSecretRef.namespace": .unused,
+        "tlsCASecretRef.name": .peerCA,
+        "tlsCASecretRef.namespace": .unused,
+        "tlsCASecretRef.dataKey": .peerCAKey,
+    ])
+    private static let aenixTLS = Rule.tls([
+        "serverSecret": .server,
+        "serverTrustedCASecret": .serverCA,
+        "clientSecret": .client,
+        "clientTrustedCASecret": .clientCA,
+        "peerSecret": .peer,
+        "peerTrustedCASecret": .peerCA,
+    ])
+    /// Without `certManager`, whose Certificates are deleted with the original.
+    private static let cozystackTLS = Rule.tls([
+        "client.serverSecretRef.name": .server,
+        "client.operatorClientSecretRef.name": .client,
+        "peer.secretRef.name": .peer,
+    ])
 
     private static let common: [String: Rule] = [
         "apiVersion": .ignored,
@@ -72,6 +119,7 @@ struct ConversionOrigin: Sendable {
     private static let etcdIO = ConversionOrigin(
         kind: "EtcdCluster",
         groups: ["operator.etcd.io", "etcd.database.coreos.com"],
+        keyStems: [.server: "server", .peer: "peer", .operator: "etcd-client"],
         rules: [
             "spec.size": .field("spec.replicas"),
             "spec.paused": .field("spec.paused"),
@@ -80,8 +128,8 @@ struct ConversionOrigin: Sendable {
             "spec.pod": .group,
             "spec.pod.etcdEnv": .environment,
             "spec.podTemplate": pod,
-            "spec.tls": .lost(.tls),
-            "spec.TLS": .lost(.tls),
+            "spec.tls": .issuedTLS,
+            "spec.TLS": coreOSTLS,
             "spec.storageSpec": volume,
             "spec.imageRegistry": image,
             "spec.repository": image,
@@ -101,10 +149,10 @@ struct ConversionOrigin: Sendable {
             "spec.etcd.metrics": .flag("metrics"),
             "spec.etcd.enableGRPCGateway": .flag("enable-grpc-gateway"),
             "spec.etcd.defragmentationSchedule": .field("spec.maintenance.defragment.schedule"),
-            "spec.etcd.tls": .lost(.tls),
-            "spec.etcd.clientUrlTls": .lost(.tls),
-            "spec.etcd.peerUrlTls": .lost(.tls),
-            "spec.etcd.authSecretRef": .lost(.authentication),
+            "spec.etcd.tls": druidClientTLS,
+            "spec.etcd.clientUrlTls": druidClientTLS,
+            "spec.etcd.peerUrlTls": druidPeerTLS,
+            "spec.etcd.authSecretRef": .authentication,
             "spec.etcd.heartbeatDuration": .dropped("members do not renew Kubernetes leases"),
             "spec.etcd.clientPort": port,
             "spec.etcd.serverPort": port,
@@ -146,11 +194,12 @@ struct ConversionOrigin: Sendable {
             "spec.podTemplate.spec.containers.etcd.args": .arguments,
             "spec.podTemplate.spec.containers.etcd.env": .environment,
             "spec.security": .group,
-            "spec.security.tls": .lost(.tls, off: .map([])),
-            "spec.security.enableAuth": .lost(.authentication),
-            "spec.tls": .lost(.tls, off: .map([])),
+            "spec.security.tls": aenixTLS,
+            "spec.security.enableAuth": .authentication,
+            "spec.tls": cozystackTLS,
             "spec.auth": .group,
-            "spec.auth.enabled": .lost(.authentication),
+            "spec.auth.enabled": .authentication,
+            "spec.auth.rootCredentialsSecretRef": .rootSecret,
             "spec.bootstrap": .dropped(
                 "THE CLUSTER WILL START EMPTY; download the snapshot and set spec.restore"
             ),

@@ -7,6 +7,13 @@ extension Resource {
         tree { field, value in field.isRequired || field.defaultValue?.value != value }
     }
 
+    /// Like `brief`, but the field at `path` is written even if it has its default value.
+    fileprivate func brief(stating path: FieldPath) -> FieldTree {
+        tree { field, value in
+            field.path == path || field.isRequired || field.defaultValue?.value != value
+        }
+    }
+
     private func tree(
         where isWritten: (SchemaField<Self>, FieldTree.Value) -> Bool
     ) -> FieldTree {
@@ -27,6 +34,11 @@ extension Resource {
         if let status { root.set(["status"], FieldTree(encoding: status).value) }
         return FieldTree(root.value)
     }
+}
+
+extension EtcdCluster {
+    /// Like `brief`, but always with `spec.tls.mode`, so that no default decides who can connect.
+    package var briefWithTLSMode: FieldTree { brief(stating: FieldPath(["spec", "tls", "mode"])) }
 }
 
 /// Codes through `FieldTree`, so that stored, printed and user-written resources share one format.

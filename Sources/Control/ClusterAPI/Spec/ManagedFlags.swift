@@ -25,7 +25,7 @@ package struct ManagedFlags {
     private static let unsupported: Set<String> = ["strict-reconfig-check"]
 
     /// Flags that follow from `spec.tls`, or that would lock the operator out.
-    private static let tls: Set<String> = [
+    static let tls: Set<String> = [
         "auto-tls", "cert-file", "client-cert-auth", "client-crl-file", "key-file", "peer-auto-tls",
         "peer-cert-file", "peer-client-cert-auth", "peer-crl-file", "peer-key-file",
         "peer-trusted-ca-file", "trusted-ca-file",

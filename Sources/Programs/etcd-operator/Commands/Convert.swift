@@ -14,8 +14,12 @@ struct Convert: ParsableCommand {
             cozystack/etcd-operator (formerly aenix), and the Etcd of gardener/etcd-druid, as YAML \
             or JSON. Prints manifests for this operator, omitting default values. Other kinds are \
             skipped. Each field that has no equivalent is reported on standard error with its \
-            location; TLS and authentication are never carried over. Nothing is started or \
-            changed. If any input is invalid, prints no manifests and exits with 1.
+            location. Nothing is started or changed. If any input is invalid, prints no manifests \
+            and exits with 1.
+
+            TLS and authentication stay on, and spec.tls.mode is always written. It is Provided if \
+            the original's Secrets can be used, and otherwise Auto. A warning says what the \
+            certificates or the clients need.
 
             EXAMPLES
               # Convert a file
@@ -86,10 +90,9 @@ struct Convert: ParsableCommand {
                     )
                     hasErrors = true
                 }
-                documents.append(cluster.brief)
-                let lost = conversion.lostProtections.map(\.rawValue).joined(separator: ", ")
-                if !lost.isEmpty {
-                    alerts.append("warning: \(cluster.name) WILL RUN WITHOUT \(lost)\n")
+                documents.append(cluster.briefWithTLSMode)
+                if conversion.losesBackups {
+                    alerts.append("warning: \(cluster.name) WILL RUN WITHOUT BACKUPS\n")
                 }
             }
         }
