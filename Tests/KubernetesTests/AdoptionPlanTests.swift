@@ -198,6 +198,48 @@ import Testing
         return release
     }
 
+    private func printedTLS(_ release: Release) async throws -> Object {
+        let manifests = try await release.plan().manifests(for: ("system", "operator"))
+        let cluster = try #require(manifests.last)
+        return Object(cluster)["spec", "tls"]
+    }
+
+    @Test func `adoption states the TLS mode, also without TLS`() async throws {
+        let plain = try await printedTLS(Release())
+        #expect(plain["mode"] == "Disabled")
+        let tls = try await printedTLS(secured(hosts: [], hasCAKey: true))
+        #expect(tls["mode"] == "Provided")
+        #expect(tls["client"].isNull)
+    }
+
+    @Test(arguments: ["127.0.0.1", "127.0.0.2", "localhost", "[::1]"])
+    func `adoption allows no plaintext for a listener on loopback`(host: String) async throws {
+        var release = try secured(hosts: [], hasCAKey: true)
+        release.setVariables(["ETCD_LISTEN_CLIENT_URLS": "https://0.0.0.0:2379,http://\(host):2378"]
+        )
+        let plan = try await release.plan()
+        #expect(!plan.cluster.spec.tls.client.allowPlaintext)
+    }
+
+    @Test func `adoption requires client certificates if that flag is in a Secret`() async throws {
+        var release = try secured(hosts: [], hasCAKey: true)
+        let flags = release.container["args"].items
+        release.container["args"] = .list(flags.filter { $0 != "--trusted-ca-file=/pki/ca.crt" })
+        let without = try await release.plan()
+        #expect(!without.cluster.spec.tls.client.requireCertificate)
+        release.addSecret("flags", ["ETCD_CLIENT_CERT_AUTH": "true"])
+        release.container["envFrom"] = [["secretRef": ["name": "flags"]]]
+        let plan = try await release.plan()
+        #expect(plan.cluster.spec.tls.client.requireCertificate)
+    }
+
+    @Test func `adoption refuses to drop a certificate revocation list`() async throws {
+        var release = try secured(hosts: [], hasCAKey: true)
+        release.setVariables(["ETCD_CLIENT_CRL_FILE": "/pki/revoked.crl"])
+        let refusal = await release.refusal()
+        #expect(refusal.contains("--client-crl-file"))
+    }
+
     @Test func `adoption reuses certificates that cover the new members`() async throws {
         let hosts = ["*.etcd-peers.shop.svc", "*.etcd-peers.shop.svc.cluster.local"]
         let plan = try await secured(hosts: hosts, hasCAKey: false).plan()
@@ -306,6 +348,7 @@ import Testing
             ("Secret etcd-agent", { $0.addSecret("etcd-agent", [:]) }),
             ("--peer-auto-tls", { $0.setVariables(["ETCD_PEER_AUTO_TLS": "true"]) }),
             ("no member has a peer URL", { $0.peerHost = "10.0.0.7" }),
+            ("certificates were not found", { $0.scheme = "https" }),
             ("unsupported URL", { $0.scheme = "unix" }),
             ("--etcd-image", { $0.version = EtcdVersion(3, 4, 30) }),
             (

@@ -59,7 +59,7 @@ package struct AdoptionPlan: Sendable {
             labeled["metadata", "labels", "etcd-operator.dev/cluster"] = .string(cluster.name.name)
             return labeled.tree
         }
-        return others + [cluster.brief]
+        return others + [cluster.briefWithTLSMode]
     }
 }
 
@@ -262,7 +262,17 @@ private struct PlanBuilder {
         }
         let domain = endpoint.host.firstRange(of: ".svc.").map { endpoint.host[$0.upperBound...] }
         if let domain, domain != "cluster.local" { draft.spec["clusterDomain"] = "\(domain)" }
-        guard let certificates = source.certificates else { return [] }
+        guard let certificates = source.certificates else {
+            let urls = report.list.entries.flatMap { $0.peerURLs + $0.clientURLs }
+            if let url = urls.first(where: { $0.hasPrefix("https://") }) {
+                throw refusal(
+                    "a member serves \(url), but its certificates were not found",
+                    remedy: "write the EtcdCluster by hand, with spec.adopt and spec.tls.provided"
+                )
+            }
+            draft.spec["tls", "mode"] = "Disabled"
+            return []
+        }
         let (tls, secrets) = try await certificates.translate(
             for: name,
             domain: String(domain ?? "cluster.local"),

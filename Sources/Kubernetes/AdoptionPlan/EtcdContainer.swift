@@ -33,6 +33,14 @@ struct EtcdContainer: Sendable {
         ["true", "t", "1", "yes"].contains(flags[flag]?.lowercased())
     }
 
+    /// Whether a flag is given and not known to be off. Its value may be in a Secret or a variable.
+    func mayBeSet(_ flag: String) -> Bool {
+        if let value = flags[flag] {
+            return !["", "false", "f", "0", "no"].contains(value.lowercased())
+        }
+        return secretVariables.keys.contains { Self.flag(ofVariable: $0) == flag }
+    }
+
     // MARK: - Variables
 
     private mutating func readVariables() async throws {

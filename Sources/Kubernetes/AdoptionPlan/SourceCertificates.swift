@@ -54,6 +54,16 @@ struct SourceCertificates: Sendable {
         let server = try await bundle("", of: etcd, in: namespace, options)
         let peer = try await bundle("peer-", of: etcd, in: namespace, options)
         guard let either = server ?? peer else { return nil }
+        let restrictions = [
+            "client-crl-file", "peer-crl-file", "client-cert-allowed-hostname",
+            "peer-cert-allowed-hostname",
+        ]
+        if let flag = restrictions.first(where: { etcd.mayBeSet($0) }) {
+            throw refusal(
+                "the new members would accept certificates that --\(flag) rejects",
+                remedy: "remove that flag if you accept this, or \(snapshotRemedy)"
+            )
+        }
         // The name that kamaji-etcd uses.
         let name = options.clientSecret ?? "\(statefulSet)-root-client-certs"
         let values = try await namespace.values(.secrets, name)
@@ -195,7 +205,7 @@ struct SourceCertificates: Sendable {
         }
         tls["provided", "operator"] = client?.source ?? tls["provided", "server"]
         // etcd requires a certificate if it has either flag.
-        if !etcd.isOn("client-cert-auth"), etcd.flags["trusted-ca-file"] == nil {
+        if !etcd.mayBeSet("client-cert-auth"), !etcd.mayBeSet("trusted-ca-file") {
             tls["client", "requireCertificate"] = false
         }
         return (tls, secrets)

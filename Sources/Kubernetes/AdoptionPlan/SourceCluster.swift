@@ -79,8 +79,9 @@ package struct SourceCluster: Sendable {
     /// The addresses on which the members serve clients from other Pods.
     var listeners: [MemberURL] {
         let urls = (etcd.flags["listen-client-urls"] ?? "").split(separator: ",")
+        let loopback = ["localhost", "::1", "[::1]"]
         return urls.compactMap { MemberURL(String($0)) }
-            .filter { $0.host != "127.0.0.1" && $0.host != "localhost" }
+            .filter { !$0.host.hasPrefix("127.") && !loopback.contains($0.host) }
     }
 
     /// The URL of `host` with the scheme and port on which a Pod serves clients.
