@@ -90,6 +90,37 @@ extension EndToEndTests {
         }
 
         @Test
+        func `members refuse the certificate of a deleted user, and one from before a rotation`()
+            async throws
+        {
+            try await sideBySide([Kind.ours, .current]) { kind in
+                let network = "{ basePort: \(RunningCluster.nextPort()) }"
+                let spec = try LoadedCluster.spec(kind, 1, network, Self.fields)
+                let cluster = try await RunningCluster.start(spec: spec, inFolder: true)
+                let first = Tenant("shop", cluster, directory: "first")
+                try await first.declare()
+                #expect(try await first.succeeds("put", "/shop/a", "first"))
+                try FileManager.default.removeItem(atPath: first.manifest)
+                try await eventually("shop is deleted", within: .seconds(60)) {
+                    try await !cluster.asRoot("user", "list").contains("shop")
+                }
+
+                let second = Tenant("shop", cluster, directory: "second")
+                try await second.declare()
+                #expect(try await second.succeeds("put", "/shop/a", "second"))
+                #expect(try await !first.succeeds("get", "/shop/a"))
+
+                let third = Tenant("shop", cluster, directory: "third")
+                try await third.declare("rotatePassword: again")
+                #expect(try await third.succeeds("get", "/shop/a"))
+                try await eventually("the previous certificate is refused", within: .seconds(60)) {
+                    try await !second.succeeds("get", "/shop/a")
+                }
+                await cluster.stop()
+            }
+        }
+
+        @Test
         func `a failed restore of a user's key prefix changes no key, and a later one succeeds`()
             async throws
         {
@@ -175,14 +206,17 @@ extension EndToEndTests {
 private struct Tenant {
     let name: String
     let cluster: RunningCluster
+    /// Holds the copies of its credentials.
+    private let directory: String
 
-    init(_ name: String, _ cluster: RunningCluster) {
+    init(_ name: String, _ cluster: RunningCluster, directory: String? = nil) {
         self.name = name
         self.cluster = cluster
+        self.directory = directory ?? name
     }
 
     var manifest: String { "\(cluster.folder.path)/specs/\(name).yaml" }
-    private var files: String { "\(cluster.folder.path)/\(name)" }
+    private var files: String { "\(cluster.folder.path)/\(directory)" }
 
     /// Waits until the user is Ready with these fields, and saves its credentials.
     func declare(_ fields: String = "", prefix: String? = nil, isReady: Bool = true) async throws {

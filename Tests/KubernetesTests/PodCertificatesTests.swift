@@ -15,6 +15,7 @@ import Testing
 
 @Suite struct PodCertificatesTests {
     private static let files = "/volume/clusters/default/orders/pki/members/orders-0"
+    private static let revocationList = "/volume/clusters/default/orders/pki/client.crl"
     private static let host = "orders-0.orders-peers.default.svc"
 
     private func file(_ name: String, _ bench: SecurityBench) throws -> String {
@@ -157,10 +158,25 @@ import Testing
         #expect(try await restarted.restarts(after: 30))
         let arguments: [String] = restarted.container.starts.last ?? []
         #expect(arguments.contains("--cert-file=\(Self.files)/server.pem"))
+        #expect(arguments.contains("--client-crl-file=\(Self.revocationList)"))
 
         try await bench.reconcile()
         let port: Object? = bench.server.object("services/orders")["spec", "ports"].items.first
         #expect(port?["appProtocol"].stringValue == "https")
+    }
+
+    @Test func `a lost revocation list is written again, and outlasts the member's files`()
+        async throws
+    {
+        var bench = try await SecurityBench()
+        try await bench.reconcile()
+        let list = try bench.pod.disk.read(Self.revocationList)
+        try bench.pod.disk.removeAll(Self.revocationList)
+        try await bench.reconcile()
+        #expect(try bench.pod.disk.read(Self.revocationList) == list)
+        bench.record.accepted.spec.tls.mode = .disabled
+        try await bench.reconcile()
+        #expect(try bench.pod.disk.read(Self.revocationList) == list)
     }
 
     @Test

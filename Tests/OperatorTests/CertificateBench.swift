@@ -21,7 +21,7 @@ final class CertificateBench {
     var now = CertificateBench.start
     /// What each member reports of its clients.
     var report = ClientCertificateReports.Report.clients([], uptime: .seconds(3600))
-    private var manager: CertificateManager
+    private(set) var manager: CertificateManager
 
     init(
         on disk: MemoryDisk = MemoryDisk(),

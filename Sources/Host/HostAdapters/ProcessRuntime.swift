@@ -54,6 +54,9 @@ package final class ProcessRuntime: Runtime {
         if let tls = (member.next ?? member.launch)?.tls {
             let certificates = directory.certificates.directory(of: member.name)
             command += tls.fileArguments(directory: certificates)
+            let pki = directory.certificates
+            let revocation = pki.prepareRevocationList(for: member.name, arguments: command)
+            command += revocation
         }
         let id = try processes.start(binary, command, data: files.data, log: files.log)
         return "process \(id)"

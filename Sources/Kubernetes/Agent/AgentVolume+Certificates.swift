@@ -12,9 +12,15 @@ extension AgentVolume {
     var certificateFiles: AgentReport.CertificateFiles {
         // If the files are unreadable, the operator sends them again, and that command reports the
         // error.
-        let files: [CertificateFile]? = try? readCertificates()
+        var files: [CertificateFile]? = try? readCertificates()
+        if !directory.certificates.hasRevocationList(of: files ?? []) { files = nil }
         let digest: String? = files.map { AgentReport.CertificateFiles.digest(of: $0) }
         return AgentReport.CertificateFiles(directory: certificatesPath, digest: digest)
+    }
+
+    /// The flag for the list of revoked certificates; empty if the member has none.
+    func prepareRevocationList(arguments: [String]) -> [String] {
+        directory.certificates.prepareRevocationList(for: member, arguments: arguments)
     }
 
     /// Replaces all certificate files. Each is written atomically, in the order given.

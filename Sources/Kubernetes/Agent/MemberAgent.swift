@@ -217,6 +217,7 @@ package final class MemberAgent: Sendable {
         let files = volume.files
         var command = identity.listeningOnWildcard(arguments)
         command += ["--data-dir=\(files.data)", "--initial-cluster-state=\(initial.rawValue)"]
+        command += volume.prepareRevocationList(arguments: arguments)
         let kills = memoryKills
         let id = try processes.start(binary, command, data: files.data, log: files.log)
         let servesTLS = arguments.contains { $0.hasPrefix("--cert-file=") }

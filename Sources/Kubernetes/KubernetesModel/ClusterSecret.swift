@@ -5,7 +5,7 @@ package import ClusterAPI
 package enum ClusterSecret: String, CaseIterable {
     /// Mutual TLS between the operator and agents.
     case agent
-    /// Both `CertificateDocument`s.
+    /// Every `CertificateDocument`.
     case pki
     /// The certificate for applications.
     case client

@@ -22,13 +22,15 @@ final class SimulatedCertificates: Certificates, @unchecked Sendable {  // becau
     }
 
     func files(
-        for user: String,
+        for user: CertificateHolder,
         held: [String: String],
         in record: ClusterRecord,
         at now: Timestamp
     ) async throws(OperatorError) -> [String: String] {
         throw OperatorError(.refused, "users are not simulated")
     }
+
+    func revoke(users names: [String], at now: Timestamp) async throws(OperatorError) {}
 
     func provide(
         for member: ClusterRecord.Member,

@@ -141,6 +141,9 @@ struct AuthorityState: Hashable, Sendable, Codable {
         renewals = (renewals ?? [:]).merging(renewed) { $0.worksUntil == $1.worksUntil ? $0 : $1 }
     }
 
+    /// When this user's last renewed certificate expires; nil if there is none that is valid.
+    func renewedExpiry(of user: String) -> Int64? { renewals?[user]?.worksUntil.seconds }
+
     /// The certificate changes that clients must pick up.
     func changes(
         gracePeriod: Int64,

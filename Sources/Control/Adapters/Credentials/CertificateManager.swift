@@ -34,6 +34,16 @@ package actor CertificateManager: Certificates {
     private var survey: ClientCertificateReports?
     /// Renewals that the next reconcile stores.
     private var renewals: [String: CertificateChanges.Replacement] = [:]
+    /// Nil until it is loaded, or created in mode `Auto`. It is ahead of `savedUsers` while the
+    /// store is failing.
+    private var users: UserCertificates?
+    private var savedUsers: UserCertificates?
+    /// Why `users` could not be loaded or created in this reconcile.
+    private var usersProblem: String?
+    /// The deleted users whose certificates `users` has yet to revoke.
+    private var deletedUsers: Set<String> = []
+    /// Each user's latest certificate, so that retrying a failed save does not issue another.
+    private var latestLeaves: [String: Leaf] = [:]
 
     /// In seconds.
     private static let decisionLifetime: Int64 = 60
@@ -69,6 +79,7 @@ package actor CertificateManager: Certificates {
             isMissing = error.code == .notFound && spec.mode == .auto
             problems.append(error.description)
         }
+        if let usersProblem { problems.append(usersProblem) }
         let isComplete = await distribute(record, &problems)
         delivered = isCurrent && isComplete ? state : nil
         let isUsable = issued?.clients != nil
@@ -93,15 +104,76 @@ package actor CertificateManager: Certificates {
         if issued?.members[member.name] == nil {
             problem = await reconcile(record, clients: survey, at: now)?.problem
         }
-        guard let files = issued?.files(of: member.name) else {
+        guard let files = memberFiles(of: member.name) else {
             return "a certificate for \(member.name)" + (problem.map { " (\($0))" } ?? "")
         }
         return try await delivery.deliver(files, to: member)
     }
 
+    /// A certificate's serial number is stored before the certificate is returned.
     package func files(
-        for user: String,
+        for user: CertificateHolder,
         held: [String: String],
+        in record: ClusterRecord,
+        at now: Timestamp
+    ) async throws(OperatorError) -> [String: String] {
+        let name = user.name
+        let old = Self.leaf(of: name, in: held)
+        guard record.tlsSpec?.mode == .auto else {
+            return try clientFiles(for: name, keeping: old, in: record, at: now)
+        }
+        revokeDeletedUsers()
+        guard var known = users, let state else {
+            throw OperatorError(.state, usersProblem ?? "the cluster has no certificates yet")
+        }
+        let isNew: Bool = held.isEmpty || (held["username"] ?? name) != name
+        if isNew, let until = known.reservation(of: name, at: now.seconds) {
+            throw OperatorError(
+                .refused,
+                "an earlier user \(name) may have a certificate that cannot be revoked, and is "
+                    + "valid until \(Timestamp(seconds: until))",
+                remedy: "choose another spec.username, or set the cluster's spec.tls.rotateCA"
+            )
+        }
+        known.register(user, held: old, predecessorExpiry: state.renewedExpiry(of: name))
+        users = known
+        let candidates: [Leaf] = [latestLeaves[name], old].compactMap { $0 }
+        let usable: Leaf? = candidates.first { !known.isRevoked($0) }
+        let result = try clientFiles(for: name, keeping: usable, in: record, at: now)
+        if let leaf = Self.leaf(of: name, in: result) {
+            latestLeaves[name] = leaf
+            users?.record(leaf, of: name)
+        }
+        try await saveUsers()
+        return result
+    }
+
+    package func revoke(users names: [String], at now: Timestamp) async throws(OperatorError) {
+        deletedUsers.formUnion(names)
+        if users == nil, deletedUsers.isEmpty { return }
+        revokeDeletedUsers()
+        // This rewrites a lost document, and finds that of a cluster whose TLS is turned off.
+        let bytes = try await store.load(.users)
+        let stored: UserCertificates? = try CertificateDocument.users.decode(bytes)
+        savedUsers = stored
+        if users == nil { users = stored }
+        revokeDeletedUsers()
+        deletedUsers = []
+        let trusted: [String]? = state?.isRotating == false ? state?.trust.client : nil
+        users?.prune(trusting: trusted, at: now.seconds)
+        try await saveUsers()
+    }
+
+    private static func leaf(of user: String, in files: [String: String]) -> Leaf? {
+        guard let certificate = files["tls.crt"], let key = files["tls.key"],
+            (try? Certificate(pem: certificate))?.commonName == user
+        else { return nil }
+        return Leaf(pair: KeyPair(certificate: certificate, key: key), names: [])
+    }
+
+    private func clientFiles(
+        for user: String,
+        keeping old: Leaf?,
         in record: ClusterRecord,
         at now: Timestamp
     ) throws(OperatorError) -> [String: String] {
@@ -110,12 +182,6 @@ package actor CertificateManager: Certificates {
         }
         var request = LeafRequest.application
         request.user = user
-        var old: Leaf?
-        if let certificate = held["tls.crt"], let key = held["tls.key"],
-            (try? Certificate(pem: certificate))?.commonName == user
-        {
-            old = Leaf(pair: KeyPair(certificate: certificate, key: key), names: [])
-        }
         var leaf: Leaf?
         do throws(PKIError) {
             let lead = spec.rotateBefore.components.seconds
@@ -139,7 +205,8 @@ package actor CertificateManager: Certificates {
         in record: ClusterRecord,
         at now: Timestamp
     ) throws(OperatorError) -> [String: String?] {
-        let root = try files(for: Account.rootName, held: held, in: record, at: now)
+        let old = Self.leaf(of: Account.rootName, in: held)
+        let root = try clientFiles(for: Account.rootName, keeping: old, in: record, at: now)
         guard let state, case .own(let authority, _) = state.current else {
             throw OperatorError(.state, "the client CA's key is lost, or the CA is a provided one")
         }
@@ -151,9 +218,46 @@ package actor CertificateManager: Certificates {
         ]
     }
 
+    // MARK: - Revoking
+
+    /// Loads `users`, or creates it in mode `Auto`. Call it before the first CA is created, so that
+    /// a new cluster reserves no usernames. A failure must not hold back the members' certificates.
+    private func loadUsers(_ record: ClusterRecord, _ spec: ClusterSpec.TLS, at now: Int64) async {
+        usersProblem = nil
+        guard users == nil else { return }
+        do throws(OperatorError) {
+            let bytes = try await store.load(.users)
+            let stored: UserCertificates? = try CertificateDocument.users.decode(bytes)
+            guard users == nil else { return }
+            (users, savedUsers) = (stored, stored)
+            guard stored == nil, spec.mode == .auto else { return }
+            let names: Set<String> = record.ownLedger.names
+            let issuers: [String] = issued?.trust.client ?? []
+            users = UserCertificates(earlierUsers: names, issuers: issuers, at: now)
+            try await saveUsers()
+        } catch {
+            usersProblem = error.description
+        }
+    }
+
+    private func revokeDeletedUsers() {
+        guard users != nil else { return }
+        for name in deletedUsers.sorted() {
+            users?.revoke(name)
+            latestLeaves[name] = nil
+        }
+        deletedUsers = []
+    }
+
+    private func saveUsers() async throws(OperatorError) {
+        guard let current = users, current != savedUsers else { return }
+        try await store.save(CertificateDocument.users.encode(current), as: .users)
+        savedUsers = current
+    }
+
     // MARK: - Deciding
 
-    /// Brings both documents up to date.
+    /// Brings the authority and the issued certificates up to date.
     ///
     /// - Returns: Why the provided certificates were not accepted.
     private func update(
@@ -170,6 +274,7 @@ package actor CertificateManager: Certificates {
             if let stored, stored != issued { use(stored) }
         }
         inputs.authority = try await store.load(.authority)
+        await loadUsers(record, spec, at: now)
         if spec.mode == .provided { inputs.provided = await read(spec) }
         if let decided, decided.inputs == inputs, state?.isRotating != true, renewals.isEmpty,
             (0..<Self.decisionLifetime).contains(now - decided.at)
@@ -325,6 +430,14 @@ package actor CertificateManager: Certificates {
 
     // MARK: - Delivering
 
+    /// The list is included even while it is empty, because a member reads it only if it was there
+    /// at its start.
+    private func memberFiles(of name: String) -> [CertificateFile]? {
+        guard var files = issued?.files(of: name) else { return nil }
+        if let users { files.append(users.revocationList.file) }
+        return files
+    }
+
     /// Returns whether the clients and all members have their certificates.
     private func distribute(_ record: ClusterRecord, _ problems: inout [String]) async -> Bool {
         guard let issued else { return false }
@@ -337,7 +450,7 @@ package actor CertificateManager: Certificates {
             problems.append(error.description)
         }
         for member in record.members where member.adopted == nil {
-            guard let files = issued.files(of: member.name) else {
+            guard let files = memberFiles(of: member.name) else {
                 problems.append("there is no valid certificate for \(member.name)")
                 continue
             }

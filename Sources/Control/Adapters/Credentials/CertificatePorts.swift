@@ -2,7 +2,7 @@ package import ClusterAPI
 package import ClusterModel
 package import Controller
 
-/// The two documents in which a cluster's certificates are stored. Both contain private keys.
+/// The documents in which a cluster's certificates are stored.
 package enum CertificateDocument: String, Hashable, Sendable, CaseIterable {
     /// The CA keys or the last good provided certificates, and the stage of a rotation. Only the
     /// operator may read it.
@@ -10,6 +10,9 @@ package enum CertificateDocument: String, Hashable, Sendable, CaseIterable {
     /// The certificates in use, without CA keys. They keep a cluster running if `authority` is
     /// lost.
     case issued
+    /// The serial numbers of declared users' certificates, and of the revoked ones. It is separate
+    /// because an operator of 0.5.0 would drop unknown fields from the others.
+    case users
 }
 
 /// Durable storage for one cluster's certificates: files on a machine, Secrets on Kubernetes.

@@ -167,7 +167,8 @@ extension UserResource {
             "spec.rotatePassword",
             optional: \.spec.rotatePassword,
             .label(maxLength: 63),
-            "Each new value replaces the generated password. The old one stops working at once."
+            "Each new value replaces the generated password, and in TLS mode Auto the certificate. "
+                + "The old ones stop working at once."
         ),
         .text(
             "spec.secretName",

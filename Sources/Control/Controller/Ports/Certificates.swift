@@ -25,11 +25,35 @@ package protocol Certificates: Sendable {
     /// An application's files with a certificate in this user's name, unless certificates are
     /// provided. It may overlap with the other calls.
     ///
-    /// - Parameter held: The user's present files. Their certificate is kept until it is due.
+    /// - Parameter held: The user's present files. Their certificate is kept until it is due or
+    ///   revoked.
     func files(
-        for user: String,
+        for user: CertificateHolder,
         held: [String: String],
         in record: ClusterRecord,
         at now: Timestamp
     ) async throws(OperatorError) -> [String: String]
+
+    /// Revokes every certificate of these deleted users, and forgets expired ones. The next
+    /// `reconcile` delivers the list. It must not overlap with `files`.
+    func revoke(users names: [String], at now: Timestamp) async throws(OperatorError)
+}
+
+/// The declared user that a certificate is issued to.
+package struct CertificateHolder: Hashable, Sendable {
+    /// The etcd username.
+    package let name: String
+    /// The EtcdUser's UID, which distinguishes it from an earlier one with this username.
+    package let uid: String
+    /// `spec.rotatePassword`. A new value revokes the user's certificates.
+    package let rotation: String?
+    /// `UserCredentials.rotation` of the stored credentials.
+    package let storedRotation: String?
+
+    package init(name: String, uid: String, rotation: String?, storedRotation: String?) {
+        self.name = name
+        self.uid = uid
+        self.rotation = rotation
+        self.storedRotation = storedRotation
+    }
 }

@@ -63,9 +63,15 @@ struct CredentialsWriter: Sendable {
         let kept = isSameUser ? held?.files ?? [:] : [:]
         var wanted = UserCredentials(rotation: user.spec.rotatePassword ?? held?.rotation)
         if record.usesTLS, let certificates {
+            let holder = CertificateHolder(
+                name: user.name,
+                uid: user.metadata.uid,
+                rotation: user.spec.rotatePassword,
+                storedRotation: held?.rotation
+            )
             do throws(OperatorError) {
                 wanted.files = try await certificates.files(
-                    for: user.name,
+                    for: holder,
                     held: held?.files ?? [:],
                     in: record,
                     at: now

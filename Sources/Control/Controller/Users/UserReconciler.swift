@@ -75,6 +75,10 @@ struct UserReconciler: Sendable {
     mutating func reconcile(_ seen: Observation, _ record: ClusterRecord, at url: String) async {
         (problems, isUnfinished) = ([:], false)
         noteDeclarations(seen.users)
+        // The ledger also has the users that a rebuild or an earlier operator deleted.
+        let deleted = Set(record.ledger?.deleted ?? []).subtracting(seen.users.all.map(\.name))
+        let due = dueForDeletion.filter(seen.users.isSurelyUndeclared)
+        await revokeCertificates(of: deleted.union(due).sorted())
         let isEnabled = seen.auth?.isEnabled == true
         do throws(MemberError) {
             try await renewBaseline(seen, record, isEnabled: isEnabled, at: url)
@@ -161,7 +165,17 @@ struct UserReconciler: Sendable {
         vanishedAt.contains { $0.value != nil && users.isSurelyUndeclared($0.key) }
     }
 
+    private mutating func revokeCertificates(of names: [String]) async {
+        guard let certificates = writer.certificates else { return }
+        do throws(OperatorError) {
+            try await certificates.revoke(users: names, at: clocks.wallNow())
+        } catch {
+            messages.append("cannot save the list of revoked certificates: \(error)")
+        }
+    }
+
     private mutating func removeCredentials(of name: String) async {
+        await revokeCertificates(of: [name])
         do throws(OperatorError) {
             try await ports.store.removeCredentials(of: name)
         } catch {

@@ -9,8 +9,10 @@ import Encoding
 ///
 ///     authority.json       CA keys or provided certificates, and the stage of a rotation
 ///     issued.json          the certificates in use
+///     users.json           the serial numbers of users' certificates, and of revoked ones
+///     client.crl           the revoked ones, as members read them
 ///     operator/            tls.pem, ca.crt: for the operator, its jobs and `exec`
-///     members/<member>/    server.pem, peer.pem, client-ca.pem, peer-ca.pem
+///     members/<member>/    server.pem, peer.pem, client-ca.pem, peer-ca.pem, revoked-serials
 package struct CertificateDirectory: CertificateStore, CertificateDelivery {
     let path: String
     let disk: any Disk
@@ -74,6 +76,9 @@ package struct CertificateDirectory: CertificateStore, CertificateDelivery {
 
     package func store(_ files: [CertificateFile], for member: String) throws(OperatorError) {
         for file in files {
+            if file.name == RevocationList.fileName {
+                try write(RevocationList(text: file.content).der, to: revocationListPath)
+            }
             try write(Array(file.content.utf8), to: "\(directory(of: member))/\(file.name)")
         }
     }
@@ -86,6 +91,39 @@ package struct CertificateDirectory: CertificateStore, CertificateDelivery {
                 try disk.removeAll(directory(of: name))
             }
         }
+    }
+
+    // MARK: - Revocation
+
+    /// etcd reads this file for each connection, and refuses every client while it is missing. So
+    /// it is never removed, and is outside the member's directory, from which an agent removes the
+    /// files that an operator of 0.5.0 does not send.
+    private var revocationListPath: String { path + "/client.crl" }
+
+    /// Whether `client.crl` matches the list among a member's files, if they have one.
+    package func hasRevocationList(of files: [CertificateFile]) -> Bool {
+        guard let file = files.first(where: { $0.name == RevocationList.fileName }) else {
+            return true
+        }
+        let stored: [UInt8]? = try? disk.read(revocationListPath, maxSize: Self.maxSize)
+        return stored == RevocationList(text: file.content).der
+    }
+
+    /// Writes `client.crl` for a member that is about to start, and returns the flag that names it.
+    /// Without a list, the member starts without the flag. The flag is never recorded, so it causes
+    /// no rollout, and never reaches an agent that does not write the file.
+    package func prepareRevocationList(for member: String, arguments: [String]) -> [String] {
+        let source = "\(directory(of: member))/\(RevocationList.fileName)"
+        guard arguments.contains(where: { $0.hasPrefix("--trusted-ca-file=") }),
+            let bytes = try? disk.read(source, maxSize: Self.maxSize)
+        else { return [] }
+        let list = RevocationList(text: String(decoding: bytes, as: UTF8.self))
+        do throws(OperatorError) {
+            try write(list.der, to: revocationListPath)
+        } catch {
+            return []
+        }
+        return ["--client-crl-file=\(revocationListPath)"]
     }
 
     // MARK: - Files

@@ -45,12 +45,16 @@ package struct PodCertificates: Certificates {
     }
 
     package func files(
-        for user: String,
+        for user: CertificateHolder,
         held: [String: String],
         in record: ClusterRecord,
         at now: Timestamp
     ) async throws(OperatorError) -> [String: String] {
         try await manager.files(for: user, held: held, in: record, at: now)
+    }
+
+    package func revoke(users names: [String], at now: Timestamp) async throws(OperatorError) {
+        try await manager.revoke(users: names, at: now)
     }
 
     private func updateAdminSecret(
@@ -69,7 +73,7 @@ package struct PodCertificates: Certificates {
     }
 }
 
-/// Stores both documents in the Secret `<cluster>-pki`.
+/// Stores the documents in the Secret `<cluster>-pki`.
 private struct CertificateSecrets: CertificateStore {
     let runtime: PodRuntime
 
