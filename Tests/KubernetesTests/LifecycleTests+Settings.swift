@@ -159,8 +159,9 @@ extension LifecycleTests {
         let declared = try #require(
             await ResourceSpecs(records: records, logger: logger) { resource }.current(at: .zero)
         )
-        #expect(declared.warnings.contains { $0.contains("securityContext") } == !isNew)
-        record.applied = try declared.resolve(record)
+        let warnings = try declared.resolve(record).warnings
+        #expect(warnings.contains { $0.path == "spec.pod.securityContext" } == !isNew)
+        record.applied = try declared.resolve(record).cluster
         await makeRuntime(records).maintain(record)
         #expect(try #require(pod("db-0"))["spec", "securityContext", "fsGroup"].isNull == isNew)
     }

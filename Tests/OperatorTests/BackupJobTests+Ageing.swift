@@ -116,7 +116,8 @@ extension BackupJobTests {
             let contents = try desk.contents()
             let last = try #require(contents.backups.last)
             var next = Sample.record(.planned)
-            next.inherit(InheritedMetadata(from: last.timeline, in: contents), at: last.time)
+            next.apply([.inheritance(InheritedMetadata(from: last.timeline, in: contents))])
+            #expect(!next.defaults.spec.tls.isEnabled)
             #expect(next.defaults.spec.healing.leases == .keep && !next.defaults.expiresTimelines)
             // Its users may not be declared yet.
             #expect(!next.defaults.ownsAllUsers)

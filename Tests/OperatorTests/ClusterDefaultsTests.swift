@@ -10,6 +10,7 @@ import Testing
     private static var other: ClusterDefaults {
         var defaults = ClusterDefaults.current
         (defaults.spec.healing.leases, defaults.expiresAncestors) = (.keep, false)
+        defaults.spec.tls.mode = .disabled
         return defaults
     }
 
@@ -73,13 +74,13 @@ import Testing
                  "metadata": {"name": "orders"}, "spec": {\(spec)}}
                 """
             let tree = try JSON.decode(FieldTree.self, from: Array(json.utf8))
-            func decode(_ defaults: EtcdCluster) -> Decoded<EtcdCluster> {
+            func decode(_ defaults: EtcdCluster?) -> Decoded<EtcdCluster> {
                 isServed
                     ? EtcdCluster.decode(served: tree, defaults: defaults)
                     : EtcdCluster.decode(tree, defaults: defaults)
             }
-            let declared = try #require(decode(ClusterDefaults.current.resource).resource)
-            return try record.resolve(declared, decode: decode).spec.healing.leases
+            let declared = try #require(decode(nil).resource)
+            return try record.resolve(declared, decode: decode).cluster.spec.healing.leases
         }
         #expect(try leases("") == .keep)
         #expect(try leases(#""healing": {"leases": "Revoke"}"#) == .revoke)

@@ -102,6 +102,13 @@ struct KubernetesCluster: ClusterHandle {
         if decoded.resource == nil {
             Terminal.standardError.write("warning: \(invalid); showing the last accepted spec\n")
         }
+        // Only the record has the TLS settings of a cluster whose spec omits the mode.
+        if decoded.resource != nil, !decoded.states("spec.tls.mode"), let record = try record() {
+            let resolved = try? record.resolve(cluster) {
+                EtcdCluster.decode(served: object.tree, defaults: $0)
+            }
+            cluster.spec = (resolved?.cluster ?? record.accepted).spec
+        }
         cluster.metadata.generation = generation
         cluster.metadata.uid = object.uid
         cluster.status = try status()

@@ -13,6 +13,7 @@ extension ClusterWorker {
     func accept(_ spec: DeclaredSpec, commandCount: Int) async -> (EtcdCluster, OperatorError?) {
         var declared = spec.cluster
         declared.metadata.generation = 1
+        specWarnings = spec.warnings
         do throws(OperatorError) {
             guard try await loadRecord() else {
                 commands.refuseUnsaved(OperatorError(.refused, "cluster \(name) was never started"))
@@ -69,18 +70,23 @@ extension ClusterWorker {
     /// Saves a changed spec as a new generation, before anything acts on it.
     private func acceptEdit(_ spec: DeclaredSpec) async throws(OperatorError) {
         guard case .read(var changed) = record else { return }
-        var wanted = changed.accepted
+        var (wanted, tls) = (changed.accepted, changed.defaults.spec.tls)
         do throws(SpecProblem) {
-            wanted = try await admit(spec, changed)
+            let resolved = try spec.resolve(changed)
+            specWarnings = resolved.warnings
+            (wanted, tls) = (try await admit(resolved.cluster, changed), resolved.defaultTLS)
         } catch {
             refusal = error.described(in: spec.source)
         }
         let hasMoved = spec.source != changed.source || spec.sourceIdentity != changed.sourceFolder
-        guard wanted != changed.accepted || hasMoved else { return }
+        guard wanted != changed.accepted || tls != changed.defaults.spec.tls || hasMoved else {
+            return
+        }
         // As in Kubernetes, a change of labels or annotations is not a new generation.
         let isNewSpec = wanted.spec != changed.accepted.spec
         if isNewSpec { wanted.metadata.generation += 1 }
         changed.accept(wanted)
+        changed.defaults.spec.tls = tls
         changed.source = spec.source
         changed.sourceFolder = spec.sourceIdentity
         try await save(changed)
@@ -91,10 +97,10 @@ extension ClusterWorker {
 
     /// Returns the declared cluster, unless the running one cannot change to it.
     private func admit(
-        _ spec: DeclaredSpec,
+        _ declared: EtcdCluster,
         _ known: ClusterRecord
     ) async throws(SpecProblem) -> EtcdCluster {
-        var wanted = try spec.resolve(known)
+        var wanted = declared
         guard wanted.spec != known.accepted.spec,
             known.activity.hasStarted || wanted.spec.isExternal
         else { return wanted }

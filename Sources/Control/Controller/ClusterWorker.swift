@@ -38,6 +38,8 @@ package actor ClusterWorker {
     var record: RecordState = .absent
     /// The record as last written to the members' copies, and why that failed for one of them.
     var copies: (record: ClusterRecord, error: OperatorError?)?
+    /// About the declaration, with the cluster's own defaults.
+    var specWarnings: [SpecProblem] = []
     /// Why the cluster cannot take a spec that is valid in itself.
     var refusal: String?
     var commands = CommandQueue()
@@ -140,6 +142,7 @@ package actor ClusterWorker {
         await specs.report(refusal: refusal)
         if isFinished { return .zero }
         await maintainVolumes()
+        let defaults = record.known?.defaults
 
         // Observe, plan, and persist the facts that the plan assumes.
         var observed = await observe(cluster, spec, mayReuseProbes: true)
@@ -152,7 +155,8 @@ package actor ClusterWorker {
             observed.exits = exits + observed.exits
             plan = await planAndPersistFacts(&observed.seen)
         }
-        if Task.isCancelled { return .zero }
+        // With defaults from a backup, the spec is resolved again before any member starts.
+        if Task.isCancelled || record.known?.defaults != defaults { return .zero }
         await reporter.reportFindings(observed, plan)
 
         // Execute.
@@ -278,7 +282,7 @@ package actor ClusterWorker {
         {
             seen.record = record
         }
-        seen.specWarnings = spec.warnings + userWarnings
+        seen.specWarnings = specWarnings.map(spec.describe) + userWarnings
         await reporter.updateStatus(seen, plan, failure: failure)
         await reporter.updateBackupRequests(spec.backupRequests, seen)
     }

@@ -44,13 +44,7 @@ package struct ResourceSpecs: SpecProvider {
             records.publisher.observe(generation: object.generation)
             records.declare(cluster.spec)
             var spec = declare(cluster, in: object)
-            spec.warnings = decoded.warnings.map { Self.describe($0) }
-            if records.loaded?.ignoresSecurityContext(of: cluster.spec) == true {
-                spec.warnings.append(
-                    "spec.pod.securityContext: {} has no effect, because it had none when this "
-                        + "cluster was created; write {runAsNonRoot: true} to drop the default IDs"
-                )
-            }
+            spec.warnings = decoded.warnings
             return spec
         }
         var rejection = decoded.errors.map { Self.describe($0) }.joined(separator: "; ")
@@ -75,22 +69,41 @@ package struct ResourceSpecs: SpecProvider {
     /// - Parameter object: Nil for the last accepted spec.
     private func declare(_ cluster: EtcdCluster, in object: Object?) -> DeclaredSpec {
         var spec = DeclaredSpec(cluster, source: "etcdcluster \(records.name)") {
-            [pinnedDecoder] (record: ClusterRecord) throws(SpecProblem) -> EtcdCluster in
+            [decoder, pinnedDecoder, records] (record) throws(SpecProblem) -> ResolvedSpec in
+            var current = record.accepted
+            defer { Self.publishURL(of: current, records) }
             var next = try record.resolve(cluster) { defaults in
-                object.map { pinnedDecoder.decode($0, defaults: defaults) }
+                let cache = defaults == nil ? decoder : pinnedDecoder
+                return object.map { cache.decode($0, defaults: defaults) }
             }
-            next.spec.restartedAt = record.restartedAt(declared: next.spec.restartedAt)
+            next.cluster.spec.restartedAt = record.restartedAt(declared: cluster.spec.restartedAt)
+            if object != nil, record.ignoresSecurityContext(of: cluster.spec) {
+                next.warnings.append(Self.ignoredSecurityContext)
+            }
+            current = next.cluster
             return next
         }
+        spec.describe = Self.describe
         records.publisher.setEngine(of: cluster.spec)
-        if !cluster.spec.isExternal {
-            records.publisher.setServiceURL(cluster.spec.serviceURL(of: cluster.name))
-        }
+        if records.loaded == nil { Self.publishURL(of: cluster, records) }
         spec.backupRequests = backupRequests()
         spec.users = users()
         spec.replacementRequest = resource()?.annotations[ReplacementStatus.annotation]
         return spec
     }
+
+    private static func publishURL(of cluster: EtcdCluster, _ records: ConfigMapRecords) {
+        if cluster.spec.isExternal { return }
+        records.publisher.setServiceURL(cluster.spec.serviceURL(of: cluster.name))
+    }
+
+    private static let ignoredSecurityContext = SpecProblem(
+        severity: .warning,
+        path: "spec.pod.securityContext",
+        message: "{} has no effect, because it had none when this cluster was created; write "
+            + "{runAsNonRoot: true} to drop the default IDs",
+        mark: nil
+    )
 
     private func flushStatus() async {
         do throws(OperatorError) {
@@ -100,18 +113,18 @@ package struct ResourceSpecs: SpecProvider {
         }
     }
 
-    private static func describe(_ problem: SpecProblem) -> String {
+    @Sendable private static func describe(_ problem: SpecProblem) -> String {
         problem.path.isEmpty ? problem.message : "\(problem.path): \(problem.message)"
     }
 }
 
 /// Decodes and validates an EtcdCluster only when its declaration has changed.
 private final class SpecDecoder: Sendable {
-    private let last = Mutex<(Object, defaults: EtcdCluster, Decoded<EtcdCluster>)?>(nil)
+    private let last = Mutex<(Object, defaults: EtcdCluster?, Decoded<EtcdCluster>)?>(nil)
 
     func decode(
         _ resource: Object,
-        defaults: EtcdCluster = ClusterDefaults.current.resource
+        defaults: EtcdCluster? = nil
     ) -> Decoded<EtcdCluster> {
         var declared = resource.keeping("metadata", "spec")
         declared["metadata", "resourceVersion"] = .null

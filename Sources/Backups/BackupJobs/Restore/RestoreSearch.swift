@@ -114,6 +114,10 @@ struct RestoreSearch {
         }
         guard let file = wanted.file else {
             let (source, own) = try backup(wanted.backup ?? "", wanted)
+            // A clone has other data than its namesake had, and so other clients.
+            if wanted.cluster != nil, try storeOf(wanted.cluster).0 != cluster.name {
+                past?.defaults?.spec.tls = ClusterDefaults.current.spec.tls
+            }
             return (source, own ?? past)
         }
         return (try RestoreSource(path: file, on: cluster.disk), past)

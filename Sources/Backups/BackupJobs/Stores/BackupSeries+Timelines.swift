@@ -90,6 +90,19 @@ extension InheritedMetadata {
         replaces = timelines.map(\.id).lastOfEach
         guard isNew else { return }
         replacedAt = contents.ends.inheriting(contents.origins[timeline]?.replacedAt)
-        defaults = all.last { $0.uid == timeline.uid && $0.defaults != nil }?.defaults
+        let last = all.filter { $0.uid == timeline.uid }.max { $0.time < $1.time }
+        defaults = last?.admittingClients(last?.defaults ?? .current)
+    }
+}
+
+extension Backup {
+    /// These defaults, with which the clients of the backup's cluster can still connect.
+    func admittingClients(_ defaults: ClusterDefaults) -> ClusterDefaults {
+        var result = defaults
+        result.spec.tls = ClusterDefaults.current.spec.tls
+        if let source = resource.flatMap({ EtcdCluster.decode(stored: $0).resource }) {
+            result.admitClients(of: source.spec)
+        }
+        return result
     }
 }

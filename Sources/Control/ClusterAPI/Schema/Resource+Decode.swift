@@ -1,11 +1,15 @@
-package struct Decoded<Kind: Resource>: Sendable {
+package struct Decoded<Kind: Resource>: Hashable, Sendable {
     /// Nil when there is an error.
-    package let resource: Kind?
+    package internal(set) var resource: Kind?
     /// Errors and warnings, in source order.
-    package let problems: [SpecProblem]
+    package internal(set) var problems: [SpecProblem]
+    /// The fields and groups that the source sets.
+    let stated: Set<FieldPath>
 
     package var errors: [SpecProblem] { problems.filter { $0.severity == .error } }
     package var warnings: [SpecProblem] { problems.filter { $0.severity == .warning } }
+
+    package func states(_ path: String) -> Bool { stated.contains(FieldPath(parsing: path)) }
 }
 
 extension Resource {
@@ -18,12 +22,12 @@ extension Resource {
         in directory: String? = nil,
         defaults: Self? = nil
     ) -> Decoded<Self> {
-        decoded(by: ResourceReader(schema, tree, defaults ?? currentDefaults), in: directory)
+        decoded(by: ResourceReader(schema, tree, defaults), in: directory)
     }
 
     /// Decodes a stored resource, which another version may have written. Unknown fields are
     /// skipped and cross-field rules are not checked again.
-    static func decode(stored tree: FieldTree) -> Decoded<Self> {
+    package static func decode(stored tree: FieldTree) -> Decoded<Self> {
         decoded(by: ResourceReader(schema, tree, nil, isStored: true), in: nil)
     }
 
@@ -36,7 +40,8 @@ extension Resource {
         reader.resolvePaths(in: directory)
         let problems = reader.sortedProblems()
         let isAccepted = !problems.contains { $0.severity == .error }
-        return Decoded(resource: isAccepted ? reader.resource : nil, problems: problems)
+        let resource = isAccepted ? reader.resource : nil
+        return Decoded(resource: resource, problems: problems, stated: reader.present)
     }
 }
 
@@ -46,6 +51,7 @@ private struct ResourceReader<Kind: Resource> {
     let schema: Schema<Kind>
     let tree: FieldTree
     let isStored: Bool
+    private let defaults: Kind?
     var resource: Kind
     private var problems: [SpecProblem] = []
     /// The number of problems omitted from the report, and their highest severity.
@@ -53,7 +59,7 @@ private struct ResourceReader<Kind: Resource> {
     private var worst = SpecProblem.Severity.warning
     private var isFull: Bool { problems.count >= 50 }
     private var values: [FieldPath: FieldTree] = [:]
-    private var present: Set<FieldPath> = []
+    private(set) var present: Set<FieldPath> = []
     private var marks: [FieldPath: SourceMark] = [:]
     private var faulty: Set<FieldPath> = []
 
@@ -61,8 +67,8 @@ private struct ResourceReader<Kind: Resource> {
         self.schema = schema
         self.tree = tree
         self.isStored = isStored
-        resource = defaults ?? Kind(metadata: Metadata(name: ""))
-        resource.metadata = Metadata(name: "")
+        self.defaults = defaults
+        resource = Kind(metadata: Metadata(name: ""))
     }
 
     mutating func read() {
@@ -75,9 +81,13 @@ private struct ResourceReader<Kind: Resource> {
         }
         guard checkKind() else { return }
         visit(tree, at: FieldPath())
+        let isSet = { [present] (path: String) in present.contains(FieldPath(parsing: path)) }
+        if !isStored, let defaults = defaults ?? Kind.currentDefaults(isSet: isSet) {
+            resource = defaults
+            resource.metadata = Metadata(name: "")
+        }
         for field in schema.fields { read(field) }
-        let given = present
-        resource.inferDefaults { given.contains(FieldPath(parsing: $0)) }
+        resource.inferDefaults(isSet: isSet)
         if !isStored { judge() }
     }
 

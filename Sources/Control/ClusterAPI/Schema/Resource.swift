@@ -18,7 +18,7 @@ package protocol Resource: Hashable, Sendable, Codable {
     init(metadata: Metadata)
 
     /// The values of the fields that a new resource omits; nil for the initial ones.
-    static var currentDefaults: Self? { get }
+    static func currentDefaults(isSet: (_ path: String) -> Bool) -> Self?
 
     /// Applies `change` to every file path in the resource.
     mutating func changePaths(_ change: (String) -> String)
@@ -32,7 +32,7 @@ extension Resource {
     package static var version: String { "v1alpha1" }
     package static var apiVersion: String { "\(group)/\(version)" }
 
-    package static var currentDefaults: Self? { nil }
+    package static func currentDefaults(isSet: (_ path: String) -> Bool) -> Self? { nil }
 
     package mutating func changePaths(_ change: (String) -> String) {}
 

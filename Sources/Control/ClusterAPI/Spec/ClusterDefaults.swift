@@ -6,7 +6,8 @@
 /// CRD. Never change the initial values of `ClusterSpec`: they are what an absent field means in
 /// everything that is stored.
 package struct ClusterDefaults: Hashable, Sendable {
-    /// The values of the fields that the spec omits.
+    /// The values of the fields that the spec omits. `tls` applies only to a spec without the mode,
+    /// and follows each spec that has one, so that no omission opens a cluster or closes it.
     @Shared package var spec = ClusterSpec()
     /// Retention may remove all backups of an earlier timeline.
     package var expiresTimelines = true
@@ -26,7 +27,21 @@ package struct ClusterDefaults: Hashable, Sendable {
     package var trustsUnreportedImages = true
 
     /// The defaults of a cluster that is created now.
-    package static let current = ClusterDefaults()
+    package static let current: ClusterDefaults = {
+        var defaults = ClusterDefaults()
+        defaults.spec.tls.mode = .auto
+        return defaults
+    }()
+
+    /// Admits the clients that this cluster admitted without a certificate. The rest of its TLS
+    /// settings, such as provided certificates, may not apply where its data goes.
+    package mutating func admitClients(of source: ClusterSpec) {
+        let hasTLS =
+            source.external?.endpoints.contains { $0.hasPrefix("https:") } ?? source.tls.isEnabled
+        spec.tls = ClusterSpec.TLS()
+        guard hasTLS else { return }
+        (spec.tls.mode, spec.tls.client) = (.auto, source.tls.client)
+    }
 
     /// `spec`, in the form that decoding takes.
     package var resource: EtcdCluster {

@@ -56,7 +56,8 @@ extension EtcdCluster {
             "spec.tls.mode",
             \.spec.tls.mode,
             "Source of the certificates. Disabled uses no TLS. Auto issues and rotates CAs and "
-                + "certificates. Provided takes them from spec.tls.provided. Defaults to Disabled."
+                + "certificates. Provided takes them from spec.tls.provided. If unset, a new "
+                + "cluster gets Auto, and an existing one keeps its TLS settings."
         ),
         .duration(
             "spec.tls.rotateBefore",

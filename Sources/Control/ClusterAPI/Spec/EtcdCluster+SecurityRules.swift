@@ -34,7 +34,9 @@ extension EtcdCluster {
             )
         ) { subject in
             let tls = subject.cluster.spec.tls
-            let missing: [String] = tls.provided.sources.map(\.path).filter { !subject.has($0) }
+            let missing: [String] = tls.provided.sources
+                .filter { !subject.has($0.path) && $0.source == ClusterSpec.TLS.Source() }
+                .map(\.path)
             guard tls.mode == .provided, !missing.isEmpty else { return nil }
             return "mode Provided needs three certificates; set \(missing.joined(separator: ", "))"
         },
@@ -71,6 +73,17 @@ extension EtcdCluster {
     ]
 
     private static let securityAdvice: Rules = [
+        .warning(mode) { subject in
+            let spec = subject.cluster.spec
+            guard !subject.has(mode), !spec.isExternal, spec.tls.servesPlaintext else { return nil }
+            guard spec.tls.isEnabled else {
+                return "is not set, so the cluster stays plaintext, but a new one from this spec "
+                    + "may get TLS; add `tls: {mode: Disabled}`, or `tls: {mode: Auto}` to close it"
+            }
+            if subject.has("spec.tls.client.allowPlaintext") { return nil }
+            return "is not set, so the cluster keeps its earlier settings, which allow plaintext; "
+                + "set it to \(spec.tls.mode.rawValue) to drop them"
+        },
         needs(.auto, "spec.tls.rotateBefore"),
         needs(.auto, "spec.tls.extraNames"),
         needs(.auto, "spec.tls.rotateCA"),

@@ -3,28 +3,31 @@ extension EtcdCluster {
     ///
     /// The result has no status, generation or UID.
     ///
-    /// - Parameter defaults: The values of the fields that have no default in the CRD.
+    /// - Parameter defaults: The values of the fields that have no default in the CRD; nil for
+    ///   those of a new cluster.
     package static func decode(
         served object: FieldTree,
-        defaults: EtcdCluster = ClusterDefaults.current.resource
+        defaults: EtcdCluster? = nil
     ) -> Decoded<EtcdCluster> {
         let spec = object["spec"] ?? FieldTree.map([:])
         let tree: FieldTree = .map([
             "apiVersion": .text(apiVersion),
             "kind": .text(kind),
             "metadata": declaredMetadata(object["metadata"] ?? FieldTree.map([:])),
-            "spec": without(defaults, in: spec, at: FieldPath(["spec"])),
+            "spec": withoutCRDDefaults(spec, at: FieldPath(["spec"]), defaults),
         ])
-        let decoded = decode(tree, defaults: defaults)
+        var decoded = decode(tree, defaults: defaults)
         guard let cluster = decoded.resource else { return decoded }
         let refused = cluster.problems(on: .kubernetes)
-        guard refused.isEmpty else {
-            return Decoded(resource: nil, problems: refused + decoded.problems)
+        if !refused.isEmpty {
+            (decoded.resource, decoded.problems) = (nil, refused + decoded.problems)
+        } else if let message = cluster.plaintextWarning(reaching: "the Pods") {
+            // Pods never listen on loopback alone.
+            decoded.problems.append(
+                SpecProblem(severity: .warning, path: "spec.tls", message: message, mark: nil)
+            )
         }
-        // Pods never listen on loopback alone.
-        guard let message = cluster.plaintextWarning(reaching: "the Pods") else { return decoded }
-        let warning = SpecProblem(severity: .warning, path: "spec.tls", message: message, mark: nil)
-        return Decoded(resource: cluster, problems: decoded.problems + [warning])
+        return decoded
     }
 
     private static func declaredMetadata(_ metadata: FieldTree) -> FieldTree {
@@ -39,16 +42,24 @@ extension EtcdCluster {
         return FieldTree(.map(fields))
     }
 
-    /// Drops fields that have their default value, which would trigger "has no effect" warnings.
-    private static func without(_ defaults: EtcdCluster, in tree: FieldTree, at path: FieldPath)
-        -> FieldTree
-    {
+    /// Drops what the API server may have filled in, which would trigger "has no effect" warnings.
+    /// A value stays if the cluster would get another one without it.
+    private static func withoutCRDDefaults(
+        _ tree: FieldTree,
+        at path: FieldPath,
+        _ defaults: EtcdCluster?
+    ) -> FieldTree {
         guard case .map(let fields) = tree.value, schema.group(path) != nil else { return tree }
+        let own = defaults ?? ClusterDefaults.current.resource
         var kept: [FieldTree.Field] = []
         for field in fields {
             let child = path.appending(field.key)
-            if schema.field(child)?.read(defaults) == field.value.value { continue }
-            kept.append(FieldTree.Field(field.key, without(defaults, in: field.value, at: child)))
+            if let known = schema.field(child), known.read(own) == field.value.value,
+                known.defaultValue?.value == field.value.value
+            {
+                continue
+            }
+            kept.append(FieldTree.Field(field.key, withoutCRDDefaults(field.value, at: child, own)))
         }
         return FieldTree(.map(kept))
     }

@@ -14,7 +14,13 @@ package struct EtcdCluster: Resource {
         self.metadata = metadata
     }
 
-    package static var currentDefaults: EtcdCluster? { ClusterDefaults.current.resource }
+    package static func currentDefaults(isSet: (_ path: String) -> Bool) -> EtcdCluster? {
+        var defaults = ClusterDefaults.current.resource
+        if isSet("spec.external") { defaults.spec = ClusterSpec() }
+        // An adopted cluster keeps its mode. One with TLS needs certificates, and so states it.
+        if isSet("spec.adopt") { defaults.spec.tls.mode = .disabled }
+        return defaults
+    }
 
     package var name: ClusterName { metadata.clusterName }
 

@@ -204,6 +204,8 @@ package enum RecordState: Hashable, Sendable {
     indirect case read(ClusterRecord)
     /// The file exists but is damaged, unreadable or from a newer version.
     case unusable(String)
+
+    package var known: ClusterRecord? { if case .read(let record) = self { record } else { nil } }
 }
 
 /// No file declares the cluster any more.

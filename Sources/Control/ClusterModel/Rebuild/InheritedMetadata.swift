@@ -18,7 +18,7 @@ package struct InheritedMetadata: Hashable, Sendable, Codable {
     package var replacedAt: [TimelineEnd]?
     /// The timelines of other clusters that a standby's source has its data from.
     package var ancestors: [TimelineID]?
-    /// The defaults of the cluster whose backups it continues; nil if they do not say.
+    /// The defaults that the new cluster takes over; nil for the current ones.
     package var defaults: ClusterDefaults?
 
     package init(
@@ -35,12 +35,10 @@ package struct InheritedMetadata: Hashable, Sendable, Codable {
 }
 
 extension ClusterRecord {
-    /// Records the earlier clusters, their defaults, and their restores so that none runs again
-    /// (safety rule 1).
+    /// Records the earlier clusters, and their restores so that none runs again (safety rule 1).
     package mutating func inherit(_ past: InheritedMetadata, at now: Timestamp) {
         let uids = Set((predecessors ?? []) + past.uids).sorted()
         predecessors = uids.isEmpty ? nil : uids
-        defaults = past.defaults ?? defaults
         for id in past.restores where !hasRestored(id) && RestoreOrigin(id: id) == .requested {
             var restore = RestoreRecord(
                 id: id,

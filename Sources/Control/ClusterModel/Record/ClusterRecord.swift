@@ -68,7 +68,8 @@ package struct ClusterRecord: Hashable, Sendable {
     package var predecessors: [String]?
     /// How the last timelines began, oldest first. Use `origin` for the current one.
     package var origins: [TimelineOrigin]?
-    /// What a standby has learned from its source's backups, for its promotion.
+    /// What a standby has learned from its source's backups, for its promotion. Any other cluster
+    /// has only the defaults that it took over, and only until it starts.
     @Shared package var inheritance: InheritedMetadata?
     /// The users that were declared for this cluster, until the ledger lists them as deleted. Empty
     /// if `defaults.ownsAllUsers`.
@@ -119,6 +120,8 @@ package struct ClusterRecord: Hashable, Sendable {
         departed = []
         clusterID = ""
         members = []
+        // Auto may be the default. If it was stated, the next reconcile records that.
+        if cluster.spec.tls.mode != .auto { defaults.spec.tls = cluster.spec.tls }
         place(in: slots)
         if isOnKubernetes { scheduleOffset = ScheduleSpread.offset(forUID: uid) }
     }

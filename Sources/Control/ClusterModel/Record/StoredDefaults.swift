@@ -4,9 +4,12 @@ import ClusterAPI
 /// are older than its default, and that means the behavior from before.
 ///
 /// An agent of 0.5.0 drops the keys that it does not know from its copy of the record. It knows all
-/// of these, so a record that is rebuilt from such copies has its defaults.
+/// of these but `defaultTLS`, so a record that is rebuilt from such copies has its defaults.
 struct StoredDefaults: Codable {
     private let defaults: EtcdCluster?
+    /// Absent if they are the accepted settings. `defaults` has only their mode, because 0.5.0 would
+    /// also apply the rest to a spec that states the mode.
+    private let defaultTLS: ClusterSpec.TLS?
     private let expiresTimelines: Bool?
     private let expiresAncestors: Bool?
     private let movesVolumes: Bool?
@@ -24,7 +27,10 @@ struct StoredDefaults: Codable {
         let name = record.accepted.name
         var resource = EtcdCluster(metadata: Metadata(name: name.name, namespace: name.namespace))
         resource.spec = own.spec
+        resource.spec.tls = ClusterSpec.TLS()
+        resource.spec.tls.mode = own.spec.tls.mode
         defaults = resource
+        defaultTLS = own.spec.tls == record.accepted.spec.tls ? nil : own.spec.tls
         expiresTimelines = own.expiresTimelines ? true : nil
         expiresAncestors = own.expiresAncestors ? true : nil
         movesVolumes = own.movesVolumes ? true : nil
@@ -41,6 +47,7 @@ struct StoredDefaults: Codable {
         own.spec = defaults?.spec ?? ClusterSpec()
         // The first records pinned a compatibility, to which an upgraded cluster must not return.
         own.spec.engine = ClusterSpec().engine
+        own.spec.tls = defaultTLS ?? record.accepted.spec.tls
         own.expiresTimelines = expiresTimelines == true
         own.expiresAncestors = expiresAncestors == true
         own.movesVolumes = movesVolumes == true

@@ -20,7 +20,7 @@ package enum Fact: Hashable, Sendable {
     /// `spec.restore` names a future point. It must stay refused after that point has passed.
     indirect case restoreRefused(RefusedRestore)
     /// Metadata that a standby has read from its source's backups, which may be gone by the
-    /// promotion.
+    /// promotion, or the defaults that a planned cluster takes over with its data.
     indirect case inheritance(InheritedMetadata)
     /// The backup store has these timeline numbers, so the next rebuild must not use them.
     case forgottenIncarnations([Int])
@@ -50,6 +50,7 @@ package enum Fact: Hashable, Sendable {
         {
             facts.append(.inheritance(found))
         }
+        if let found = seen.newInheritance(of: record) { facts.append(.inheritance(found)) }
         if let refused = seen.refusedRestore(in: record),
             record.refusedRestores?.contains(refused) != true
         {
@@ -109,7 +110,7 @@ extension ClusterRecord {
             case .forgottenIncarnations(let found):
                 skippedIncarnations = Set((skippedIncarnations ?? []) + found).sorted()
             case .raftPosition(let position): raftPosition = position
-            case .inheritance(let found): inheritance = found
+            case .inheritance(let found): takeOver(found)
             case .rejoined(let member): readmit(member)
             case .restoreServed(let time):
                 if let last = restores?.indices.last { restores?[last].served = time }

@@ -53,10 +53,12 @@ extension Executor {
             source: source
         )
         if let planned {
-            record.defaults = planned.defaults
             record.want(planned.desired)
             record.sourceFolder = planned.sourceFolder
-            record.inheritance = planned.inheritance
+            // What it took over as a standby does not apply to a restore, nor the reverse.
+            if planned.activity.isStandby == (cluster.spec.standby != nil) {
+                (record.defaults, record.inheritance) = (planned.defaults, planned.inheritance)
+            }
         }
         record.predecessors = predecessors
         if cluster.spec.standby != nil {
@@ -95,6 +97,7 @@ extension StepRun {
         async throws(OperatorError)
     {
         var started = try await configured()
+        started.inheritance = nil
         prepare(&started)
         started.advance(restore.map { .clone($0) } ?? .start)
         if restore == nil {

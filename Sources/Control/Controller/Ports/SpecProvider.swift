@@ -15,7 +15,7 @@ package protocol SpecProvider: Sendable {
 
 /// The latest valid declaration of a cluster, and the state of its source.
 package struct DeclaredSpec: Sendable {
-    package typealias Resolver = @Sendable (ClusterRecord) throws(SpecProblem) -> EtcdCluster
+    package typealias Resolver = @Sendable (ClusterRecord) throws(SpecProblem) -> ResolvedSpec
 
     /// With this release's defaults.
     package let cluster: EtcdCluster
@@ -31,7 +31,10 @@ package struct DeclaredSpec: Sendable {
     package var rejection: String?
     /// Why the source cannot be read.
     package var readError: String?
-    package var warnings: [String] = []
+    /// The warnings for a new cluster.
+    package var warnings: [SpecProblem] = []
+    /// Words a warning for the status.
+    package var describe: @Sendable (SpecProblem) -> String = { $0.description }
     package var backupRequests: [EtcdBackup] = []
     /// As `ReplacementStatus.request`; nil where replacements arrive as commands.
     package var replacementRequest: String?

@@ -10,28 +10,38 @@ package struct Declaration: Hashable, Sendable {
     let text: FieldTree?
     /// The base directory for relative paths.
     private let folder: String
-    /// The warnings that `validate` prints; empty once the file is gone.
-    let warnings: [SpecProblem]
+    /// `text`, as for a new cluster.
+    private let decoded: Decoded<EtcdCluster>?
 
     init(_ cluster: EtcdCluster, text: FieldTree? = nil, in folder: String = "/") {
         self.cluster = cluster.searchingPath(text: text, in: folder)
         self.text = text
         self.folder = folder
-        if let text {
-            let decoded = EtcdCluster.decode(text, in: folder)
-            warnings = decoded.warnings + cluster.warnings(on: .machine, source: text)
-        } else {
-            warnings = []
-        }
+        decoded = text.map { EtcdCluster.decode($0, in: folder) }
     }
 
     package var name: ClusterName { cluster.name }
 
+    /// The warnings that `validate` prints; empty once the file is gone.
+    var warnings: [SpecProblem] { (decoded?.warnings ?? []) + runtimeWarnings }
+
+    private var runtimeWarnings: [SpecProblem] {
+        text.map { cluster.warnings(on: .machine, source: $0) } ?? []
+    }
+
     /// The declared spec for an existing cluster, with that cluster's defaults.
     package func cluster(for record: ClusterRecord) throws(SpecProblem) -> EtcdCluster {
-        let wanted = try record.resolve(cluster) { defaults in
-            text.map { EtcdCluster.decode($0, in: folder, defaults: defaults) }
+        try resolved(for: record).cluster
+    }
+
+    func resolved(for record: ClusterRecord) throws(SpecProblem) -> ResolvedSpec {
+        var spec = try record.resolve(cluster) { defaults in
+            guard let defaults else { return decoded }
+            return text.map { EtcdCluster.decode($0, in: folder, defaults: defaults) }
         }
-        return wanted.searchingPath(text: text, in: folder, accepted: record.accepted.spec.engine)
+        let engine = record.accepted.spec.engine
+        spec.cluster = spec.cluster.searchingPath(text: text, in: folder, accepted: engine)
+        spec.warnings += runtimeWarnings
+        return spec
     }
 }

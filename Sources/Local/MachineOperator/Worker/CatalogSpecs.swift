@@ -23,14 +23,15 @@ final class CatalogSpecs: SpecProvider {
         lastCatalog.withLock { $0 = specs }
         guard let declared = entry(in: specs) else { return nil }
         var spec = DeclaredSpec(declared.cluster, source: declared.file) {
-            (record: ClusterRecord) throws(SpecProblem) -> EtcdCluster in
-            try declared.declaration.cluster(for: record)
+            (record: ClusterRecord) throws(SpecProblem) -> ResolvedSpec in
+            try declared.declaration.resolved(for: record)
         }
         spec.sourceIdentity = declared.folder
         spec.missing = specs.missing(name, at: now)
         spec.rejection = specs.rejection(name)
         spec.readError = specs.outOfReach(name)
-        spec.warnings = declared.declaration.warnings.map { $0.described(in: declared.file) }
+        spec.warnings = declared.declaration.warnings
+        spec.describe = { [file = declared.file] in $0.described(in: file) }
         spec.backupRequests = specs.backups(of: name)
         spec.users = specs.users(of: name)
         return spec
