@@ -1,5 +1,6 @@
 import ClusterModel
 import SeededRandom
+import SimulationKit
 
 /// The member settings in the simulated cluster's spec.
 struct DeclaredSettings: Hashable {
@@ -23,9 +24,11 @@ struct DeclaredSettings: Hashable {
     var port = 0
     var address = MachineAddresses.first
     var tls = TLS.off
+    /// Whether the spec leaves the mode to the operator, which has to arrive at `tls`.
+    var omitsMode = false
 
     enum TLS: String, CaseIterable {
-        case off = "{}"
+        case off = "{ mode: Disabled }"
         case on = "{ mode: Auto, caGracePeriod: 20s }"
         case withPlaintext = "{ mode: Auto, caGracePeriod: 20s, client: { allowPlaintext: true } }"
     }
@@ -63,7 +66,7 @@ struct DeclaredSettings: Hashable {
         """
           restartedAt: "\(restarts)"
           engine: \(engine)
-          tls: \(tls.rawValue)
+          tls: \(omitsMode ? "{ caGracePeriod: 20s }" : tls.rawValue)
           network: { address: \(address), basePort: \(port) }
           storage: { paths: [\(disks.joined(separator: ", "))] }
           settings:
@@ -110,5 +113,14 @@ struct DeclaredSettings: Hashable {
         (member.disk.map(disks.contains) ?? disks.isEmpty)
             && (port == 0 || member.slot.block == port) && member.slot.address == address
             && member.launch?.restartedAt == "\(restarts)"
+    }
+}
+
+extension DeclaredSettings {
+    /// The settings that a simulation begins with. An adopted cluster has no TLS.
+    init(_ options: OperatorOptions) {
+        self.init()
+        omitsMode = options.usesDefaultTLS
+        if omitsMode, options.guests == 0 { tls = .on }
     }
 }

@@ -20,7 +20,7 @@ final class OperatorFaultInjector {
     private var isPaused = false
     private var deletes = false
     private var isDown = false
-    private(set) var settings = DeclaredSettings()
+    private(set) var settings: DeclaredSettings
     private(set) var restore: DeclaredRestore?
     private var restores = 0
     private let onCall: OnCallEngineer
@@ -29,6 +29,7 @@ final class OperatorFaultInjector {
         self.world = world
         self.rates = rates
         replicas = world.options.replicas
+        settings = DeclaredSettings(world.options)
         onCall = OnCallEngineer(world)
     }
 
@@ -61,7 +62,7 @@ final class OperatorFaultInjector {
         deletes = false
         if replicas == 0 { replicas = world.options.replicas }
         // A halted rollout resumes only after a spec change.
-        if settings != DeclaredSettings() || world.record?.rollout?.halted != nil {
+        if settings != DeclaredSettings(world.options) || world.record?.rollout?.halted != nil {
             settings.isNonsense = false
             settings.harmfulFlag = nil
             settings.isRefused = false
@@ -492,6 +493,7 @@ final class OperatorFaultInjector {
             return forWhile(1...200, &generator) { world.lacksCertificates = false }
         default:
             settings.tls = generator.pick(DeclaredSettings.TLS.allCases)
+            settings.omitsMode = false
             declare()
             return true
         }

@@ -7,7 +7,7 @@ extension OperatorOptions {
         isPaused: Bool = false,
         deletes: Bool = false,
         adopts: Bool = false,
-        settings: DeclaredSettings = DeclaredSettings(),
+        settings: DeclaredSettings? = nil,
         restore: DeclaredRestore? = nil,
         consent: String? = nil
     ) -> String {
@@ -21,7 +21,7 @@ extension OperatorOptions {
           replicas: \(replicas)
           paused: \(isPaused)
           deletionPolicy: \(deletes ? "Delete" : "Retain")
-        \(settings.text)
+        \((settings ?? DeclaredSettings(self)).text)
           \(adopts ? "adopt: { endpoint: \"\(OperatorWorld.guestURL(0))\" }" : "# ours")
           \(restore?.text ?? "# no restore")
           healing:

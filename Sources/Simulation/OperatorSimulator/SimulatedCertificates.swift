@@ -27,7 +27,7 @@ final class SimulatedCertificates: Certificates, @unchecked Sendable {  // becau
         in record: ClusterRecord,
         at now: Timestamp
     ) async throws(OperatorError) -> [String: String] {
-        throw OperatorError(.refused, "users are not simulated")
+        ["ca.crt": "authority", "tls.crt": user.name, "tls.key": "key"]
     }
 
     func revoke(users names: [String], at now: Timestamp) async throws(OperatorError) {}

@@ -31,6 +31,8 @@ package struct KubernetesOptions: Hashable, Sendable, CustomStringConvertible {
     package var startsBelowFloor = false
     /// Whether `spec.image` names that release.
     package var pinsFirstImage = false
+    /// Whether the spec omits `spec.tls.mode`.
+    package var usesDefaultTLS = false
     package var bug: KubernetesBug?
 
     package var description: String {
@@ -52,6 +54,7 @@ package struct KubernetesOptions: Hashable, Sendable, CustomStringConvertible {
         if hasUsers { parts.append("has users") }
         if startsBelowFloor { parts.append("starts below the floor") }
         if pinsFirstImage { parts.append("spec.image pins that release") }
+        if usesDefaultTLS { parts.append("the default TLS mode") }
         if let bug { parts.append("injected bug \(bug.rawValue)") }
         return parts.joined(separator: ", ")
     }
@@ -123,6 +126,8 @@ extension Options {
         let late: [Fault] = [.lateNode, .lateVolume]
         for fault in late where requests.chance(0.25) { faults[fault] = 60_000 }
         if requests.chance(0.5) { faults[.lostSeed] = 20_000 }
+        var security = seed.generator(for: 20)
+        kubernetes.usesDefaultTLS = security.below(3) != 0
         var flags = seed.generator(for: 16)
         if flags.chance(0.3) { faults[.harmfulFlag] = 60_000 }
         let drawn: [Fault] =

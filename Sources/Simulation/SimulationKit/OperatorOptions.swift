@@ -18,6 +18,8 @@ package struct OperatorOptions: Hashable, Sendable {
     package var guests = 0
     /// Whether `quorumLoss.policy` is `Manual`.
     package var asksForConsent = false
+    /// Whether the spec begins without `spec.tls.mode`.
+    package var usesDefaultTLS = false
     package var mistake: OperatorBug?
 
     static func swarm(_ generator: inout Generator) -> OperatorOptions {
@@ -34,6 +36,7 @@ package struct OperatorOptions: Hashable, Sendable {
         var other = generator
         if other.below(8) == 0 { options.guests = other.pick([1, 3]) }
         options.asksForConsent = other.below(4) == 0
+        options.usesDefaultTLS = other.below(3) != 0
         return options
     }
 }
@@ -48,6 +51,7 @@ extension OperatorOptions: CustomStringConvertible {
         ]
         if guests > 0 { parts.append("adopts a \(guests)-member cluster") }
         if asksForConsent { parts.append("quorumLoss.policy Manual") }
+        if usesDefaultTLS { parts.append("the default TLS mode") }
         if let mistake { parts.append("injected bug \(mistake.rawValue)") }
         return parts.joined(separator: ", ")
     }

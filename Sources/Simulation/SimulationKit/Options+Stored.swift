@@ -86,6 +86,7 @@ extension Options {
             Field("slowest", \.operators.slowest, in: 2_000...1_000_000),
             Field("guests", \.operators.guests, in: 0...7),
             Field("asksForConsent", \.operators.asksForConsent),
+            Field("usesDefaultTLS", \.operators.usesDefaultTLS),
         ]
     }
 
@@ -107,6 +108,7 @@ extension Options {
             Field("originals", \.kubernetes.originals, in: 0...7),
             Field("removesMemberOnStop", \.kubernetes.removesMemberOnStop),
             Field("hasUsers", \.kubernetes.hasUsers),
+            Field("usesDefaultTLS", \.kubernetes.usesDefaultTLS),
         ]
     }
 
@@ -124,6 +126,7 @@ extension Options {
             Field("hasAuthentication", \.sites.hasAuthentication),
             Field("isEncrypted", \.sites.isEncrypted),
             Field("stagesAllMembers", \.sites.stagesAllMembers),
+            Field("usesDefaultTLS", \.sites.usesDefaultTLS),
             Field("ages", \.sites.ages),
             Field("minor", \.sites.minor, in: 5...7),
         ]

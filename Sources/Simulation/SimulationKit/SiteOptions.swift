@@ -22,6 +22,8 @@ package struct SiteOptions: Hashable, Sendable, CustomStringConvertible {
     package var ages = false
     /// The members' minor version of etcd 3.
     package var minor = 5
+    /// Whether all specs omit `spec.tls.mode`. Otherwise all but a standby's say `Disabled`.
+    package var usesDefaultTLS = false
     package var bug: SiteBug?
 
     package var description: String {
@@ -36,6 +38,7 @@ package struct SiteOptions: Hashable, Sendable, CustomStringConvertible {
         if hasAuthentication { parts.append("authentication") }
         if isEncrypted { parts.append("encryption") }
         if ages { parts.append("days that pass") }
+        if usesDefaultTLS { parts.append("the default TLS mode") }
         if let bug { parts.append("injected bug \(bug.rawValue)") }
         return parts.joined(separator: ", ")
     }
@@ -133,6 +136,7 @@ extension Options {
         }
         var ageing = seed.generator(for: 13)
         sites.ages = ageing.chance(0.25)
+        sites.usesDefaultTLS = ageing.below(3) != 0
         // Whole thousands, such as 5000 to 5999, so that a batch can consist of them.
         if seed.value / 1_000 % 6 == 5 { drawExternal(seed) }
     }

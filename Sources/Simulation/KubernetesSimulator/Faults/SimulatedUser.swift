@@ -72,6 +72,7 @@ final class SimulatedUser {
         spec["healing", "learnerTimeout"] = "120s"
         spec["healing", "nodeTimeout"] = .string("\(Self.nodeTimeout)s")
         spec["healing", "quorumLoss", "after"] = .string("\(options.quorumLossAfter)s")
+        if !options.usesDefaultTLS { spec["tls", "mode"] = "Disabled" }
         if options.originals > 0 {
             spec["adopt", "statefulSet"] = .string(SimulatedStatefulSet.name)
             spec["adopt", "endpoint"] = .string(SimulatedStatefulSet.endpoint)

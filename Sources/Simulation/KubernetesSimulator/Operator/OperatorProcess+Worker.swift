@@ -30,6 +30,7 @@ extension OperatorProcess {
             volumes: runtime.volumes,
             members: MembersPort(process: self),
             programs: ImageStore(image: world.operatorImage),
+            certificates: FixedCertificates(),
             passwords: PodPasswords(runtime),
             clocks: world.clocks,
             newUID: { [self] in String(world.stage.generator.next(), radix: 16) },

@@ -9,6 +9,14 @@ import StorageDoubles
 /// Checks that etcd's users and permissions converge to the declared ones, and that a rebuild
 /// exposes no data.
 extension Site {
+    /// Checks that a cluster's first member admits the clients of the cluster that it succeeds.
+    func checkTLS(of process: SimulatedProcess) {
+        let hasTLS = process.flags["client-cert-auth"] != nil
+        if hasTLS != world.options.usesDefaultTLS {
+            report(SiteChecker.access, "\(process.name) started \(hasTLS ? "with" : "without") TLS")
+        }
+    }
+
     func checkAuthentication(ofRebuilt replica: Replica) {
         guard seedNeedsAuthentication else { return }
         stage.count(.rebuiltWithAuthentication)

@@ -250,6 +250,7 @@ final class Site: @unchecked Sendable {  // because one thread drives the world
             let versions = "3.\(process.minor) in a cluster of 3.\(known.story.version)"
             return report(SiteChecker.versions, "\(process.name) started as \(versions)")
         }
+        checkTLS(of: process)
         var origin = TrueTimeline.Origin.empty
         if let data = seeds[replica.clusterID] {
             origin = checkRebuilt(data)

@@ -120,6 +120,7 @@ extension SiteWorld {
             old.destroy()
             var spec = old.spec
             (spec.follows, spec.restore, spec.users, spec.startsEmpty) = (nil, nil, [:], true)
+            spec.statesPlaintext = !options.usesDefaultTLS
             let rival = addSite(spec)
             rival.isRival = true
             stage.plan(in: delay) {

@@ -48,6 +48,7 @@ package final class SiteSimulation {
         )
         spec.stagesAllMembers = options.sites.stagesAllMembers
         spec.isEncrypted = options.sites.isEncrypted
+        spec.statesPlaintext = !options.sites.usesDefaultTLS
         spec.users["ann"] = SiteSpec.User()
         world.addSite(spec)
         write()

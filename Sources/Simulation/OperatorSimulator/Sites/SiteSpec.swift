@@ -59,6 +59,8 @@ struct SiteSpec {
     var restarts = 0
     var restore: Request?
     var isEncrypted = false
+    /// Whether the spec says `Disabled`, instead of omitting the TLS mode.
+    var statesPlaintext = false
     /// Whether the cluster may bootstrap empty although the store has backups under its name.
     var startsEmpty = false
     /// The name of a standby's source.
@@ -113,6 +115,7 @@ struct SiteSpec {
               restartedAt: "\(restarts)"
               engine: { type: embedded, embedded: { compatibility: "3.\(minor)" } }
               auth: { enabled: \(hasAuthentication) }\(quota)
+              tls: { \(statesPlaintext ? "mode: Disabled" : "") }
               healing:
                 \(keepsLeases ? "leases: Keep" : "# leases are revoked")
                 quorumLoss: { after: 10s }

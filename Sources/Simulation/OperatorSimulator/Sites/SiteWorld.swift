@@ -97,7 +97,7 @@ final class SiteWorld: @unchecked Sendable {  // because one thread drives the w
         let source = primary
         var spec = source.spec
         (spec.follows, spec.timeline, spec.endpoints) = (spec.stores, nil, nil)
-        spec.sourceName = spec.name
+        (spec.sourceName, spec.statesPlaintext) = (spec.name, false)
         if options.hasOwnNames { spec.name = "site\(sites.count)x" }
         spec.stores = options.sharesStore ? [spec.stores[0]] : ["/stores/\(sites.count)"]
         (spec.promotes, spec.restore, spec.isStopped) = (false, nil, false)
