@@ -131,6 +131,8 @@ import Testing
         seen = seen.with { $0.applied.spec.image = "old" }
         #expect(plan(seen).steps.isEmpty == isUnfit)
         #expect(plan(seen).notes.contains { $0.reason == .releaseTooOld } == isUnfit)
+        let isCertain = plan(seen).notes.contains { $0.message.contains("spec.image is of a") }
+        #expect(isCertain == (release == "<0.4.0"))
     }
 
     @Test func `a new cluster and a standby wait for a newer spec.image`() {

@@ -8,8 +8,9 @@ extension ClusterView {
             findings.blocked[member.name] == nil
         else { return [] }
         if awaitsNewerImage(member) {
+            let verb = member.observed.release == MemberRelease.unreported ? "is" : "may be"
             let why =
-                "cannot add \(member.name): spec.image may be of a release whose members skip "
+                "cannot add \(member.name): spec.image \(verb) of a release whose members skip "
                 + "authentication while they join"
             noteUpgradeNeeded(why, &findings)
             return []
