@@ -27,6 +27,12 @@ import Testing
         return seen
     }
 
+    private func lost(_ release: String) -> Observation {
+        var seen = restoring(running(release)).lost(1).lost(2)
+        (seen.memberList, seen.quorumLostSince) = (nil, .zero)
+        return seen.with(0) { $0.probe.verdict = .noLeader }
+    }
+
     @Test(arguments: [
         ("0.4.0", true), ("0.4.9", true), ("<0.4.0", true), ("0.5.0", false), ("<0.6.0", false),
         ("0.10.0", false), ("1.0.0", false),
@@ -78,18 +84,20 @@ import Testing
     }
 
     @Test func `without a quorum, the advice is a new cluster and never a rollout`() {
-        func lost(_ release: String) -> Observation {
-            var seen = restoring(running(release)).lost(1).lost(2)
-            (seen.memberList, seen.quorumLostSince) = (nil, .zero)
-            return seen.with(0) { $0.probe.verdict = .noLeader }
-        }
         var current = lost("0.5.0")
         current.spec.restore = nil
         #expect(plan(current).steps == [.rebuild(.beginRecovery)])
         let refused = plan(lost("0.4.0"))
         #expect(refused.steps.isEmpty && refused.blockedBy == .quorumLost)
-        #expect(refused.reason.contains("spec.restore.from.cluster: default/orders"))
+        #expect(refused.reason.contains("restore NEW --from-file"))
         #expect(refused.notes.allSatisfy { !$0.message.contains("rollout restart") })
+    }
+
+    @Test func `without a quorum, backups are advised only if the cluster has a store`() {
+        var seen = lost("0.4.0")
+        #expect(!plan(seen).reason.contains("spec.restore.from.cluster"))
+        seen.spec.backup.store.folder = "/backups"
+        #expect(plan(seen).reason.contains("spec.restore.from.cluster: default/orders"))
     }
 
     @Test func `a restore that had stopped members below the floor is canceled`() {

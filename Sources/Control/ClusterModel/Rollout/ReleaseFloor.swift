@@ -27,7 +27,7 @@ extension ClusterView {
     /// A rollout needs a quorum. Without one, only another cluster can take the data.
     package var upgradeRemedy: Remedy {
         let isLost = record.activity.hasBootstrapped && hasLostQuorum
-        return isLost ? .restoreIntoNewCluster : .upgrade(record, spec)
+        return isLost ? Remedy.newCluster(spec) : Remedy.upgrade(record, spec)
     }
 
     /// A new member must not get the program that the others run, but the current one.
@@ -48,6 +48,11 @@ extension ClusterView {
 }
 
 extension Remedy {
+    /// The way out for members below the floor that have lost their quorum.
+    package static func newCluster(_ spec: ClusterSpec) -> Remedy {
+        .restoreIntoNewCluster(hasStore: spec.backup.store.isThere)
+    }
+
     /// The step that upgrades the members of a cluster that has its data.
     package static func upgrade(_ record: ClusterRecord, _ spec: ClusterSpec) -> Remedy {
         let isStopped = record.activity.hasStarted && spec.replicas == 0

@@ -81,6 +81,10 @@ extension Remedy {
                 + (isPinned
                     ? "set spec.image to a newer release, or remove it"
                     : "run `\(program) rollout restart \(cluster.argument)`")
+        case .restoreIntoNewCluster(hasStore: false):
+            "they cannot be upgraded without a quorum, and there is no backup store, so declare a "
+                + "new cluster and restore a surviving member's data into it "
+                + "(`\(program) restore NEW --from-file`)"
         case .restoreIntoNewCluster:
             "they cannot be upgraded without a quorum, so declare a new cluster that restores this "
                 + "one's backups (spec.restore.from.cluster: \(cluster)), or restore a surviving "

@@ -38,7 +38,7 @@ package enum Remedy: Hashable, Sendable, Codable {
     /// Members are below the floor. Only a running cluster rolls out.
     case upgradeMembers(isPinned: Bool, isScaledDown: Bool, isDown: Bool)
     /// Members are below the floor, and have lost their quorum.
-    case restoreIntoNewCluster
+    case restoreIntoNewCluster(hasStore: Bool)
     /// Nothing more is known.
     case investigate
 

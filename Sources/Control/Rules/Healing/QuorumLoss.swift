@@ -56,7 +56,7 @@ extension ClusterView {
         if let old = seen.floorViolation {
             let why = "\(what), and the cluster cannot be recovered while \(old)"
             let reason: Reason = survivors.isEmpty ? .everythingLost : .quorumLost
-            return [findings.refuse(reason, why, advising: .restoreIntoNewCluster, seen)]
+            return [findings.refuse(reason, why, advising: Remedy.newCluster(spec), seen)]
         }
         if survivors.isEmpty { return [handleTotalLoss(what, &findings)] }
         let why = "\(what), and the remaining voters cannot form a quorum"
@@ -126,7 +126,7 @@ extension ClusterView {
         if let refusal = refuseToStopLastCopy(what, &findings) { return refusal }
         if let old = seen.floorViolation {
             let why = "\(what), and the cluster cannot be moved while \(old)"
-            return findings.refuse(.quorumLost, why, advising: .restoreIntoNewCluster, seen)
+            return findings.refuse(.quorumLost, why, advising: Remedy.newCluster(spec), seen)
         }
         let effect = record.revokesLeases ? ", and revokes all leases" : ""
         let why = "\(what); a recovery moves the cluster to the new one\(effect)"
