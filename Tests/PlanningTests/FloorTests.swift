@@ -76,7 +76,8 @@ import Testing
             return plan(seen).notes.first { $0.reason == .restoreFailed }?.message ?? ""
         }
         #expect(plan(restoring(running("0.4.0"))).steps.isEmpty)
-        #expect(refusal { _ in }.hasSuffix("before 0.5.0; \(Self.restart)"))
+        let pending = "the restore will run after the upgrade unless spec.restore is removed"
+        #expect(refusal { _ in }.hasSuffix("before 0.5.0; \(pending); \(Self.restart)"))
         #expect(refusal { $0.spec.image = "old" }.contains("to upgrade, set spec.image"))
         #expect(refusal { $0.spec.replicas = 0 }.contains("raise spec.replicas, then run"))
         let down = refusal { $0 = $0.with { $0.want(.down) } }
@@ -98,6 +99,16 @@ import Testing
         #expect(!plan(seen).reason.contains("spec.restore.from.cluster"))
         seen.spec.backup.store.folder = "/backups"
         #expect(plan(seen).reason.contains("spec.restore.from.cluster: default/orders"))
+    }
+
+    @Test func `the restore command refuses a cluster below the floor, and names the way out`() {
+        func obstacle(_ seen: Observation) -> String? {
+            seen.known.floorObstacleToRestore(report(seen))
+        }
+        #expect(obstacle(running("0.5.0")) == nil)
+        #expect(obstacle(running("0.4.0"))?.hasSuffix("before 0.5.0; \(Self.restart)") == true)
+        #expect(obstacle(lost("0.4.0"))?.contains("restore NEW --from-file") == true)
+        #expect(running("0.4.0").known.floorObstacleToRestore(nil) == nil)
     }
 
     @Test func `a restore that had stopped members below the floor is canceled`() {

@@ -58,7 +58,7 @@ private struct RestoreRun {
                     remedy: "use --only-prefix, or `backup export` and etcdutl"
                 )
             }
-        } else if let obstacle = try served.record()?.obstacleToRestore {
+        } else if let obstacle = try obstacleToRestore(served) {
             throw CommandFailure(.unsafe, "cannot restore: \(obstacle)")
         }
         let shell = WorkPodShell(cluster: served)
@@ -87,6 +87,16 @@ private struct RestoreRun {
             }
             try schedule(try Object(json: output), of: served)
         }
+    }
+
+    private func obstacleToRestore(_ served: KubernetesCluster) throws -> String? {
+        guard let record = try served.record() else { return nil }
+        if let obstacle = record.obstacleToRestore { return obstacle }
+        // Keys are restored as ordinary writes, which members of any release take.
+        guard options.prefixes.isEmpty else { return nil }
+        // An unreadable status must not prevent a restore; the operator repeats the check.
+        let status: ClusterStatus? = try? served.status()
+        return record.floorObstacleToRestore(status)
     }
 
     private func newRequest(for served: KubernetesCluster) throws -> ClusterSpec.Restore {

@@ -23,6 +23,28 @@ extension Observation {
     }
 }
 
+extension ClusterStatus {
+    /// Like `Observation.floorViolation`, as of the last reconcile.
+    var floorViolation: String? {
+        let names = members.filter { $0.release?.isBelowFloor == true }.map(\.name)
+        return names.isEmpty ? nil : belowFloor(names)
+    }
+}
+
+extension ClusterRecord {
+    /// Why a command must not schedule a restore, and what to do instead. The restore would wait
+    /// for the upgrade, and then discard the writes made in the meantime.
+    package func floorObstacleToRestore(_ status: ClusterStatus?) -> String? {
+        guard activity.hasBootstrapped, let status, let what = status.floorViolation else {
+            return nil
+        }
+        let blocker: Reason? = status.plan?.blockedBy.flatMap { Reason(rawValue: $0) }
+        let isLost = blocker == Reason.quorumLost || blocker == Reason.everythingLost
+        let remedy = isLost ? Remedy.newCluster(accepted.spec) : Remedy.upgrade(self, accepted.spec)
+        return remedy.appended(to: what, for: cluster, onKubernetes: isOnKubernetes)
+    }
+}
+
 extension ClusterView {
     /// A rollout needs a quorum. Without one, only another cluster can take the data.
     package var upgradeRemedy: Remedy {

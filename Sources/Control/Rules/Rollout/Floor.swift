@@ -5,14 +5,8 @@ extension ClusterView {
     /// Notes that members below the floor rule an action out; nil if there are none.
     ///
     /// - Parameter action: Completes `cannot ...`.
-    func refuseBelowFloor(
-        to action: String,
-        as reason: Reason = .releaseTooOld,
-        _ findings: inout Findings
-    ) -> Proposal? {
-        seen.floorViolation.map {
-            noteUpgradeNeeded("cannot \(action): \($0)", as: reason, &findings)
-        }
+    func refuseBelowFloor(to action: String, _ findings: inout Findings) -> Proposal? {
+        seen.floorViolation.map { noteUpgradeNeeded("cannot \(action): \($0)", &findings) }
     }
 
     @discardableResult

@@ -42,6 +42,11 @@ struct RestoreRun {
         if let obstacle = try directory.record()?.obstacleToRestore {
             throw CommandFailure(.unsafe, "cannot restore: \(obstacle)")
         }
+        // A damaged status must not prevent a restore; the operator repeats the check.
+        let status: ClusterStatus? = try? directory.status()
+        if let obstacle = try directory.record()?.floorObstacleToRestore(status) {
+            throw CommandFailure(.unsafe, "cannot restore: \(obstacle)")
+        }
         var goal = options.goal
         goal.wanted.id = options.newID()
         if try directory.record()?.hasRestored(goal.wanted.id) == true {

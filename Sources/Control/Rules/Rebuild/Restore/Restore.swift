@@ -10,8 +10,14 @@ extension ClusterView {
             findings.note(.unmet, .restoreFailed, message)
         }
         guard record.activity.hasBootstrapped, let wanted = wantedRestore else { return [] }
-        let action = "start restore \(wanted.id)"
-        if refuseBelowFloor(to: action, as: .restoreFailed, &findings) != nil { return [] }
+        if let old = seen.floorViolation {
+            var why = "cannot start restore \(wanted.id): \(old)"
+            if case .upgradeMembers = upgradeRemedy, wanted.origin == .requested {
+                why += "; the restore will run after the upgrade unless spec.restore is removed"
+            }
+            noteUpgradeNeeded(why, as: .restoreFailed, &findings)
+            return []
+        }
         if let wait = record.waitOfStoppedRestore {
             // A backup that cannot be fetched is reported already.
             if !beginRestore(wanted, &findings).isEmpty {
