@@ -27,6 +27,15 @@ import Testing
         return seen
     }
 
+    /// What `rollout status` concludes once the operator has accepted the observed spec.
+    private func progress(_ observed: Observation) -> RolloutProgress {
+        let spec = observed.spec
+        let seen = observed.with(record: { $0.accepted.spec = spec })
+        var current = report(seen)
+        current.observedGeneration = seen.known.accepted.metadata.generation
+        return RolloutProgress(seen.known, current, isCurrent: true)
+    }
+
     private func lost(_ release: String) -> Observation {
         var seen = restoring(running(release)).lost(1).lost(2)
         (seen.memberList, seen.quorumLostSince) = (nil, .zero)
@@ -109,6 +118,21 @@ import Testing
         #expect(obstacle(running("0.4.0"))?.hasSuffix("before 0.5.0; \(Self.restart)") == true)
         #expect(obstacle(lost("0.4.0"))?.contains("restore NEW --from-file") == true)
         #expect(running("0.4.0").known.floorObstacleToRestore(nil) == nil)
+    }
+
+    @Test func `rollout status waits for the upgrade that a pending restore needs`() {
+        func refusal(_ seen: Observation) -> RolloutProgress {
+            .failed(report(seen).condition(.ready)?.message ?? "")
+        }
+        var seen = restoring(running("0.4.0"))
+        #expect(progress(seen) == refusal(seen))
+        seen.spec.restartedAt = "now"
+        #expect(progress(seen) == .waiting("restore back will run once the members are upgraded"))
+        let restarted = seen.with(record: { $0.applied.spec.restartedAt = "now" })
+        #expect(progress(restarted) == refusal(restarted))
+        var leaderless = lost("0.4.0")
+        leaderless.spec.restartedAt = "now"
+        #expect(progress(leaderless) == refusal(leaderless))
     }
 
     @Test func `a restore that had stopped members below the floor is canceled`() {
