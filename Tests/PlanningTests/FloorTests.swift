@@ -135,6 +135,23 @@ import Testing
         #expect(progress(leaderless) == refusal(leaderless))
     }
 
+    @Test func `rollout status ends at a lost quorum that needs a user`() throws {
+        var seen = lost("0.4.0")
+        (seen.spec.restore, seen.prepared) = (nil, nil)
+        let stall = try #require(report(seen).condition(.stalled))
+        #expect(stall.message.hasSuffix("Troubleshooting.md#members-are-too-old"))
+        #expect(progress(seen) == .stalled(stall.message))
+    }
+
+    @Test func `rollout status ends at ReleaseTooOld, unless an upgrade is pending`() throws {
+        var seen = running("<0.4.0")
+        (seen.spec.auth.enabled, seen.auth) = (true, AuthObservation(isEnabled: false))
+        let stall = try #require(report(seen).condition(.stalled))
+        #expect(progress(seen) == .stalled(stall.message))
+        seen.spec.restartedAt = "now"
+        #expect(progress(seen) == .waiting("waiting for the members to be upgraded"))
+    }
+
     @Test func `a restore that had stopped members below the floor is canceled`() {
         var recovery = Recovery(why: "restoring", at: Orders.now.wall)
         let seen = restoring(Orders.healthy())

@@ -6,7 +6,7 @@ package enum RolloutProgress: Hashable, Sendable {
     case complete(generation: Int64, problems: [String] = [])
     /// The spec will not be met until a user acts.
     case failed(String)
-    /// A step is overdue, but the operator keeps trying.
+    /// A step is overdue or refused, but the operator keeps trying.
     case stalled(String)
     case waiting(String)
 
@@ -63,6 +63,10 @@ package enum RolloutProgress: Hashable, Sendable {
             stall.status == .true, status.plan?.blockedBy == stall.reason
         {
             self = .stalled(stall.message)
+        } else if isUpgrading, reason == .releaseTooOld {
+            self = .waiting("waiting for the members to be upgraded")
+        } else if let stall = status.stallForUser(isRestoring: restore != nil) {
+            self = .stalled(stall)
         } else {
             self = .waiting(message)
         }
@@ -96,6 +100,19 @@ extension ClusterRecord {
 }
 
 extension ClusterStatus {
+    /// The message of a stall that only a user can end, even if no rollout is in progress.
+    fileprivate func stallForUser(isRestoring: Bool) -> String? {
+        guard let stall = condition(.stalled), stall.status == .true,
+            let reason = Reason(rawValue: stall.reason)
+        else { return nil }
+        switch reason {
+        case .releaseTooOld: return stall.message
+        // A restore brings the quorum back.
+        case .quorumLost, .everythingLost: return isRestoring ? nil : stall.message
+        default: return nil
+        }
+    }
+
     fileprivate var isAtRest: Bool {
         phase == Plan.Phase.stopped.rawValue || phase == Plan.Phase.hibernated.rawValue
     }
