@@ -10,6 +10,22 @@ import StorageDoubles
 import Testing
 
 @Suite struct StoreCheckTests {
+    @Test func `a check of one store notices that the latest manifest now has a newer format`()
+        throws
+    {
+        let stores = try TwoStores()
+        stores.record.accepted.spec.backup.secondary = .init()
+        for revision: Int64 in [10, 20] { try stores.addBackup(at: revision, to: [0]) }
+        #expect(try stores.check(catchesUp: false).last?.name == "full-20")
+        let path = stores.path("full-20.json", in: 0)
+        try FileDisk().replace(path, with: Array(#"{"format": 2}"#.utf8))
+        for _ in 0..<2 {
+            let seen = try stores.check(catchesUp: false)
+            #expect(seen.problems.isEmpty)
+            #expect(seen.unreadable?.hasSuffix("upgrade the operator") == true)
+        }
+    }
+
     @Test(arguments: [true, false])
     func `a backup of a newer format asks for an upgrade, and blocks a restore of the latest`(
         isOtherCopyDamaged: Bool

@@ -64,6 +64,19 @@ extension BackupSeries.Contents {
 }
 
 extension BackupSeries {
+    /// The name of the latest backup, if its manifest has been given a newer format since it was
+    /// read. A listing of one store does not read known manifests again.
+    package func latestIfTooNew(in contents: Contents) -> String? {
+        guard secondary == nil, let latest = contents.backup("latest") else { return nil }
+        do throws(StoreError) {
+            _ = try manifest(latest.manifestName)
+            return nil
+        } catch {
+            // The listing has succeeded, and one failed read must not fail the store.
+            return error.kind == .tooNew ? latest.name : nil
+        }
+    }
+
     /// Reads a backup's manifest and the start of its data, which a listing does not prove
     /// possible. Returns nil if both can be read.
     package func probe(_ backup: Backup) throws(StoreError) -> UnreadableBackup? {

@@ -129,7 +129,11 @@ extension BackupJob {
                 usesReserve: precedesRestore
             )
             let contents = try storing { () throws(StoreError) in
-                let all = try memory.list(series, of: record, checking: check)
+                var all = try memory.list(series, of: record, checking: check)
+                if readsSegments, let name = series.latestIfTooNew(in: all) {
+                    memory.backups.removeAll { $0.name == name }
+                    all = try memory.list(series, of: record, checking: check)
+                }
                 // One of two stores that was emptied is refilled instead.
                 if !isEmptied, series.secondary == nil {
                     let place = cluster.writerPlace.description
