@@ -7,6 +7,8 @@ import Testing
 /// user would drive them. `stop()` kills all their processes.
 final class RunningCluster {
     static let name = "quickstart"
+    /// The field of every cluster that is not about TLS, since most clients here have none.
+    static let plaintext = "tls: { mode: Disabled }"
 
     let folder: TemporaryDirectory
     let spec: String
@@ -18,7 +20,8 @@ final class RunningCluster {
 
     var stateDirectory: String { "\(folder.path)/state" }
 
-    /// Starts `etcd-operator run` on the sample and returns when all members serve.
+    /// Starts `etcd-operator run` and returns when all members serve. Without a spec, it runs the
+    /// sample in plaintext.
     static func start(
         spec text: String? = nil,
         inFolder: Bool = false,
@@ -50,8 +53,8 @@ final class RunningCluster {
             try text
             ?? String(decoding: readFile(sample), as: UTF8.self)
             .replacingOccurrences(
-                of: "spec:",
-                with: "spec:\n  network:\n    basePort: \(Self.nextPort())"
+                of: "\nspec:",
+                with: "\nspec:\n  \(Self.plaintext)\n  network:\n    basePort: \(Self.nextPort())"
             )
         try Data(content.utf8).write(to: URL(fileURLWithPath: spec))
         controller = try Self.controller(specs, "\(folder.path)/state", arguments)

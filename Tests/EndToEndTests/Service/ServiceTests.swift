@@ -149,11 +149,6 @@ extension EndToEndTests.ServiceTests {
 
     @discardableResult
     private func etcdctl(_ words: String, on machine: SystemdMachine) async throws -> String {
-        try await machine.run(
-            """
-            endpoints=$(etcd-operator endpoints quickstart)
-            ETCDCTL_API=3 etcdctl --endpoints "$endpoints" \(words)
-            """
-        )
+        try await machine.run("etcd-operator exec quickstart -- etcdctl \(words)")
     }
 }

@@ -94,6 +94,7 @@ final class LoadedCluster {
     /// The spec with another number of members or other fields.
     private var respec: (Int?, String?, Kind?, String?) throws -> String = { _, _, _, _ in "" }
 
+    /// A spec in plaintext, unless `fields` has `tls`.
     static func spec(
         _ kind: Kind,
         _ replicas: Int,
@@ -106,12 +107,13 @@ final class LoadedCluster {
             kind == .ours
             ? "{ type: embedded\(options) }"
             : "{ type: etcd, etcd: { binary: \(try kind.program()) } }"
+        let tls = fields.contains("tls: ") ? "" : "\n  \(RunningCluster.plaintext)"
         return """
             apiVersion: etcd-operator.dev/v1alpha1
             kind: EtcdCluster
             metadata: { name: quickstart }
             spec:
-              replicas: \(replicas)
+              replicas: \(replicas)\(tls)
               engine: \(engine)
               network: \(network)
               healing: { unhealthyAfter: 3s, replaceAfter: 10s, quorumLoss: { after: 1s },

@@ -120,7 +120,7 @@ extension EndToEndTests {
 
         @Test(.nightly) func `turning TLS off keeps every write`() async throws {
             try await LoadedCluster.each(Self.engines, Self.auto) { loaded in
-                try loaded.edit("")
+                try loaded.edit(RunningCluster.plaintext)
                 try await loaded.settle(withTLS: false)
                 try await loaded.expectAdmission([])
                 try await eventually("the members' keys are removed") {
