@@ -10,21 +10,23 @@ struct ScenarioCluster: Sendable {
     let namespace: ScenarioNamespace
     let writer: ScenarioWriter
 
-    private init(name: String, followsSecrets: Bool) {
+    private init(name: String, access: ScenarioWriter.Access) {
         let namespace = ScenarioNamespace(name: name)
         self.namespace = namespace
-        writer = ScenarioWriter(in: namespace, followsSecrets: followsSecrets)
+        writer = ScenarioWriter(in: namespace, access: access)
     }
 
     /// Installs the operator, starts the cluster, runs `body`, and deletes the namespace.
     ///
     /// - Parameters:
     ///   - manifest: Declares the cluster instead of the sample.
-    ///   - release: Installed instead of `E2E_IMAGE` and this checkout's chart.
+    ///   - access: Unless it is `secrets`, the manifest gets the TLS mode `Disabled`.
+    ///   - release: Installed instead of `E2E_IMAGE` and this checkout's chart. It gets the
+    ///     manifest unchanged.
     static func run(
         _ name: String,
         manifest: String? = nil,
-        followsSecrets: Bool = false,
+        access: ScenarioWriter.Access = .plaintext,
         release: (image: String, checkout: String)? = nil,
         _ body: (ScenarioCluster) async throws -> Void
     ) async throws {
@@ -36,7 +38,7 @@ struct ScenarioCluster: Sendable {
 
         let cluster = ScenarioCluster(
             name: "e2e-\(name)-\(Int.random(in: 10_000...99_999))",
-            followsSecrets: followsSecrets
+            access: access
         )
         let namespace = cluster.namespace
         try await namespace.create()
@@ -44,11 +46,9 @@ struct ScenarioCluster: Sendable {
         let writing = Task { await writer.run() }
         do {
             try await cluster.step("bootstrap") {
-                if let manifest {
-                    try await namespace.apply(manifest)
-                } else {
-                    try await cluster.applySample()
-                }
+                var text = try manifest ?? sample()
+                if access != .secrets, release == nil { text = try disablingTLS(in: text) }
+                try await namespace.apply(text)
                 try await cluster.waitUntilReady()
             }
             try await body(cluster)
@@ -91,9 +91,21 @@ struct ScenarioCluster: Sendable {
         }
     }
 
-    func applySample() async throws {
-        let sample = "\(repositoryRoot())/Manifests/samples/quickstart.yaml"
-        try await namespace.kubectl("apply", "-f", sample)
+    static func sample() throws -> String {
+        let path = "\(repositoryRoot())/Manifests/samples/quickstart.yaml"
+        return try String(contentsOfFile: path, encoding: .utf8)
+    }
+
+    /// Adds the mode to the EtcdCluster's spec, which may be in block or flow style.
+    private static func disablingTLS(in manifest: String) throws -> String {
+        guard let kind = manifest.range(of: "\nkind: EtcdCluster\n"),
+            let spec = manifest.range(of: "\nspec:", range: kind.lowerBound..<manifest.endIndex)
+        else { throw ScenarioFailure("the manifest declares no EtcdCluster") }
+        let head = String(manifest[..<spec.upperBound])
+        let rest = String(manifest[spec.upperBound...])
+        let field = "tls: {mode: Disabled}"
+        if rest.hasPrefix(" {") { return "\(head) {\(field), \(rest.dropFirst(2))" }
+        return "\(head)\n  \(field)\(rest)"
     }
 
     /// Merges JSON into the spec, and waits until the operator has read it.

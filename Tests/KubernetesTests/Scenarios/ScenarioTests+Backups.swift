@@ -15,7 +15,7 @@ extension ScenarioTests {
     @Test(.gateScenarios, .kubeLab)
     func `continuous backups to S3 restore a point in time, and after a total loss`() async throws {
         try await S3Server.withMoto(on: Self.labAddress) { server in
-            try await ScenarioCluster.run("s3") { cluster in
+            try await ScenarioCluster.run("s3", access: .secrets) { cluster in
                 try await cluster.step("take an EtcdBackup") {
                     try await cluster.backUp(to: server)
                 }
@@ -117,9 +117,8 @@ extension ScenarioCluster {
         }
     }
 
-    private func connectToService() -> EtcdClient {
-        let endpoint = "http://quickstart.\(namespace.name).svc:2379"
-        return EtcdClient(endpoint: endpoint, group: MultiThreadedEventLoopGroup.singleton)
+    private func connectToService() async throws -> EtcdClient {
+        try await ScenarioSecrets(in: namespace).client(in: namespace)
     }
 
     /// Writes a marker, and waits until the delta log has saved it.
@@ -128,7 +127,7 @@ extension ScenarioCluster {
         request.key = Data("marker/\(marker)".utf8)
         var revision: Int64 = 0
         try await pollKubernetes("\(marker) is written") {
-            let client = connectToService()
+            let client = try await connectToService()
             let response = try? await client.put(request, timeout: .seconds(2))
             await client.close()
             revision = response?.header.revision ?? 0
@@ -149,7 +148,7 @@ extension ScenarioCluster {
         var request = RangeRequest()
         request.key = Data("marker/".utf8)
         request.rangeEnd = Data("marker0".utf8)
-        let client = connectToService()
+        let client = try await connectToService()
         defer { Task { await client.close() } }
         let response = try await client.range(request)
         let found: [String] = response.kvs.map { String(decoding: $0.key, as: UTF8.self) }

@@ -29,7 +29,7 @@ extension ScenarioTests {
         try await ScenarioCluster.run(
             "ciphers",
             manifest: manifest,
-            followsSecrets: true
+            access: .secrets
         ) { cluster in
             try await cluster.applyAndRevertRSACiphers(members: 3)
             try await cluster.step("scale to 1") {

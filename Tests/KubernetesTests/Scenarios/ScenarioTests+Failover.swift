@@ -118,7 +118,7 @@ private final class FailoverDrill {
     /// Without TLS, so that only the password can identify the user.
     private func declare(in site: ScenarioNamespace, with fields: String) async throws {
         let spec = """
-            {\(fields), auth: {enabled: true}, backup: {store: \(store), \
+            {\(fields), tls: {mode: Disabled}, auth: {enabled: true}, backup: {store: \(store), \
             continuous: {enabled: true, flushInterval: \(Self.flushSeconds)s}}}
             """
         let secret = ScenarioTests.secret(server.accessKey, server.secretKey)

@@ -206,12 +206,16 @@ extension ScenarioTests {
         let commands = rest.components(separatedBy: "\n##")[0].components(separatedBy: "```sh\n")
             .dropFirst().map { $0.components(separatedBy: "```")[0] }
         try #require(!commands.isEmpty)
+        try await runInShell("\(prelude)\n\(commands.joined())", in: namespace)
+    }
+
+    /// Runs commands as a user would whose current namespace is `namespace`.
+    func runInShell(_ commands: String, in namespace: ScenarioNamespace) async throws {
         let script = """
             kubectl config view --flatten >kubeconfig
             export KUBECONFIG=$PWD/kubeconfig PATH=\(repositoryRoot())/.build/etcd-current:$PATH
             kubectl config set-context --current --namespace=\(namespace.name)
-            \(prelude)
-            \(commands.joined())
+            \(commands)
             """
         try await ScenarioNamespace.withPlugin { directory, path in
             try await ScenarioNamespace.run("env", ["-C", directory, path, "bash", "-euc", script])

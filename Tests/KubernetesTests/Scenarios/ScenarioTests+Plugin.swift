@@ -10,7 +10,7 @@ extension ScenarioTests {
             "{tls: {mode: Auto}, auth: {enabled: true}, "
                 + "pod: {env: [{name: TOKEN, value: hidden-token}]}}"
         )
-        try await ScenarioCluster.run("plugin", manifest: manifest, followsSecrets: true) {
+        try await ScenarioCluster.run("plugin", manifest: manifest, access: .secrets) {
             cluster in
             try await cluster.step("exec and credentials") {
                 // `top` covers a few seconds, which the plugin can need on a busy machine.

@@ -13,7 +13,7 @@ extension ScenarioTests {
         defer { files.remove() }
         try await S3Server.withMoto(on: Self.labAddress) { server in
             let manifest = try Self.productionSample(backingUpTo: server)
-            try await ScenarioCluster.run("production", manifest: manifest, followsSecrets: true) {
+            try await ScenarioCluster.run("production", manifest: manifest, access: .secrets) {
                 cluster in
                 try await cluster.awaitThreeZones()
                 let shop = ScenarioTenant(name: "shop", cluster: cluster, root: files.path)

@@ -2,7 +2,7 @@ import TestKit
 import Testing
 
 extension ScenarioTests {
-    private static let restore = #"{"restore":{"id":"undo","from":{"backup":"latest"}}}"#
+    static let restoreLatest = #"{"restore":{"id":"undo","from":{"backup":"latest"}}}"#
 
     @Test(.allScenarios, .kubeLab)
     func `a restore under a full ResourceQuota frees a follower's share first`() async throws {
@@ -10,7 +10,7 @@ extension ScenarioTests {
             let kept = try await cluster.backUpToClaim()
             try await cluster.limit("pods=4")
             try await cluster.step("restore under a full quota", keeping: kept) {
-                try await cluster.patch(Self.restore)
+                try await cluster.patch(Self.restoreLatest)
                 try await cluster.awaitRestore()
             }
         }
@@ -23,7 +23,7 @@ extension ScenarioTests {
             let pods = try await cluster.pods()
             try await cluster.limit("pods=0")
             try await cluster.step("give up one follower") {
-                try await cluster.patch(Self.restore)
+                try await cluster.patch(Self.restoreLatest)
                 try await cluster.waitUntilStalled(by: "RestoreFailed")
                 let left = try await cluster.pods()
                 try #require(left.count == 2 && left.allSatisfy(pods.contains))
@@ -42,7 +42,7 @@ extension ScenarioTests {
             let pods = try await cluster.pods()
             try await cluster.limit("persistentvolumeclaims=5")
             try await cluster.step("restore under a full quota") {
-                try await cluster.patch(Self.restore)
+                try await cluster.patch(Self.restoreLatest)
                 try await cluster.waitUntilStalled(by: "RestoreFailed")
             }
             try await cluster.step("withdraw the restore") {
@@ -70,7 +70,7 @@ extension ScenarioCluster {
     }
 
     /// The store then has the first backup, the safety backup, and one of the new cluster.
-    fileprivate func awaitRestore() async throws {
+    func awaitRestore() async throws {
         try await pollKubernetes("the cluster is restored, and its old data is stored") {
             try await get("{.status.incarnation},{.status.backup.count}") == "2,3"
         }

@@ -11,7 +11,7 @@ extension ScenarioTests {
     @Test(.gateScenarios) func `a running cluster is secured, rotated, healed and restored`()
         async throws
     {
-        try await ScenarioCluster.run("secure", followsSecrets: true) { cluster in
+        try await ScenarioCluster.run("secure", access: .both) { cluster in
             try await cluster.step("turn on TLS and authentication") {
                 let old = try await cluster.pods()
                 try await cluster.patch(
@@ -38,7 +38,7 @@ extension ScenarioTests {
         try await ScenarioCluster.run(
             "secure-etcd",
             manifest: manifest + engine,
-            followsSecrets: true
+            access: .secrets
         ) { cluster in
             try await cluster.step("refuse other clients") { try await cluster.waitUntilSecured() }
             try await cluster.step("delete the leader's Pod") { try await deleteLeader(cluster) }

@@ -21,7 +21,7 @@ extension ScenarioTests {
             """
         let files = try TemporaryDirectory("etcd-operator-tenants")
         defer { files.remove() }
-        try await ScenarioCluster.run("share", manifest: manifest, followsSecrets: true) {
+        try await ScenarioCluster.run("share", manifest: manifest, access: .secrets) {
             cluster in
             var tenants: [ScenarioTenant] = []
             try await cluster.step("declare three users") {

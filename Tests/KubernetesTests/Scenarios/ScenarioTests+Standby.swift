@@ -20,7 +20,7 @@ extension ScenarioTests {
                 """
             let secure = "tls: {mode: Auto}, auth: {enabled: true}"
             let manifest = ScenarioCluster.manifest("{\(secure)}")
-            try await ScenarioCluster.run("source", manifest: manifest, followsSecrets: true) {
+            try await ScenarioCluster.run("source", manifest: manifest, access: .secrets) {
                 source in
                 let site = ScenarioNamespace(name: source.namespace.name + "-standby")
                 try await source.step("write \(mebibytes) MiB") { try await source.fill(mebibytes) }

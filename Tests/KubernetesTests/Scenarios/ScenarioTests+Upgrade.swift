@@ -13,7 +13,7 @@ extension ScenarioTests {
         try await ScenarioCluster.run(
             "upgrade",
             manifest: sample.replacingOccurrences(of: "name: secure", with: "name: quickstart"),
-            followsSecrets: true,
+            access: .secrets,
             release: (old, checkout)
         ) { cluster in
             let kept = try await cluster.backUpToClaim()
@@ -73,6 +73,72 @@ extension ScenarioTests {
             }
             try await cluster.requireMembers(toRun: new)
         }
+    }
+
+    /// Both specs omit the TLS mode, and the writer never has a certificate.
+    @Test(.scenarios("upgrade"))
+    func `an old plaintext cluster stays open, and a new one stays closed after going back`()
+        async throws
+    {
+        let new = try #require(environment("E2E_IMAGE"))
+        let old = try #require(environment("E2E_PREVIOUS_IMAGE"))
+        let checkout = try #require(environment("E2E_PREVIOUS_CHECKOUT"))
+        let stepBack = try Self.stepForGoingBack()
+        let manifest = ScenarioCluster.manifest("{replicas: 3}")
+        try await ScenarioCluster.run("plain", manifest: manifest, release: (old, checkout)) {
+            cluster in
+            let namespace = cluster.namespace
+            let kept = try await cluster.backUpToClaim()
+            try await cluster.step("helm upgrade") { try await upgradeOperator(cluster, to: new) }
+            try await pollKubernetes("a warning names the line to add") {
+                try await cluster.get("{.status.warnings}").contains("mode: Disabled")
+            }
+            try await cluster.step("delete a PVC and its Pod") {
+                let victims = Array(try await cluster.followers().prefix(1))
+                try await replaceVolumes(of: victims, in: cluster)
+            }
+            try await cluster.step("restore", keeping: kept) {
+                try await cluster.patch(Self.restoreLatest)
+                try await cluster.awaitRestore()
+            }
+            try await cluster.step("create a cluster under the new release") {
+                let other = ScenarioCluster.manifest("{replicas: 1}")
+                try await namespace.apply(other.replacing("quickstart", with: "closed"))
+                try await namespace.requireClosed("closed")
+            }
+            try await cluster.step("take the changelog's step, and roll back") {
+                try await replaceOperator(of: cluster) {
+                    try await runInShell(stepBack, in: namespace)
+                    try await ScenarioOperator.rollBack()
+                }
+                let mode = try await namespace.get("etcdcluster/closed", "{.spec.tls.mode}")
+                try #require(mode == "Auto")
+                try await namespace.requireClosed("closed")
+            }
+        }
+    }
+
+    /// The first commands for Kubernetes after the words "go back" in the changelog.
+    private static func stepForGoingBack() throws -> String {
+        let path = "\(repositoryRoot())/Sources/Documentation/Changelog.md"
+        let page = try String(contentsOfFile: path, encoding: .utf8)
+        let words = try #require(page.range(of: "go back", options: .caseInsensitive))
+        let rest = String(page[words.upperBound...]).components(separatedBy: "\n## ")[0]
+        let blocks: [String] = rest.components(separatedBy: "```sh\n").dropFirst()
+            .map { $0.components(separatedBy: "```")[0] }
+        guard let block = blocks.first(where: { $0.contains("kubectl") }) else {
+            throw ScenarioFailure("the changelog has no commands for going back")
+        }
+        return block
+    }
+}
+
+extension ScenarioNamespace {
+    /// Once the cluster is rolled out, it must take a write, but only with a certificate.
+    fileprivate func requireClosed(_ cluster: String) async throws {
+        try await plugin("rollout status \(cluster) --timeout=2m")
+        try await plugin("exec \(cluster) -- etcdctl put key value", prints: "OK")
+        try await ScenarioPorts(of: cluster, in: self).requireClosed()
     }
 }
 

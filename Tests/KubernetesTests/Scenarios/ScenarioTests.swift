@@ -36,7 +36,7 @@ extension Trait where Self == ConditionTrait {
 struct ScenarioTests {
     @Test(.scenarios("core", "gate", "all"))
     func `the quickstart survives deletions and an operator upgrade`() async throws {
-        try await ScenarioCluster.run("core") { cluster in
+        try await ScenarioCluster.run("core", access: .secrets) { cluster in
             // Created first, so that its grace period passes during the other steps.
             try await cluster.namespace.apply(Self.clusterWithoutStorageClass)
             if let threads = environment("E2E_CLIENT_THREADS") {
@@ -52,6 +52,13 @@ struct ScenarioTests {
                 try await replaceVolumes(of: victims, in: cluster)
             }
             try await cluster.step("kubectl plugin") { try await cluster.checkPlugin() }
+            if environment("KUBE_LAB_COMMAND") != nil {
+                try await cluster.step("connect without the Secret") {
+                    let ports = try await ScenarioPorts(of: "quickstart", in: cluster.namespace)
+                    try await ports.requireClosed()
+                    try await ports.requireOnlyHealthAndMetrics()
+                }
+            }
             try await cluster.step("delete and apply again") { try await reapply(cluster) }
             try await cluster.step("helm upgrade") {
                 // Another name of the same image. Without it, only the operator restarts.
@@ -66,7 +73,7 @@ struct ScenarioTests {
 
     @Test(.gateScenarios, .kubeLab)
     func `a rollout finishes after the leading operator is killed`() async throws {
-        try await ScenarioCluster.run("rollout") { cluster in
+        try await ScenarioCluster.run("rollout", access: .secrets) { cluster in
             let old = try await cluster.pods()
             guard let leader = try await ScenarioOperator.leader() else {
                 throw ScenarioFailure("no operator Pod holds the Lease")
@@ -112,7 +119,7 @@ struct ScenarioTests {
     }
 
     @Test(.gateScenarios) func `every node can be drained in turn`() async throws {
-        try await ScenarioCluster.run("drain") { cluster in
+        try await ScenarioCluster.run("drain", access: .secrets) { cluster in
             let nodes = try await cluster.namespace.get("nodes", "{.items[*].metadata.name}")
             for node in nodes.components(separatedBy: " ") {
                 try await cluster.step("drain \(node)") { try await drain(node, cluster) }
@@ -192,7 +199,7 @@ extension ScenarioTests {
         let before = try await cluster.get(template)
         try await cluster.namespace.kubectl("delete", ScenarioCluster.object)
         try await cluster.waitUntilPodsAreGone()
-        try await cluster.applySample()
+        try await cluster.namespace.apply(ScenarioCluster.sample())
         try await cluster.waitUntilReady()
         let after = try await cluster.get(template)
         try #require(after == before)

@@ -8,20 +8,28 @@ import TestKit
 
 /// Writes numbered keys through a cluster's Service and remembers which were acknowledged.
 final class ScenarioWriter: Sendable {
+    /// How the writer connects.
+    enum Access {
+        case plaintext
+        /// With the certificate and password that the cluster's Secrets hold by then.
+        case secrets
+        /// In both ways by turns, for a cluster whose TLS is being turned on.
+        case both
+    }
+
     private let namespace: Mutex<ScenarioNamespace>
-    private let followsSecrets: Bool
+    private let access: Access
+    private let lastSecrets = Mutex<(value: ScenarioSecrets, read: ContinuousClock.Instant)?>(nil)
     private let user: String?
     private let connections = Mutex(0)
     private let isRestartDue = Atomic(false)
     private let attempts = Mutex(0)
     private let acknowledged = Mutex<[String]>([])
 
-    /// - Parameters:
-    ///   - followsSecrets: Connect with the certificate and password that exist by then.
-    ///   - user: An EtcdUser to log in as, every few seconds, with what its Secret holds by then.
-    init(in namespace: ScenarioNamespace, followsSecrets: Bool = false, user: String? = nil) {
+    /// - Parameter user: An EtcdUser to log in as, every few seconds, with its Secret of that time.
+    init(in namespace: ScenarioNamespace, access: Access = .plaintext, user: String? = nil) {
         self.namespace = Mutex(namespace)
-        self.followsSecrets = followsSecrets
+        self.access = access
         self.user = user
     }
 
@@ -126,11 +134,20 @@ final class ScenarioWriter: Sendable {
             count += 1
             return count
         }
-        // While TLS is being turned on, some members accept only plaintext.
-        guard followsSecrets, number % 3 != 0,
-            let secrets = try? await ScenarioSecrets(in: namespace)
-        else { return ScenarioSecrets().client(in: namespace) }
-        return secrets.client(in: namespace)
+        if access == .plaintext || (access == .both && number % 3 == 0) {
+            return ScenarioSecrets().client(in: namespace)
+        }
+        return await secrets(in: namespace).client(in: namespace)
+    }
+
+    /// Runs kubectl at most once a second, or an outage would keep a core busy.
+    private func secrets(in namespace: ScenarioNamespace) async -> ScenarioSecrets {
+        let last = lastSecrets.withLock { $0 }
+        if let last, ContinuousClock.now - last.read < .seconds(1) { return last.value }
+        let current = try? await ScenarioSecrets(in: namespace)
+        let value: ScenarioSecrets = current ?? last?.value ?? ScenarioSecrets()
+        lastSecrets.withLock { $0 = (value: value, read: ContinuousClock.now) }
+        return value
     }
 
     /// Closes in the background, because the other end may never respond.

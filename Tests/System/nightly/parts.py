@@ -235,7 +235,9 @@ PARTS = (
     ),
     Part(
         "upgrade", "Tests/System/test-upgrade\n.ci/kubernetes upgrade", 180,
-        f"{SCENARIOS} Tests/System/test-upgrade Tests/System/previous-release", lab=True,
+        f"{SCENARIOS} Tests/System/test-upgrade Tests/System/previous-release "
+        f"{MANUAL}/Changelog.md",
+        lab=True,
     ),
     Part(
         "image",
