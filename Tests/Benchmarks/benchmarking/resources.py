@@ -8,6 +8,9 @@ CLUSTER = "db"
 
 
 def manifest(name: str, spec: Json, kind: str = "EtcdCluster") -> Json:
+    """A cluster whose spec has no `tls` is plaintext, since most clients here have none."""
+    if kind == "EtcdCluster" and "external" not in spec:
+        spec = {"tls": {"mode": "Disabled"}} | spec
     return {"apiVersion": GROUP, "kind": kind, "metadata": {"name": name}, "spec": spec}
 
 

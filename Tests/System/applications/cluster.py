@@ -24,7 +24,8 @@ class Cluster(Site):
         spec: Json = {
             "replicas": 3,
             "network": {"basePort": 24000},
-            "tls": {"mode": "Auto", "caGracePeriod": "20s"},
+            # With the default mode.
+            "tls": {"caGracePeriod": "20s"},
             "auth": {"enabled": True},
             "healing": {"quorumLoss": {"after": "5s"}},
             "backup": {"store": self.store(), "continuous": {"enabled": True}},

@@ -85,6 +85,7 @@ class Spec:
             **({"restore": restore} if restore else {}),
             "replicas": self.replicas,
             "image": self.image,
+            "tls": {"mode": "Disabled"},
             "storage": {"storageClassName": self.storage_class},
             "pod": pod,
             "workPod": {"resources": {"requests": {"cpu": CPU, "memory": MEMORY[0]}}},
