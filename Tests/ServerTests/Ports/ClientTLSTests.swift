@@ -41,11 +41,36 @@ extension RunningMembers {
                 #expect(try await bed.status(bed.clientURL() + "/health", presenting: name) == 0)
                 try await member.expectLine(reason)
             }
-            let plaintext = bed.clientURL(scheme: "http")
-            #expect(try await bed.putFailure(plaintext) != nil)
-            #expect(try await bed.status(plaintext + "/health") == 0)
-            try await member.expectLine("first record does not look like a TLS handshake")
             try await member.expectLine("rejected connection on client endpoint")
+        }
+
+        @Test(arguments: [0, 2])
+        func `a plaintext client of a TLS port gets only an error that names the runbook`(
+            threads: Int
+        ) async throws {
+            let bed = try TLSTestbed()
+            defer { bed.stop() }
+            let member = try bed.start(TLSTestbed.mutualFlags + ["--client-threads=\(threads)"])
+            try await member.expectReady()
+            let plaintext = bed.clientURL(scheme: "http")
+            let advice = "this port requires TLS; see Troubleshooting.md#a-client-lacks-tls"
+
+            let failure = try await bed.putFailure(plaintext)
+            let text: String = failure?.description ?? ""
+            #expect(text.contains(advice))
+            // The operator takes such a member for unreachable, and not for one that refuses it.
+            #expect(text.contains("Unavailable"))
+            #expect(failure?.isHandshakeFailure == false)
+
+            #expect(try await bed.status(plaintext + "/health") == 400)
+            let body = try bed.read("response")
+            #expect(body.hasPrefix(advice))
+            try await member.expectLine("first record does not look like a TLS handshake")
+
+            let read = try await bed.call(bed.clientURL()) {
+                try await $0.range(RangeRequest("key"))
+            }
+            #expect(read.values.isEmpty)
         }
 
         @Test(arguments: [0, 2])

@@ -7,6 +7,7 @@ import TLS
 final class TLSDetector: ChannelInboundHandler, RemovableChannelHandler {
     typealias InboundIn = ByteBuffer
     typealias InboundOut = ByteBuffer
+    typealias OutboundOut = ByteBuffer
 
     private enum State {
         case waiting
@@ -21,6 +22,8 @@ final class TLSDetector: ChannelInboundHandler, RemovableChannelHandler {
     private let rejections: RejectionLog
     private var state = State.waiting
     private var deadline: Scheduled<Void>?
+    /// Set while a rejected client has yet to be told why.
+    private var refusal: PlaintextRefusal?
     /// Kept because a closed channel no longer reports it.
     private var remote = ""
 
@@ -28,6 +31,9 @@ final class TLSDetector: ChannelInboundHandler, RemovableChannelHandler {
     private static let handshakeRecord: UInt8 = 0x16
     /// For the first byte; the TLS handler limits the handshake.
     private static let timeout = TimeAmount.seconds(30)
+    /// How long a connection stays open after a refusal. A gRPC client reconnects without a backoff
+    /// once it has had a response, so this sets its pace.
+    private static let linger = TimeAmount.seconds(1)
 
     /// A nil `context` refuses TLS.
     init(
@@ -49,9 +55,7 @@ final class TLSDetector: ChannelInboundHandler, RemovableChannelHandler {
         {
             remote = ip.contains(":") ? "[\(ip)]:\(port)" : "\(ip):\(port)"
         }
-        deadline = context.eventLoop.scheduleTask(in: Self.timeout) {
-            channel.close(promise: nil)
-        }
+        close(channel, in: Self.timeout)
         context.fireChannelActive()
     }
 
@@ -65,7 +69,7 @@ final class TLSDetector: ChannelInboundHandler, RemovableChannelHandler {
         case .waiting: detect(data, context)
         // During the handshake, the TLS handler in front passes on only verified data.
         case .handshaking, .admitted: context.fireChannelRead(data)
-        case .rejected: break
+        case .rejected: refuse(data, context)
         }
     }
 
@@ -89,7 +93,10 @@ final class TLSDetector: ChannelInboundHandler, RemovableChannelHandler {
         if first != Self.handshakeRecord {
             guard allowsPlaintext else {
                 reject("tls: first record does not look like a TLS handshake")
-                return context.close(promise: nil)
+                guard side == .client else { return context.close(promise: nil) }
+                refusal = PlaintextRefusal()
+                close(context.channel, in: Self.timeout)
+                return refuse(data, context)
             }
             state = .admitted
             context.fireChannelRead(data)
@@ -108,6 +115,25 @@ final class TLSDetector: ChannelInboundHandler, RemovableChannelHandler {
         }
         state = .handshaking
         pipeline.fireChannelRead(data)
+    }
+
+    private func refuse(_ data: NIOAny, _ context: ChannelHandlerContext) {
+        let bytes = unwrapInboundIn(data)
+        guard let response = refusal?.respond(to: bytes) else { return }
+        if refusal?.isFinished == true {
+            refusal = nil
+            close(context.channel, in: Self.linger)
+        }
+        guard response.readableBytes > 0 else { return }
+        context.writeAndFlush(wrapOutboundOut(response), promise: nil)
+    }
+
+    /// Replaces any earlier deadline.
+    private func close(_ channel: any Channel, in delay: TimeAmount) {
+        deadline?.cancel()
+        deadline = channel.eventLoop.scheduleTask(in: delay) {
+            channel.close(promise: nil)
+        }
     }
 
     private func reject(_ reason: String) {
