@@ -1,5 +1,7 @@
 # Declares one EtcdCluster. Install the chart etcd-operator first, as a release of its own.
 #
+# tls.mode is required, except with `external`: Auto, Provided, or Disabled for plaintext.
+#
 # Every field of the EtcdCluster's spec is a value of the same name, with the CRD's default.
 # `kubectl explain etcdcluster.spec --recursive` lists them. For example:
 #
@@ -25,7 +27,7 @@
 # context, by its name or alias: {{ include "etcd-cluster.endpoint" .Subcharts.etcd }}
 #
 #   etcd-cluster.name          NAME, of the EtcdCluster and its client Service
-#   etcd-cluster.endpoint      http://NAME.NAMESPACE.svc:2379, or https with TLS; with
+#   etcd-cluster.endpoint      https://NAME.NAMESPACE.svc:2379, or http without TLS; with
 #                              `external`, its first endpoint
 #   etcd-cluster.clientSecret  NAME-client, with ca.crt and, in tls.mode Auto, tls.crt and tls.key;
 #                              empty without TLS

@@ -51,5 +51,13 @@ might drop with only a warning. Takes a list of files/fields.yaml, the value's p
   {{- $claim := dict "claimName" (printf "%s-backups" (include "etcd-cluster.name" .)) }}
   {{- $_ := set $spec "backup" (merge ($spec.backup | default dict) (dict "store" (dict "pvc" $claim))) }}
 {{- end }}
+
+{{- /* The operator's default depends on the cluster's past, and the URL must follow from values. */}}
+{{- if not (or $spec.external ($spec.tls).mode) }}
+  {{- if .Release.IsUpgrade }}
+    {{- fail "tls.mode is required: set it to the cluster's status.tls.mode, which a plaintext cluster lacks; Disabled keeps the clients of a plaintext cluster working" }}
+  {{- end }}
+  {{- fail "tls.mode is required: set it to Auto for TLS with client certificates, Provided for your own certificates, or Disabled for plaintext clients" }}
+{{- end }}
 {{- toYaml $spec }}
 {{- end }}

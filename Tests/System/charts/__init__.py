@@ -12,9 +12,13 @@ from monitoring import ROOT, documents, run
 
 OPERATOR = ROOT / "Charts/etcd-operator"
 CLUSTER = ROOT / "Charts/etcd-cluster"
+PLAINTEXT: dict[str, Any] = {"tls": {"mode": "Disabled"}}
 
 
 def render(chart: Path, release: str = "app", /, **values: Any) -> list[Any]:
+    """Gives the cluster chart the mode that it requires, unless the values have `tls`."""
+    if chart == CLUSTER and "external" not in values:
+        values = PLAINTEXT | values
     text = run(
         *("helm", "template", release, chart),
         *("--namespace", "shop", "--kube-version", "1.29.0", "--values", "-"),

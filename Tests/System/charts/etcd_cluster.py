@@ -4,9 +4,9 @@ import re
 import unittest
 from typing import Any
 
-from monitoring import ROOT, CommandFailed, alerts, documents
+from monitoring import ROOT, CommandFailed, alerts, documents, run
 
-from charts import CLUSTER, names, of_kind, one, parent, render
+from charts import CLUSTER, PLAINTEXT, names, of_kind, one, parent, render
 
 # What a parent's own template gets for the dependency with the alias etcd.
 CLIENT = """
@@ -32,28 +32,39 @@ def client(**values: Any) -> list[str]:
 
 
 class ClusterChart(unittest.TestCase):
-    def test_the_default_is_one_cluster_with_an_empty_spec(self) -> None:
-        [cluster] = render(CLUSTER)
+    def test_the_mode_alone_gives_one_cluster_with_no_other_field(self) -> None:
+        [cluster] = render(CLUSTER, **PLAINTEXT)
         self.assertEqual(names([cluster]), {"EtcdCluster/app-etcd-cluster"})
-        self.assertEqual(cluster["spec"], {})
+        self.assertEqual(cluster["spec"], PLAINTEXT)
+
+    def test_the_mode_is_required_and_an_upgrade_says_which_keeps_clients_working(self) -> None:
+        cases: list[Any] = [None, {}, {"mode": ""}, {"client": {"allowPlaintext": True}}]
+        for tls in cases:
+            with self.assertRaisesRegex(CommandFailed, "tls.mode is required: set it to Auto"):
+                render(CLUSTER, tls=tls)
+        with self.assertRaisesRegex(CommandFailed, "Disabled keeps the clients of a plaintext"):
+            run("helm", "template", "app", CLUSTER, "--kube-version", "1.29.0", "--is-upgrade")
 
     def test_the_samples_pass_through_unchanged(self) -> None:
         paths = sorted(ROOT.glob("Manifests/kubernetes/samples/*.yaml"))
         for path in [*paths, ROOT / "Manifests/samples/tuned.yaml"]:
             for sample in of_kind("EtcdCluster", documents(path.read_text())):
-                self.assertEqual(spec(**sample["spec"]), sample["spec"], path)
+                values = sample["spec"]
+                if "external" not in values:
+                    values = {"tls": {"mode": "Auto"}} | values
+                self.assertEqual(spec(**values), values, path)
 
     def test_a_dependency_keeps_empty_and_zero_values_and_drops_nulls(self) -> None:
-        kept = {
+        kept = PLAINTEXT | {
             "replicas": 0,
             "auth": {"enabled": False},
             "pod": {"securityContext": {}},
             "storage": {"quota": 8 << 30},
         }
         with parent(CLUSTER, "etcd") as chart:
-            values = {"etcd": kept | {"enabled": True, "tls": None}, "global": {"region": "north"}}
+            values = {"etcd": kept | {"enabled": True, "service": None}, "global": {"region": "n"}}
             self.assertEqual(one("EtcdCluster", chart, **values)["spec"], kept)
-        self.assertEqual(spec(pod={"securityContext": None}), {"pod": {}})
+        self.assertEqual(spec(pod={"securityContext": None}), PLAINTEXT | {"pod": {}})
 
     def test_the_chart_hides_no_field_of_the_spec(self) -> None:
         [fields] = documents((CLUSTER / "files/fields.yaml").read_text())
@@ -63,12 +74,13 @@ class ClusterChart(unittest.TestCase):
 
     def test_each_enabled_alias_is_a_cluster_of_its_own(self) -> None:
         with parent(CLUSTER, "etcd", "etcdEvents", "spare") as chart:
-            found = names(render(chart, "etcd-events", spare={"enabled": False}))
+            values = {"etcd": PLAINTEXT, "etcdEvents": PLAINTEXT, "spare": {"enabled": False}}
+            found = names(render(chart, "etcd-events", **values))
         self.assertEqual(found, {"EtcdCluster/etcd-events-etcd", "EtcdCluster/etcd-events"})
 
     def test_a_parent_gets_the_endpoint_and_the_secrets(self) -> None:
-        self.assertEqual(client(), ["app-etcd", "http://app-etcd.shop.svc:2379", "", ""])
-        moved = client(nameOverride="db", service={"port": 80})
+        self.assertEqual(client(**PLAINTEXT), ["app-etcd", "http://app-etcd.shop.svc:2379", "", ""])
+        moved = client(nameOverride="db", service={"port": 80}, **PLAINTEXT)
         self.assertEqual(moved[:2], ["app-db", "http://app-db.shop.svc:80"])
         secure = client(fullnameOverride="db", tls={"mode": "Auto"}, auth={"enabled": True})
         self.assertEqual(secure, ["db", "https://db.shop.svc:2379", "db-client", "db-root"])
@@ -89,7 +101,7 @@ class ClusterChart(unittest.TestCase):
             self.assertLessEqual(labels.items(), item["metadata"]["labels"].items())
             self.assertLessEqual(annotations.items(), item["metadata"]["annotations"].items())
         found = of_kind("EtcdCluster", objects)[0]["spec"]
-        self.assertEqual(set(found), {"commonLabels", "commonAnnotations", "backup"})
+        self.assertEqual(set(found), {"commonLabels", "commonAnnotations", "backup", "tls"})
         self.assertEqual(found["commonLabels"], labels)
         self.assertEqual(found["commonAnnotations"], {"owner": "db"})
 
@@ -98,7 +110,7 @@ class ClusterChart(unittest.TestCase):
         claim, cluster = render(CLUSTER, backupVolume=VOLUME, backup=backup)
         self.assertEqual(claim["metadata"]["annotations"]["helm.sh/resource-policy"], "keep")
         store = {"pvc": {"claimName": claim["metadata"]["name"], "path": "etcd"}}
-        self.assertEqual(cluster["spec"], {"backup": backup | {"store": store}})
+        self.assertEqual(cluster["spec"], PLAINTEXT | {"backup": backup | {"store": store}})
 
     def test_the_monitor_presents_a_certificate_where_one_is_required(self) -> None:
         def secrets(tls: Any, name: str = "") -> Any:
