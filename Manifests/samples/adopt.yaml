@@ -15,5 +15,7 @@ spec:
   replicas: 3
   network:
     basePort: 24100
+  tls:
+    mode: Disabled # as the original cluster; an https endpoint needs Provided
   adopt:
     endpoint: http://127.0.0.1:12379 # replace with any member's client URL, usually on port 2379

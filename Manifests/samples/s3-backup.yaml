@@ -10,6 +10,7 @@ metadata:
   name: billing
 spec:
   replicas: 3
+  tls: {mode: Auto}
   network:
     basePort: 24040
   backup:

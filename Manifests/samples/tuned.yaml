@@ -23,6 +23,8 @@ spec:
   network:
     address: 127.0.0.1
     basePort: 24120 # first of 20 ports, two per member; 0 picks a free block and keeps it
+  tls:
+    mode: Auto # clients need certificates; Disabled opens the cluster to all that reach it
   healing:
     unhealthyAfter: 30s
   maintenance:

@@ -12,6 +12,7 @@ metadata:
   name: catalog
 spec:
   replicas: 3
+  tls: {mode: Auto}
   backup:
     schedule: "@hourly"
     store:

@@ -11,6 +11,7 @@ metadata:
   name: ledger
 spec:
   replicas: 3
+  tls: {mode: Auto}
   backup:
     schedule: "@hourly"
     store:

@@ -13,6 +13,7 @@ metadata:
   name: billing
 spec:
   replicas: 3
+  tls: {mode: Auto}
   backup:
     schedule: "@hourly"
     store:

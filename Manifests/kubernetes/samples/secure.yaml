@@ -1,7 +1,7 @@
 # A cluster with TLS and authentication. The operator issues and renews all certificates.
 #
-# Clients connect to https://secure.NAMESPACE.svc:2379. They mount the Secret secure-client, which
-# has ca.crt, tls.crt and tls.key. To create their users, log in as root:
+# Clients connect to https://secure.NAMESPACE.svc:2379. Declare an EtcdUser for each, as
+# production.yaml does, and mount its Secret. This prints root's password:
 #
 #   kubectl get secret secure-root -o jsonpath='{.data.password}' | base64 -d
 apiVersion: etcd-operator.dev/v1alpha1

@@ -13,6 +13,7 @@ metadata:
   name: billing-standby
 spec:
   replicas: 3
+  tls: {mode: Auto}
   standby:
     cluster: default/billing
     store:

@@ -1,5 +1,6 @@
 # A plain StatefulSet for a cluster that leaves the operator; see the manual's page Migrate.
 # Its members join an existing cluster, so it cannot start one. Use that cluster's etcd version.
+# They have no certificates, so that cluster's spec.tls.mode must be Disabled.
 apiVersion: v1
 kind: Service
 metadata:
