@@ -2,7 +2,9 @@
 # Installs the package on this Debian 12 host and makes the host a voting member. Run it as root, on
 # one host at a time. It is safe to repeat, also after an interruption.
 #
-#   provision.sh create|join PACKAGE NAME ADDRESS PEER_ADDRESS...
+#   provision.sh create|join PACKAGE CA CERTIFICATE NAME ADDRESS PEER_ADDRESS...
+#
+# CERTIFICATE is a file with the member's certificate and its key.
 #
 # A host without data joins its peers' cluster as a new member, in place of any member at its
 # address. If no peer responds, `create` starts a new cluster and `join` fails.
@@ -13,18 +15,23 @@ die() {
     exit 1
 }
 
-if [[ $# -lt 5 || ! $1 =~ ^(create|join)$ ]]; then
-    echo "usage: provision.sh create|join PACKAGE NAME ADDRESS PEER_ADDRESS..." >&2
+if [[ $# -lt 7 || ! $1 =~ ^(create|join)$ ]]; then
+    echo "usage: provision.sh create|join PACKAGE CA CERTIFICATE NAME ADDRESS PEER_ADDRESS..." >&2
     exit 2
 fi
-mode=$1 package=$2 name=$3 address=$4
-peers=("${@:5}")
-peer_url=http://$address:2380
+mode=$1 package=$2 ca=$3 certificate=$4 name=$5 address=$6
+peers=("${@:7}")
+peer_url=https://$address:2380
 data=/var/lib/etcd-member
+tls=/etc/etcd-member
 
 [[ -f $package ]] || die "$package does not exist; build it with .ci/package"
 # With another host's address, this script would remove that host's member.
 [[ $(ip -o address show) == *" $address/"* ]] || die "$address is not an address of this host"
+if grep -qs '^ETCD_LISTEN_PEER_URLS=http:' /etc/default/etcd-member; then
+    die "$name belongs to a cluster without TLS; destroy all VMs and start again"
+fi
+chmod 600 "$certificate"
 
 # retry COMMAND...: repeats the command for up to 30 seconds, then prints its last error.
 retry() {
@@ -39,7 +46,10 @@ retry() {
 }
 
 # ask HOST ARGUMENT...
-ask() { etcdctl --endpoints "$1:2379" --dial-timeout 2s --command-timeout 3s "${@:2}"; }
+ask() {
+    etcdctl --endpoints "https://$1:2379" --cacert "$ca" --cert "$certificate" --key "$certificate" \
+        --dial-timeout 2s --command-timeout 3s "${@:2}"
+}
 
 # Prints the first peer at which the given etcdctl command succeeds.
 find_peer() {
@@ -81,8 +91,12 @@ configure() {
     local file=/etc/default/etcd-member
     printf '%s\n' "# Written by provision.sh." \
         "ETCD_NAME=$name" \
-        "ETCD_LISTEN_CLIENT_URLS=http://$address:2379,http://127.0.0.1:2379" \
-        "ETCD_ADVERTISE_CLIENT_URLS=http://$address:2379" \
+        "ETCD_LISTEN_CLIENT_URLS=https://$address:2379,https://127.0.0.1:2379" \
+        "ETCD_ADVERTISE_CLIENT_URLS=https://$address:2379" \
+        ETCD_{,PEER_}{CERT,KEY}_FILE="$tls/member.pem" \
+        ETCD_{,PEER_}TRUSTED_CA_FILE="$tls/ca.crt" \
+        ETCD_{,PEER_}CLIENT_CERT_AUTH=true \
+        "ETCD_PEER_CERT_ALLOWED_CN=etcd-member" \
         "ETCD_LISTEN_PEER_URLS=$peer_url" \
         "ETCD_INITIAL_ADVERTISE_PEER_URLS=$peer_url" \
         "ETCD_INITIAL_CLUSTER_STATE=$1" ${2:+"ETCD_INITIAL_CLUSTER=$2"} >"$file.new"
@@ -111,6 +125,9 @@ promote() {
 }
 
 install_package
+install -C -D -m 644 "$ca" "$tls/ca.crt"
+install -C -m 640 -g etcd-member "$certificate" "$tls/member.pem"
+sync "$tls" "$tls"/*
 
 if [[ ! -e $data/identity.json ]]; then
     # An interrupted run may have left a member that is starting.
@@ -142,4 +159,4 @@ configure existing
 systemctl enable --quiet etcd-member
 
 retry promote || die "$name does not serve; start the other VMs, and see journalctl -u etcd-member"
-echo "$name serves at http://$address:2379"
+echo "$name serves at https://$address:2379"
