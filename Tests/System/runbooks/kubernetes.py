@@ -5,11 +5,16 @@
 usage: python3 -m runbooks.kubernetes [NAME...]
 """
 
+import http.client
 import json
 import os
+import re
+import ssl
 import sys
+import tempfile
 import time
 from collections.abc import Callable
+from contextlib import closing
 
 from walk import Json, now
 from walk.client import Client
@@ -55,6 +60,31 @@ def runbook(heading: str) -> Callable[[Fault], Fault]:
         return fault
 
     return register
+
+
+class TLSClient(Client):
+    """Presents the certificate that the cluster publishes for its applications."""
+
+    def __init__(self, address: str) -> None:
+        super().__init__(address)
+        with tempfile.TemporaryDirectory() as files:
+            run(f"kubectl etcd-operator credentials quickstart --output-dir {files}")
+            self.tls = ssl.create_default_context(cafile=f"{files}/ca.crt")
+            self.tls.load_cert_chain(f"{files}/gateway.crt", f"{files}/gateway.key")
+        # No certificate covers the Service's IP address.
+        self.tls.check_hostname = False
+
+    def call(self, path: str, body: Json, timeout: float = 2) -> Json | None:
+        connection = http.client.HTTPSConnection(
+            self.address, 2379, timeout=timeout, context=self.tls
+        )
+        try:
+            with closing(connection):
+                connection.request("POST", f"/v3/{path}", json.dumps(body))
+                response = connection.getresponse()
+                return dict(json.load(response)) if response.status == 200 else None
+        except (OSError, ValueError, http.client.HTTPException):
+            return None
 
 
 def get(what: str) -> Json:
@@ -172,10 +202,22 @@ def start_over_after_unbound_claims() -> None:
     declare(SPEC)
     wait("the status has a command", lambda: page.advised("kubectl delete pvc"))
     run(page.advised("kubectl delete pvc")[0])
-    wait("it names the Secret", lambda: "Secret quickstart-agent exists" in page.describe())
-    if "spec.image" in page.describe():
-        raise Failed("the status blames the image")
-    run("kubectl delete secret quickstart-agent")
+    deleted: set[str] = set()
+
+    def delete_named_secrets() -> bool:
+        """Returns whether the cluster is healthy, and no other Secret is in its way."""
+        text = page.describe()
+        named = set(re.findall(r"Secret (quickstart-\w+) exists", text)) - deleted
+        if named and "spec.image" in text:
+            raise Failed("the status blames the image")
+        for name in named:
+            run(f"kubectl delete secret {name}")
+        deleted.update(named)
+        return not named and is_healthy()
+
+    wait("the first attempt's Secrets are named and deleted", delete_named_secrets, 420)
+    if "quickstart-agent" not in deleted:
+        raise Failed("the status did not name the Secret quickstart-agent")
 
 
 def follow(name: str, client: Client) -> None:
@@ -202,8 +244,7 @@ def main(wanted: list[str]) -> None:
         sys.exit(f"no scenario is named {min(unknown)}; use some of {', '.join(SCENARIOS)}")
     try:
         start_over_after_unbound_claims()
-        wait("the cluster is Ready", is_healthy)
-        client = Client(get("service quickstart")["spec"]["clusterIP"])
+        client = TLSClient(get("service quickstart")["spec"]["clusterIP"])
         client.start()
         for name in wanted or SCENARIOS:
             follow(name, client)

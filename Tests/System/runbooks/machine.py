@@ -114,13 +114,13 @@ def prepare() -> None:
 
 
 def install(changes: Json) -> None:
-    """Declares the guide's cluster, with shorter timers."""
+    """Declares the guide's cluster, with shorter timers and the default TLS mode."""
     prepare()
     guide = yaml.safe_load(Runbook("Declare the cluster").blocks("yaml")[0])
     waits = {"after": "10s"}
-    timers = {
+    timers: Json = {
         "healing": {"unhealthyAfter": "5s", "quorumLoss": waits, "dataLoss": waits},
         "backup": {"continuous": {"flushInterval": "1s"}},
     }
-    cluster = merged(guide, {"metadata": {"name": "quickstart"}, "spec": timers})
+    cluster = merged(guide, {"metadata": {"name": "quickstart"}, "spec": timers | {"tls": None}})
     edit(merged(cluster, {"spec": changes}))

@@ -228,9 +228,19 @@ def store_unmounted(page: Runbook, _: Writer) -> Loss:
     return None
 
 
-@runbook("Clients cannot connect")
+@runbook("A client lacks TLS", auth=None)
 def client_without_tls(page: Runbook, _: Writer) -> Loss:
-    urls = run("etcd-operator endpoints quickstart").strip().replace("https:", "http:")
+    urls = run("etcd-operator endpoints quickstart").strip()
+    plaintext = urls.replace("https:", "http:")
+    page.expect(attempt(f"etcdctl --endpoints {plaintext} put key value").stderr)
+    if "OK" not in page.follow(1, URL=urls):
+        raise Failed("the page's client does not work either")
+    return None
+
+
+@runbook("Clients cannot connect")
+def client_without_certificate(page: Runbook, _: Writer) -> Loss:
+    urls = run("etcd-operator endpoints quickstart").strip()
     page.expect(attempt(f"etcdctl --endpoints {urls} --command-timeout=2s get key").stderr)
     if "is healthy" not in page.follow(1):
         raise Failed("the page's client does not work either")
