@@ -216,7 +216,7 @@ PARTS = (
     ),
     Part(
         "tutorial", ".ci/kubernetes tutorial", 60,
-        f"{LAB} Tests/System/follow-tutorial {MANUAL}/Tutorial.md", lab=True,
+        f"{LAB} Tests/System/follow-tutorial {MANUAL}/Tutorial.md README.md", lab=True,
     ),
     Part("kubernetes", ".ci/kubernetes all", 300, f"{SCENARIOS} {MANUAL}/Kubernetes.md", lab=True),
     Part("ipv6", "KUBE_LAB_FAMILY=IPv6 .ci/kubernetes core", 30, SCENARIOS, lab=True),

@@ -34,6 +34,9 @@ package struct ExecCommand<Source: ClusterSource>: AsyncParsableCommand {
               # Defragment one member
               etcd-operator exec quickstart-1 -- etcdctl defrag
 
+              # Start a shell in which etcdctl needs no flags
+              etcd-operator exec quickstart -- bash
+
               # Run a shell pipeline
               etcd-operator exec quickstart -- sh -c 'etcdctl get "" --prefix | wc -l'
             """
