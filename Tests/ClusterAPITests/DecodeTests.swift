@@ -65,7 +65,7 @@ import YAML
         }
     }
 
-    @Test func `a resource without a spec decodes to the defaults of the Swift types`() throws {
+    @Test func `a resource without a spec decodes to the current defaults`() throws {
         let text = """
             apiVersion: etcd-operator.dev/v1alpha1
             kind: EtcdCluster
@@ -73,7 +73,9 @@ import YAML
             """
         let decoded = EtcdCluster.decode(try #require(try Node.parse(text).first).tree)
         #expect(decoded.problems.isEmpty)
-        #expect(decoded.resource == EtcdCluster(metadata: Metadata(name: "orders")))
+        var expected = EtcdCluster(metadata: Metadata(name: "orders"))
+        expected.spec = ClusterDefaults.current.spec
+        #expect(decoded.resource == expected)
     }
 
     @Test func `rule 35: decoding can fill omitted spec fields with an earlier release's defaults`()
@@ -128,6 +130,7 @@ import YAML
         cluster.spec.storage.quota = Quantity(bytes: 2 << 30)
         cluster.spec.settings.heartbeatInterval = .milliseconds(50)
         cluster.spec.settings.extraArgs = [.init(name: "max-txn-ops", value: "256")]
+        cluster.spec.settings.separateMetricsPort = false
         cluster.spec.network.basePort = 23790
         cluster.spec.paused = true
         cluster.spec.deletionPolicy = .delete

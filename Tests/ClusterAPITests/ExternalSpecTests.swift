@@ -38,6 +38,12 @@ import YAML
         #expect(try cluster(spec).spec.external?.keyFile == "/a.key")
     }
 
+    @Test func `an external etcd refuses a metrics port only if its spec states one`() throws {
+        #expect(try cluster(Self.plain).spec.settings.separateMetricsPort == nil)
+        let found = try refusals("\(Self.plain), settings: {separateMetricsPort: true}")
+        #expect(found.contains { $0.hasPrefix("spec.settings.separateMetricsPort: ") })
+    }
+
     @Test(arguments: [
         ("external: {}, \(store)", "requires endpoints"), (plain, "requires spec.backup.store"),
     ])

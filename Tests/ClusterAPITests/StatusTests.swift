@@ -127,6 +127,7 @@ import Testing
                 $0.revision = 1
                 $0.processID = 1
                 $0.zone = "a"
+                $0.metricsURL = "m"
             }
         ]
         var backup = BackupStatus(store: "/b")

@@ -127,6 +127,28 @@ extension LifecycleTests {
         #expect(server.patches.count == patches)
     }
 
+    @Test func `a Pod's label follows its member's metrics port, without a new Pod`() async throws {
+        let label = "etcd-operator.dev/metrics-port"
+        var record = try record(Self.store)
+        let runtime = makeRuntime(makeRecords())
+        await runtime.maintain(record)
+        let created = try #require(pod("db-0"))
+        #expect(created.labels[label] == "2384")
+        let ports = try container(of: "db-0")["ports"].items
+        let port: Object = ["name": "etcd-metrics", "containerPort": 2384]
+        #expect(ports.contains(port))
+        let work = try #require(pod("db-work"))
+        #expect(work.labels[label] == nil)
+        for isOn in [false, true] {
+            record.applied.spec.settings.separateMetricsPort = isOn
+            await runtime.maintain(record)
+            let current = try #require(pod("db-0"))
+            let expected: String? = isOn ? "2384" : nil
+            #expect(current.labels[label] == expected)
+            #expect(current.uid == created.uid)
+        }
+    }
+
     @Test func `only the operator's own NetworkPolicy is deleted when it is turned off`()
         async throws
     {
@@ -134,9 +156,8 @@ extension LifecycleTests {
         let runtime = makeRuntime(makeRecords())
         await runtime.maintain(record)
         let rules = try #require(server.all(.networkPolicies).first)["spec", "ingress"].items
-        #expect(
-            rules.map { $0["ports"].items.map { $0["port"] } } == [[], [2379, 2380, 2381], [2379]]
-        )
+        let ports: [[Object]] = rules.map { $0["ports"].items.map { $0["port"] } }
+        #expect(ports == [[], [2379, 2380, 2381], [2379, 2384]])
         #expect(rules[2]["from"] == [["podSelector": [:]]])
         record.accepted.spec.networkPolicy.isEnabled = false
         await runtime.maintain(record)

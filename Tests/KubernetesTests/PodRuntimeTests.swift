@@ -70,6 +70,16 @@ private func newRecord() -> ClusterRecord {
         )
     }
 
+    @Test func `a metrics port is no part of the Pod template, and older clusters have none`() {
+        var record = newRecord()
+        let before = template(record, image: "a")
+        let pod = objects.pod(of: "db-0", template: before, pullPolicy: nil)
+        #expect(pod.labels["etcd-operator.dev/metrics-port"] == nil)
+        #expect(pod["spec", "containers"].items[0]["ports"].items.count == 2)
+        record.applied.spec.settings.separateMetricsPort = true
+        #expect(template(record, image: "a").fingerprint == before.fingerprint)
+    }
+
     @Test func `an operator upgrade does not change a started member's Pod template`() {
         var record = newRecord()
         let before = template(record, image: "a").fingerprint

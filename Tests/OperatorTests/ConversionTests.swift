@@ -5,6 +5,9 @@ import YAML
 
 /// Clusters that were written for other operators.
 @Suite struct ConversionTests {
+    /// A conversion leaves the defaults of a new cluster to the operator.
+    private static let initial = EtcdCluster(metadata: Metadata(name: ""))
+
     private func convert(_ text: String, binary: String? = nil) throws -> Conversion? {
         Conversion(FieldTree(try Node.parse(Array(text.utf8))[0]), binary: binary)
     }
@@ -56,7 +59,7 @@ import YAML
 
     @Test func `a converted manifest omits defaults and decodes to the same cluster`() throws {
         let cluster = try #require(try convert(Self.modern)?.cluster)
-        let again = EtcdCluster.decode(cluster.brief)
+        let again = EtcdCluster.decode(cluster.brief, defaults: Self.initial)
         #expect(again.resource == cluster, "\(again.problems)")
         #expect(cluster.brief["spec"]?["healing"] == nil)
         #expect(cluster.brief["spec"]?["replicas"] == 5)
@@ -115,7 +118,7 @@ import YAML
     private func converted(_ text: String) throws -> (spec: ClusterSpec, result: Conversion) {
         let conversion = try #require(try convert(text))
         let cluster = try #require(conversion.cluster, "\(conversion.problems)")
-        let decoded = EtcdCluster.decode(cluster.brief)
+        let decoded = EtcdCluster.decode(cluster.brief, defaults: Self.initial)
         #expect(decoded.resource == cluster, "\(decoded.problems)")
         return (cluster.spec, conversion)
     }

@@ -17,8 +17,9 @@ final class Fleet: Sendable {
     let specs: String
     let basePort: Int
 
-    /// Each fleet and each test process has its own port blocks, so that runs do not collide.
-    private static let ports = Mutex(10_000 + Int(getpid() % 450) * 20)
+    /// Each fleet and each test process has its own port blocks, so that runs do not collide. The
+    /// end-to-end tests' members have their metrics ports above and below these.
+    private static let ports = Mutex(10_020 + Int(getpid() % 180) * 20)
 
     static let etcd = installed("etcd")
     static let name = ClusterName(name: "alpha")
@@ -36,7 +37,7 @@ final class Fleet: Sendable {
         statePath = folder.path + "/state"
         specs = folder.path + "/specs"
         basePort = Fleet.ports.withLock { port in
-            port = port >= 19_000 ? 10_000 : port + 20
+            port = port >= 13_620 ? 10_020 : port + 20
             return port
         }
         try FileDisk().createDirectory(specs)

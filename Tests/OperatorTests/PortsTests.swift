@@ -110,6 +110,60 @@ import Testing
         #expect(record?.activity.hasStarted == false && record?.slots[0].clientPort == 4000)
     }
 
+    @Test(arguments: [true, false])
+    func `a busy metrics port matters only to a cluster that uses it`(withMetrics: Bool) throws {
+        let ports = Ports(records: []) { _, port in port == 13_792 ? .busy : .free }
+        let slots = try ports.allocate(3, in: .init(), uid: "a", withMetrics: withMetrics)
+        let expected: Int = withMetrics ? 23_810 : 23_790
+        #expect(slots[0].clientPort == expected)
+    }
+
+    @Test func `a busy metrics port in the spec's range is an error`() throws {
+        let ports = Ports(records: []) { _, port in port == 14_002 ? .busy : .free }
+        let error = #expect(throws: OperatorError.self) {
+            try ports.allocate(3, in: .init(basePort: 4000), uid: "a", withMetrics: true)
+        }
+        #expect(error?.code == .portInUse && error?.place == "127.0.0.1:14002")
+    }
+
+    @Test func `metrics ports are reserved while their cluster is down`() throws {
+        var record = Sample.record(.serving)
+        record.applied.spec.settings.separateMetricsPort = true
+        let ports = Ports(records: [record]) { _, _ in .free }
+        for base in [3790, 13_790] {
+            #expect(throws: OperatorError.self) {
+                try ports.allocate(1, in: .init(basePort: base), uid: "b", withMetrics: true)
+            }
+        }
+        #expect(try ports.allocate(1, in: .init(basePort: 3790), uid: "b").count == 1)
+    }
+
+    @Test func `a new member gets a client port whose metrics port is free`() throws {
+        var record = Sample.record(.serving)
+        record.applied.spec.settings.separateMetricsPort = true
+        let ports = Ports(records: [record]) { _, port in port == 13_796 ? .busy : .free }
+        #expect(try ports.extend(record, in: .init()).clientPort == 23_798)
+        // This block has the metrics ports of the old one.
+        #expect(try ports.extend(record, in: .init(basePort: 3790)).clientPort == 3798)
+    }
+
+    @Test func `a rollout that adds metrics ports does not begin while one is busy`() async throws {
+        let busy = BusyPorts()
+        let (executor, cluster) = try Self.planner(basePort: 4000, busy)
+        var record: ClusterRecord?
+        _ = try await executor.run(.allocate(members: 3), &record, cluster, source: "a.yaml")
+        _ = try await executor.run(.begin, &record, cluster, source: "a.yaml")
+        busy.take(14_002)
+        var target = cluster
+        target.spec.settings.separateMetricsPort = true
+        let step = Step.beginRollout(target)
+        let error = await #expect(throws: OperatorError.self) {
+            try await executor.run(step, &record, cluster, source: "a.yaml")
+        }
+        #expect(error?.place == "127.0.0.1:14002")
+        #expect(record?.rollout == nil)
+    }
+
     private static func planner(
         basePort: Int,
         _ busy: BusyPorts
@@ -148,6 +202,9 @@ import Testing
         let both = ["--listen-client-urls=https://localhost:1,http://localhost:1"]
         let expected = ["--listen-client-urls=https://127.0.0.1:1,http://127.0.0.1:1"]
         #expect(try ListenAddress.resolve(in: both, host: "localhost") == expected)
+        let metrics = ["--listen-metrics-urls=http://localhost:1"]
+        let literal = ["--listen-metrics-urls=http://127.0.0.1:1"]
+        #expect(try ListenAddress.resolve(in: metrics, host: "localhost") == literal)
     }
 
     @Test func `the process that holds a port is identified`() throws {

@@ -318,6 +318,13 @@ import Testing
         #expect(early.notes.first { $0.weight == .degraded }?.reason == .portInUse)
     }
 
+    @Test func `a taken metrics port rolls back the update that was to open it`() {
+        var cluster = DryRun()
+        cluster.edit { $0.settings.separateMetricsPort = true }
+        for _ in 0..<50 where cluster.record.members.last?.next == nil { cluster.turn() }
+        #expect(rolledBack(cluster.seen.failing(2, .losesPort)) == "orders-2")
+    }
+
     @Test func `no update is blamed while every voter denies the operator`() {
         let seen = onProbation(replicas: 3).failing(0, .denies).failing(1, .denies)
         #expect(plan(seen.failing(2, .denies)).steps.isEmpty)

@@ -18,27 +18,37 @@ package struct PortPlacement: Placement {
 
     package func place(
         members count: Int,
-        in network: ClusterSpec.Network,
+        for spec: ClusterSpec,
         uid: String
     ) async throws(OperatorError) -> [ClusterRecord.Slot] {
-        try ports.allocate(count, in: network, uid: uid)
+        try ports.allocate(count, in: spec.network, uid: uid, withMetrics: spec.usesMetricsPorts)
     }
 
     package func confirmPlacement(
         of record: ClusterRecord
     ) async throws(OperatorError) -> [ClusterRecord.Slot] {
         do throws(OperatorError) {
-            try ports.probe(record.slots)
+            try ports.probe(record.slots, withMetrics: record.usesMetricsPorts)
             return record.slots
         } catch {
-            let network = record.applied.spec.network
-            guard error.code == .portInUse, network.basePort == 0 else { throw error }
-            return try ports.allocate(record.slots.count, in: network, uid: record.uid)
+            let spec = record.applied.spec
+            guard error.code == .portInUse, spec.network.basePort == 0 else { throw error }
+            return try await place(members: record.slots.count, for: spec, uid: record.uid)
         }
     }
 
-    package func checkFree(_ slots: [ClusterRecord.Slot], uid: String) async throws(OperatorError) {
-        try ports.checkFree(slots, uid: uid)
+    package func checkFree(
+        _ slots: [ClusterRecord.Slot],
+        for record: ClusterRecord
+    ) async throws(OperatorError) {
+        try ports.checkFree(slots, uid: record.uid, withMetrics: record.usesMetricsPorts)
+    }
+
+    package func checkMetricsPorts(
+        of slots: [ClusterRecord.Slot],
+        uid: String
+    ) async throws(OperatorError) {
+        try ports.checkMetricsPorts(of: slots, uid: uid)
     }
 
     package func fault(ofAddress address: String) async -> String? {

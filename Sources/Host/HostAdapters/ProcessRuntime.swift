@@ -20,8 +20,10 @@ package final class ProcessRuntime: Runtime {
     }
 
     package func provide(for member: ClusterRecord.Member) async throws(OperatorError) -> String? {
-        try ports.probe([member.slot])
-        guard let arguments = (member.next ?? member.launch)?.arguments else { return nil }
+        let launch = member.next ?? member.launch
+        let withMetrics = launch?.usesMetricsPort(of: member.slot) == true
+        try ports.probe([member.slot], withMetrics: withMetrics)
+        guard let arguments = launch?.arguments else { return nil }
         let resolved = try ListenAddress.resolve(in: arguments, host: member.slot.address)
         resolvedArguments.withLock { $0[arguments] = resolved }
         return nil

@@ -7,6 +7,8 @@ package enum MetadataKey {
     package static let role = "etcd-operator.dev/role"
     package static let incarnation = "etcd-operator.dev/incarnation"
     package static let voter = "etcd-operator.dev/voter"
+    /// On the Pod of a member that has a separate metrics port: its number.
+    package static let metricsPort = "etcd-operator.dev/metrics-port"
     package static let trash = "etcd-operator.dev/trash"
     /// On a PVC: when the operator trashed it. Without it, the PVC is never deleted.
     package static let trashedAt = "etcd-operator.dev/trashed-at"

@@ -103,7 +103,7 @@ struct DeclaredSettings: Hashable {
             && flags["election-timeout"] == "\(timeout)"
             && (flags[Self.nonsense] != nil) == isNonsense
             && HarmfulFlag.allCases.allSatisfy {
-                (flags[$0.rawValue] != nil) == ($0 == harmfulFlag)
+                (flags[$0.rawValue] == HarmfulFlag.value) == ($0 == harmfulFlag)
             }
             && (flags["compatibility"] == nil) == isEtcd
     }

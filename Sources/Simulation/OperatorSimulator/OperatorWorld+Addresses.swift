@@ -31,7 +31,7 @@ struct MachineAddresses {
     /// A port may be free again by the time the operator acts on what it has seen.
     func hasRefused(_ slot: ClusterRecord.Slot, at now: Int) -> Bool {
         if !has(slot.address) { return true }
-        return [slot.clientPort, slot.peerPort].contains { port in
+        return [slot.clientPort, slot.peerPort, slot.metricsPort].contains { port in
             refusals[hostPort(slot.address, port)].map { now - $0 < 120_000_000 } ?? false
         }
     }

@@ -84,5 +84,6 @@ package final class SimulatedProcess {
 
     func listens(on port: Int) -> Bool {
         clientURL.hasSuffix(":\(port)") || peerURL.hasSuffix(":\(port)")
+            || flags["listen-metrics-urls"]?.hasSuffix(":\(port)") == true
     }
 }

@@ -30,6 +30,7 @@ package struct ClusterDefaults: Hashable, Sendable {
     package static let current: ClusterDefaults = {
         var defaults = ClusterDefaults()
         defaults.spec.tls.mode = .auto
+        defaults.spec.settings.separateMetricsPort = true
         return defaults
     }()
 

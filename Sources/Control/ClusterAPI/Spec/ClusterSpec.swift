@@ -44,6 +44,12 @@ package struct ClusterSpec: Hashable, Sendable {
 
     package init() {}
 
+    /// Whether the operator gives each member a metrics port. A user's own flag takes its place.
+    package var usesMetricsPorts: Bool {
+        settings.separateMetricsPort == true
+            && !settings.extraArgs.contains { $0.name == ManagedFlags.metrics }
+    }
+
     /// The etcd implementation that members run.
     package enum Engine: Hashable, Sendable {
         /// This package's `etcd-member`, which reports `compatibility` as its minor version. If
@@ -82,6 +88,8 @@ package struct ClusterSpec: Hashable, Sendable {
         package var autoCompaction = AutoCompaction()
         /// The prefixes whose writes members log; "" stands for all keys.
         package var writeLogPrefixes: [String] = []
+        /// Nil means false. It is optional so that a stated false survives `get -o yaml`.
+        package var separateMetricsPort: Bool?
         /// Additional flags, sorted by name. Names have no leading dashes.
         package var extraArgs: [Argument] = []
 

@@ -37,7 +37,7 @@ extension EtcdCluster {
     /// directory, so they also share a relative socket path.
     private var listenerProblem: String? {
         guard spec.replicas > 1 else { return nil }
-        let urls = items(of: "listen-metrics-urls")
+        let urls = items(of: ManagedFlags.metrics)
         let truths: [String] = ["1", "t", "T", "true", "TRUE", "True"]
         let sharesPorts = truths.contains(flag("socket-reuse-port") ?? "")
         let hasSocket = urls.contains { $0.hasPrefix("unix://") || $0.hasPrefix("unixs://") }
@@ -50,8 +50,8 @@ extension EtcdCluster {
         guard hasSocket || (hasPort && !sharesPorts) else { return nil }
         let kind = hasSocket ? "socket" : "port"
         return "listen-metrics-urls gives all \(spec.replicas) members the same \(kind), but on "
-            + "one machine only one can listen there; remove the flag, and read /metrics from "
-            + "each member's client URL"
+            + "one machine only one can listen there; remove the flag, and set "
+            + "\(ManagedFlags.metricsField) to true"
     }
 
     /// The list does not apply to TLS 1.3, which members and the operator prefer.

@@ -39,6 +39,14 @@ extension EtcdCluster {
             return "the embedded engine ignores \(list); remove \(pronoun), or set "
                 + "spec.engine.type to etcd"
         },
+        ignored(ManagedFlags.metricsField, dependingOn: ["spec.settings.extraArgs"]) { subject in
+            let spec = subject.cluster.spec
+            guard spec.settings.separateMetricsPort == true, !spec.usesMetricsPorts else {
+                return nil
+            }
+            return "has no effect with \(ManagedFlags.metrics) in spec.settings.extraArgs; remove "
+                + "one of them"
+        },
     ]
 
     private static let healingRules: Rules = [
@@ -185,8 +193,9 @@ extension EtcdCluster {
         guard let field = schema.field(path), field.read(cluster) == field.defaultValue?.value
         else { return false }
         let spec = FieldPath(["spec"])
-        let printed = schema.fields.filter { $0.path.isBelow(spec) && $0.read(cluster) != nil }
-        return printed.allSatisfy { subject.present.contains($0.path) }
+        // A cluster that is older than a field's default prints no value for it.
+        let printed = schema.fields.filter { $0.path.isBelow(spec) && $0.defaultValue != nil }
+        return printed.allSatisfy { $0.read(cluster) == nil || subject.present.contains($0.path) }
     }
 }
 

@@ -14,6 +14,10 @@ extension EtcdCluster {
 
     package mutating func inferDefaults(isSet: (_ path: String) -> Bool) {
         inferRetentionPolicy(isSet: isSet)
+        // An external etcd refuses every field that is about members.
+        if spec.isExternal, !isSet(ManagedFlags.metricsField) {
+            spec.settings.separateMetricsPort = nil
+        }
         // Only a backup store can provide a point in time.
         if ["time", "revision"].contains(where: { isSet("spec.restore.to.\($0)") }),
             !["backup", "file", "url"].contains(where: { isSet("spec.restore.from.\($0)") }),
@@ -235,6 +239,13 @@ extension EtcdCluster {
             .any,
             "Key prefixes for which members log who puts or deletes a key, as JSON lines without "
                 + "values. The empty prefix covers all keys. Needs the embedded engine."
+        ),
+        .boolean(
+            "spec.settings.separateMetricsPort",
+            optional: \.spec.settings.separateMetricsPort,
+            "If true, each member also serves its metrics and health checks on a port without TLS "
+                + "that serves no keys: 2384 on Kubernetes, and status.members[].metricsURL on one "
+                + "machine. Defaults to true, but to false for a cluster created before 0.6.0."
         ),
         .texts(
             "spec.settings.extraArgs",

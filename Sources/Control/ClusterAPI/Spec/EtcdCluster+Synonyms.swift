@@ -15,6 +15,7 @@ extension EtcdCluster {
         "spec.etcdOptions": ["spec.settings.extraArgs"],
         "spec.options": ["spec.settings.extraArgs"],
         "spec.extraArgs": ["spec.settings.extraArgs"],
+        "spec.metrics": ["spec.settings.separateMetricsPort"],
         "spec.resources": ["spec.pod.resources"],
         "spec.affinity": ["spec.pod.affinity"],
         "spec.nodeSelector": ["spec.pod.nodeSelector"],

@@ -1,5 +1,10 @@
 /// The member flags that the operator manages, which `extraArgs` may not set.
 package struct ManagedFlags {
+    /// The operator sets this flag only if `extraArgs` does not.
+    package static let metrics = "listen-metrics-urls"
+    /// The field for which the operator sets `metrics`.
+    package static let metricsField = "spec.settings.separateMetricsPort"
+
     /// Maps each flag to the spec field that sets it.
     private static let fields: [String: String] = [
         "auto-compaction-mode": "spec.settings.autoCompaction.mode",

@@ -140,6 +140,7 @@ extension EtcdCluster {
         .integer("processID", "Process ID of the member, while it is running."),
         .text("clientURL", "URL on which the member serves clients."),
         .text("peerURL", "URL on which the member serves its peers."),
+        .text("metricsURL", "URL of the member's separate metrics port, if it has one."),
     ]
 
     private static let planStatus: [StatusField] = [

@@ -40,6 +40,8 @@ package struct MemberStatus: Hashable, Sendable, Codable {
     package var processID: Int32?
     package var clientURL: String
     package var peerURL: String
+    /// Nil if it has no separate metrics port.
+    package var metricsURL: String?
     /// The zone of its node, on Kubernetes.
     package var zone: String?
 

@@ -40,6 +40,9 @@ package struct MemberFlags {
         var alike = spec
         alike.tls.mode = launch.tls == nil ? .disabled : .auto
         alike.tls.client.allowPlaintext = launch.servesPlaintext
+        // Only a metrics port that follows from the client port differs between members.
+        alike.settings.separateMetricsPort = launch.hasDerivedMetricsPort
+        alike.settings.extraArgs = []
         let flags = MemberFlags(record: record, spec: alike)
         let own = MemberLaunchConfig(program: "", sha256: "", arguments: flags.arguments(member))
         return launch.arguments.map { argument in
@@ -55,6 +58,7 @@ package struct MemberFlags {
     private static let identity: Set<String> = [
         "name", "listen-client-urls", "advertise-client-urls", "listen-peer-urls",
         "initial-advertise-peer-urls", "initial-cluster", "initial-cluster-token",
+        ManagedFlags.metrics,
     ]
 
     private func arguments(_ member: ClusterRecord.Member, initialCluster: String) -> [String] {
@@ -93,6 +97,9 @@ package struct MemberFlags {
             own.append(("write-log-prefixes", list))
         }
         own += tlsFlags(of: member.slot)
+        if spec.usesMetricsPorts {
+            own.append((ManagedFlags.metrics, member.slot.metricsListenURL))
+        }
         return (own + settings.extraArgs.map { ($0.name, $0.value) }).map { "--\($0.0)=\($0.1)" }
     }
 

@@ -15,9 +15,20 @@ extension MemberLaunchConfig {
     }
 
     /// The fields of `spec.settings` in which the two differ, sorted.
-    package func changedSettings(since other: MemberLaunchConfig) -> [String] {
+    ///
+    /// - Parameter slot: The member's, which tells the operator's metrics flag from a user's.
+    package func changedSettings(
+        since other: MemberLaunchConfig,
+        in slot: ClusterRecord.Slot
+    ) -> [String] {
         let (new, old) = (settings, other.settings)
-        return Set(new.keys).union(old.keys).filter { new[$0] != old[$0] }.sorted()
+        var fields: Set<String> = Set(new.keys).union(old.keys).filter { new[$0] != old[$0] }
+        let metrics: [String] = [self, other].compactMap { $0.value(of: ManagedFlags.metrics) }
+        if metrics == [slot.metricsListenURL] {
+            fields.remove(ManagedFlags.field(ofExtraFlag: ManagedFlags.metrics))
+            fields.insert(ManagedFlags.metricsField)
+        }
+        return fields.sorted()
     }
 
     /// This configuration with the settings among `wanted`. It takes their order too, so that no
@@ -48,7 +59,7 @@ extension ClusterRecord {
         guard let launch = member.launch else { return nil }
         let flags = MemberFlags(record: self, spec: target(for: spec).spec)
         let corrected = launch.withSettings(of: flags.arguments(member, insteadOf: launch))
-        return corrected.changedSettings(since: launch).isEmpty ? nil : corrected
+        return corrected.changedSettings(since: launch, in: member.slot).isEmpty ? nil : corrected
     }
 
     /// Gives the member the settings of `spec` at its next start.

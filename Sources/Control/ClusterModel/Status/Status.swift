@@ -97,6 +97,7 @@ private func describe(
         clientURL: member.clientURL,
         peerURL: member.peerURL
     )
+    status.metricsURL = record.metricsURL(of: member)
     guard let observed else { return status }
     status.health = health(of: observed, seen)
     status.message = message(of: observed)

@@ -44,7 +44,7 @@ extension Executor {
         let uid = planned?.uid ?? newUID()
         var predecessors = planned?.predecessors
         if planned == nil { predecessors = try await storage.predecessors(of: cluster) }
-        let slots = try await placement.place(members: count, in: cluster.spec.network, uid: uid)
+        let slots = try await placement.place(members: count, for: cluster.spec, uid: uid)
         var record = ClusterRecord(
             cluster: cluster.defaultingCompatibility(to: .newestEmbedded),
             uid: uid,

@@ -7,6 +7,7 @@ extension StepRun {
         let pinned = try targetBinary(for: target)
         let version = await upstreamVersion(of: pinned, for: target.spec)
         let before = record.rollout?.target ?? record.applied
+        try await checkNewMetricsPorts(for: target.spec)
         try await changeMembers {
             $0.beginRollout(
                 to: target,
@@ -16,10 +17,22 @@ extension StepRun {
                 version: version
             )
         }
+        await placement.reserve(record)
         return .changed(
             from: "generation \(before.metadata.shownGeneration)",
             to: "generation \(target.metadata.shownGeneration)"
         )
+    }
+
+    /// Finds a taken metrics port before a member is stopped to get it.
+    private func checkNewMetricsPorts(for spec: ClusterSpec) async throws(OperatorError) {
+        guard spec.usesMetricsPorts else { return }
+        let gaining = record.staying.filter { (member: ClusterRecord.Member) -> Bool in
+            guard let launch = member.launch else { return false }
+            return launch.value(of: ManagedFlags.metrics) == nil
+                && member.slot.matches(spec.network)
+        }
+        try await placement.checkMetricsPorts(of: gaining.map(\.slot), uid: record.uid)
     }
 
     /// Nil if the binary does not report one. Its first member then fails, and is rolled back.

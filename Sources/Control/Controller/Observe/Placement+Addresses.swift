@@ -31,7 +31,7 @@ extension Placement {
 
     private func fault(of slots: [ClusterRecord.Slot], _ record: ClusterRecord) async -> String? {
         do throws(OperatorError) {
-            try await checkFree(slots, uid: record.uid)
+            try await checkFree(slots, for: record)
             return nil
         } catch {
             return OperatorError(error.code, error.what, at: error.place).description

@@ -6,7 +6,7 @@ package protocol Placement: Sendable {
     /// Chooses addresses for the first members of a new cluster.
     func place(
         members count: Int,
-        in network: ClusterSpec.Network,
+        for spec: ClusterSpec,
         uid: String
     ) async throws(OperatorError) -> [ClusterRecord.Slot]
 
@@ -17,7 +17,13 @@ package protocol Placement: Sendable {
     ) async throws(OperatorError) -> [ClusterRecord.Slot]
 
     /// Throws if another cluster or process has one of these addresses.
-    func checkFree(_ slots: [ClusterRecord.Slot], uid: String) async throws(OperatorError)
+    func checkFree(
+        _ slots: [ClusterRecord.Slot],
+        for record: ClusterRecord
+    ) async throws(OperatorError)
+
+    /// Throws if another cluster or process has the metrics port of one of these slots.
+    func checkMetricsPorts(of slots: [ClusterRecord.Slot], uid: String) async throws(OperatorError)
 
     /// Why nothing can listen at this address, on any port; nil if something can.
     func fault(ofAddress address: String) async -> String?

@@ -207,7 +207,7 @@ extension StepRun {
             // Members that cannot listen could leave the new cluster without a quorum.
             let inUse = record.activity.recovery == nil ? record.slots : []
             let slots = seeds.dropFirst().map(\.slot).filter { !inUse.contains($0) }
-            try await placement.checkFree(slots, uid: record.uid)
+            try await placement.checkFree(slots, for: record)
             try await seedBuilder.seed(seeds, from: snapshot, users, token: token, in: record)
         }
     }

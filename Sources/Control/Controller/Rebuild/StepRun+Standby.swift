@@ -87,7 +87,7 @@ extension StepRun {
     }
 
     private func checkAddressesOfCopies() async throws(OperatorError) {
-        try await placement.checkFree(Array(record.withCopies.slots.dropFirst()), uid: record.uid)
+        try await placement.checkFree(Array(record.withCopies.slots.dropFirst()), for: record)
     }
 
     /// The first member comes last, so that its data directory proves that all have theirs.

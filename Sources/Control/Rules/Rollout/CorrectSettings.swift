@@ -20,7 +20,8 @@ extension ClusterView {
                 let corrected = record.correctedLaunch(of: member.record, for: spec),
                 isDue(corrected, for: member)
             else { return nil }
-            let fields = corrected.changedSettings(since: launch).joined(separator: ", ")
+            let changed = corrected.changedSettings(since: launch, in: member.record.slot)
+            let fields = changed.joined(separator: ", ")
             let why = "\(member.name) does not serve, and differs from the spec in \(fields)"
             return .act(.correctSettings(member: member.name), because: why)
         }
@@ -104,6 +105,6 @@ extension ClusterView {
         guard let old = member.record.lastGood, member.record.correctedGeneration == nil else {
             return spec.settings.changedFlags()
         }
-        return launch.changedSettings(since: old)
+        return launch.changedSettings(since: old, in: member.record.slot)
     }
 }

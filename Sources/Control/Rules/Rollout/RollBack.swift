@@ -140,15 +140,10 @@ extension ClusterView {
         return "cannot start with the new configuration: \(absence.message)"
     }
 
-    /// The only flag with a port that the operator does not manage.
-    private static let portFlag = "listen-metrics-urls"
-
     /// A taken port implicates the configuration only if that adds one.
     private func lackOfPort(of member: MemberView) -> String? {
         guard let cause = member.observed.exits.last?.cause, case .portInUse = cause,
-            member.update == .probation, isFailingByItself(member),
-            let old = member.record.lastGood, let new = member.record.launch,
-            new.value(of: Self.portFlag).map({ $0 != old.value(of: Self.portFlag) }) == true
+            member.addsPort, isFailingByItself(member)
         else { return nil }
         return "failed with the new configuration: it \(cause)"
     }
@@ -184,6 +179,18 @@ extension MemberView {
     /// Its update changes `spec.pod`.
     fileprivate var hasNewPod: Bool {
         (record.next ?? record.launch)?.pod != (record.lastGood ?? record.launch)?.pod
+    }
+
+    /// Its update opens a metrics port, which is the only port that a restart can add.
+    fileprivate var addsPort: Bool {
+        guard let launch = record.launch else { return false }
+        let old: String? = (record.lastGood ?? launch).value(of: ManagedFlags.metrics)
+        // The operator probes its own port before the start, while the update is still pending.
+        if (record.next ?? launch).usesMetricsPort(of: record.slot) { return old == nil }
+        guard update == .probation, let new = launch.value(of: ManagedFlags.metrics) else {
+            return false
+        }
+        return new != old
     }
 
     /// Its update is a correction of its settings, which cannot keep its Pod from running.

@@ -16,7 +16,7 @@ package enum ListenAddress {
     ) throws(OperatorError) -> [String] {
         guard isName(host) else { return arguments }
         let address = try of(host)
-        let flags = ["--listen-client-urls=", "--listen-peer-urls="]
+        let flags = ["--listen-client-urls=", "--listen-peer-urls=", "--listen-metrics-urls="]
         let literal = address.contains(":") ? "[\(address)]" : address
         return arguments.map { argument in
             guard flags.contains(where: argument.hasPrefix) else { return argument }

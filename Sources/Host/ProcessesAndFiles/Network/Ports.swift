@@ -9,7 +9,8 @@ import Synchronization
 /// names another. If another process takes a member's port, the conflict is reported and the member
 /// is never moved. Automatically chosen blocks lie outside the kernel's ephemeral port range, where
 /// any outgoing connection could occupy a member's port. A slot has two ports: an even offset for
-/// clients and an odd one for peers.
+/// clients and an odd one for peers. Its metrics port lies outside the block, and is reserved and
+/// probed only for a cluster that uses it.
 package final class Ports: Sendable {
     package static let block = 2 * ClusterRecord.Slot.count
     private static let first = 23_790
@@ -32,7 +33,7 @@ package final class Ports: Sendable {
     ) {
         var taken: [String: Set<Int>] = [:]
         for record in records {
-            taken[record.uid, default: []].formUnion(Ports.all(in: record.slots))
+            taken[record.uid, default: []].formUnion(Ports.all(of: record))
         }
         self.taken = Mutex(taken)
         self.check = check
@@ -46,7 +47,8 @@ package final class Ports: Sendable {
     package func allocate(
         _ count: Int,
         in network: ClusterSpec.Network,
-        uid: String
+        uid: String,
+        withMetrics: Bool = false
     ) throws(OperatorError) -> [ClusterRecord.Slot] {
         // Fail before taking the lock, so that a DNS timeout does not hold up other clusters.
         _ = try ListenAddress.of(network.address)
@@ -57,16 +59,55 @@ package final class Ports: Sendable {
             }
             let slots =
                 network.basePort == 0
-                ? try choose(count, network.address, avoiding: others)
-                : try claim(Ports.slots(count, in: network), avoiding: others)
-            taken[uid, default: []].formUnion(Ports.all(in: slots))
+                ? try choose(count, network.address, withMetrics, avoiding: others)
+                : try claim(Ports.slots(count, in: network), withMetrics, avoiding: others)
+            taken[uid, default: []].formUnion(Ports.all(in: slots, withMetrics: withMetrics))
             return slots
         }
     }
 
     /// Throws if another cluster has reserved one of these ports, or a process listens on it.
-    package func checkFree(_ slots: [ClusterRecord.Slot], uid: String) throws(OperatorError) {
-        _ = try claim(slots, avoiding: reserved(besides: uid))
+    package func checkFree(
+        _ slots: [ClusterRecord.Slot],
+        uid: String,
+        withMetrics: Bool
+    ) throws(OperatorError) {
+        _ = try claim(slots, withMetrics, avoiding: reserved(besides: uid))
+    }
+
+    /// Like `checkFree`, for members that already listen on their other ports.
+    package func checkMetricsPorts(
+        of slots: [ClusterRecord.Slot],
+        uid: String
+    ) throws(OperatorError) {
+        try checkMetricsPorts(of: slots, avoiding: reserved(besides: uid))
+    }
+
+    private func checkMetricsPorts(
+        of slots: [ClusterRecord.Slot],
+        avoiding others: Set<Int>
+    ) throws(OperatorError) {
+        let remedy =
+            "choose another spec.network.basePort, or set \(ManagedFlags.metricsField) to false"
+        for slot in slots {
+            let port = slot.metricsPort
+            if others.contains(port) {
+                throw OperatorError(
+                    .portInUse,
+                    "metrics port \(port) is reserved by another cluster of this operator",
+                    at: slot.address,
+                    remedy: remedy
+                )
+            }
+            // The probe of the other ports reports an unusable address.
+            guard check(slot.address, port) == .busy else { continue }
+            throw OperatorError(
+                .portInUse,
+                "the metrics port is in use by \(holder(port))",
+                at: hostPort(slot.address, port),
+                remedy: "stop that process, \(remedy)"
+            )
+        }
     }
 
     /// Why no port of this address can be listened on; nil if it is one of this machine's.
@@ -82,9 +123,10 @@ package final class Ports: Sendable {
 
     private func claim(
         _ slots: [ClusterRecord.Slot],
+        _ withMetrics: Bool,
         avoiding others: Set<Int>
     ) throws(OperatorError) -> [ClusterRecord.Slot] {
-        if let clash = Ports.all(in: slots).filter(others.contains).min() {
+        if let clash = Ports.all(in: slots, withMetrics: false).filter(others.contains).min() {
             throw OperatorError(
                 .portInUse,
                 "port \(clash) is reserved by another cluster of this operator",
@@ -92,11 +134,12 @@ package final class Ports: Sendable {
                 remedy: "choose another spec.network.basePort, or 0 to allocate ports automatically"
             )
         }
-        try probe(slots)
+        try probe(slots, withMetrics: false)
+        if withMetrics { try checkMetricsPorts(of: slots, avoiding: others) }
         return slots
     }
 
-    /// Finds ports for an additional member: two that are neither reserved nor in use. They come
+    /// Finds ports for an additional member that are neither reserved nor in use. They come
     /// from the block that the spec names, or else from the cluster's current block.
     package func extend(
         _ record: ClusterRecord,
@@ -104,14 +147,29 @@ package final class Ports: Sendable {
     ) throws(OperatorError) -> ClusterRecord.Slot {
         var network = network
         if network.basePort == 0 { network.basePort = record.block }
-        let others = reserved(besides: record.uid)
         let block = Ports.slots(ClusterRecord.Slot.count, in: network)
         let address = network.address
-        let usable = record.free(block) { !others.contains($0) && check(address, $0) == .free }
-        if let slot = usable.first { return slot }
+        let withMetrics = record.usesMetricsPorts
+        // During a move, the old block and the new one may have the same metrics ports.
+        let own = Ports.all(
+            in: record.slots.filter { $0.address == address },
+            withMetrics: withMetrics
+        )
+        let unavailable = reserved(besides: record.uid).union(own)
+        func needed(with port: Int) -> [Int] {
+            guard withMetrics, let slot = block.first(where: { $0.clientPort == port }) else {
+                return [port]
+            }
+            return [port, slot.metricsPort]
+        }
+        func isUnreserved(_ port: Int) -> Bool { unavailable.isDisjoint(with: needed(with: port)) }
+        func isUsable(_ port: Int) -> Bool {
+            isUnreserved(port) && needed(with: port).allSatisfy { check(address, $0) == .free }
+        }
+        if let slot = record.free(block, where: isUsable).first { return slot }
         // The probe's error names the process that is in the way.
-        if let slot = record.free(block, where: { !others.contains($0) }).first {
-            try probe([slot])
+        if let slot = record.free(block, where: isUnreserved).first {
+            try probe([slot], withMetrics: withMetrics)
             return slot
         }
         let last = network.basePort + Ports.block - 1
@@ -124,7 +182,7 @@ package final class Ports: Sendable {
     }
 
     /// Throws unless every port of the slots can be listened on now.
-    package func probe(_ slots: [ClusterRecord.Slot]) throws(OperatorError) {
+    package func probe(_ slots: [ClusterRecord.Slot], withMetrics: Bool) throws(OperatorError) {
         let endpoints = slots.flatMap { [($0.address, $0.clientPort), ($0.address, $0.peerPort)] }
         for (address, port) in endpoints {
             switch check(address, port) {
@@ -145,11 +203,12 @@ package final class Ports: Sendable {
                 )
             }
         }
+        if withMetrics { try checkMetricsPorts(of: slots, avoiding: []) }
     }
 
     /// Replaces the cluster's reservation with the ports in its record.
     package func reserve(_ record: ClusterRecord) {
-        taken.withLock { $0[record.uid] = Ports.all(in: record.slots) }
+        taken.withLock { $0[record.uid] = Ports.all(of: record) }
     }
 
     /// Releases the ports of a deleted cluster.
@@ -160,14 +219,19 @@ package final class Ports: Sendable {
     private func choose(
         _ count: Int,
         _ address: String,
+        _ withMetrics: Bool,
         avoiding used: Set<Int>
     ) throws(OperatorError) -> [ClusterRecord.Slot] {
         for base in stride(from: Ports.first, to: 65_500 - Ports.block, by: Ports.block) {
             let block = base..<base + Ports.block
-            let slots = Ports.slots(count, in: .init(address: address, basePort: base))
-            guard !block.contains(where: ephemeral.contains), !block.contains(where: used.contains)
+            let network = ClusterSpec.Network(address: address, basePort: base)
+            let all = Ports.slots(ClusterRecord.Slot.count, in: network)
+            guard !block.contains(where: ephemeral.contains),
+                used.isDisjoint(with: Ports.all(in: all, withMetrics: withMetrics))
             else { continue }
-            let checks = Ports.all(in: slots).sorted().map { check(address, $0) }
+            let slots = Ports.slots(count, in: network)
+            let needed = Ports.all(in: slots, withMetrics: withMetrics)
+            let checks = needed.sorted().map { check(address, $0) }
             if case .impossible(let why)? = checks.first(where: { $0 != .free && $0 != .busy }) {
                 throw OperatorError(
                     .portInUse,
@@ -193,8 +257,14 @@ package final class Ports: Sendable {
         (0..<count).map { .init(address: network.address, block: network.basePort, number: $0) }
     }
 
-    private static func all(in slots: [ClusterRecord.Slot]) -> Set<Int> {
-        Set(slots.flatMap { [$0.clientPort, $0.peerPort] })
+    private static func all(in slots: [ClusterRecord.Slot], withMetrics: Bool) -> Set<Int> {
+        let pairs: [Int] = slots.flatMap { [$0.clientPort, $0.peerPort] }
+        let metrics: [Int] = withMetrics ? slots.map { $0.metricsPort } : []
+        return Set(pairs + metrics)
+    }
+
+    private static func all(of record: ClusterRecord) -> Set<Int> {
+        all(in: record.slots, withMetrics: record.usesMetricsPorts)
     }
 
     package static func ephemeralRange() -> ClosedRange<Int> {

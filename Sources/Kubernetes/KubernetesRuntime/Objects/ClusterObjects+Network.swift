@@ -77,6 +77,8 @@ extension ClusterObjects {
             .string(operatorNamespace)
         var clients: [Object] = record.accepted.spec.networkPolicy.from.map { Object($0) }
         if clients.isEmpty { clients = [["podSelector": [:]]] }
+        var clientPorts = [2379]
+        if record.usesMetricsPorts { clientPorts.append(ClusterRecord.Slot.podMetricsPort) }
 
         var policy = ownedObject(record.name)
         policy["spec", "podSelector"] = own
@@ -84,7 +86,7 @@ extension ClusterObjects {
         policy["spec", "ingress"] = [
             ["from": [["podSelector": own]]],
             ["from": [controller], "ports": ports([2379, 2380, Int(AgentClient.port)])],
-            ["from": .list(clients), "ports": ports([2379])],
+            ["from": .list(clients), "ports": ports(clientPorts)],
         ]
         return policy
     }

@@ -37,6 +37,8 @@ extension ClusterObjects {
         // once the Pod has a node, so that only the Pod's own rules decide where it goes.
         if !isNewcomer(member) { labels[MetadataKey.incarnation] = String(record.incarnation) }
         labels[MetadataKey.voter] = String(isVoter(member))
+        let metrics = metricsPort(of: member)
+        labels[MetadataKey.metricsPort] = metrics.map { String($0) }
         var annotations = ["linkerd.io/inject": "disabled"]
         // Admission may put a sidecar first.
         annotations["kubectl.kubernetes.io/default-container"] = PodView.containerName
@@ -51,6 +53,11 @@ extension ClusterObjects {
         pod["metadata", "annotations"] = .strings(annotations)
 
         var container = self.container(of: member, image: template.image)
+        if let metrics {
+            // A sidecar may have a port named `metrics`.
+            let own = port("etcd-metrics", Int64(metrics))
+            container["ports"] = .list(container["ports"].items + [own])
+        }
         if let pullPolicy { container["imagePullPolicy"] = .string(pullPolicy) }
         customize(&container, with: settings)
         var spec = placement(settings, of: member)
@@ -73,6 +80,17 @@ extension ClusterObjects {
         if let etcd = template.images.etcd { etcd.install(in: &spec) }
         pod["spec"] = spec
         return pod
+    }
+
+    /// Nil if the member has no separate metrics port.
+    ///
+    /// The port is no part of `PodTemplate`: a member opens it without a new Pod, which would cost
+    /// an ephemeral member its data. So monitors go by the Pod's label, which upkeep maintains.
+    func metricsPort(of name: String) -> Int? {
+        guard let member = record.member(name), record.metricsURL(of: member) != nil else {
+            return nil
+        }
+        return member.slot.metricsPort
     }
 
     private func container(of member: String, image: String) -> Object {

@@ -151,6 +151,13 @@ extension ObjectState {
         if pod.labels[MetadataKey.voter] != voter {
             metadata["labels", MetadataKey.voter] = .string(voter)
         }
+        let port: String? = objects(planned.record).metricsPort(of: name).map { String($0) }
+        if pod.labels[MetadataKey.metricsPort] != port {
+            // The subscript would drop a null, which is what removes a label.
+            var labels = metadata["labels"].fields
+            labels[MetadataKey.metricsPort] = port.map(Object.string) ?? Object.null
+            metadata["labels"] = .map(labels)
+        }
         if pod.nodeName != nil, pod.labels[MetadataKey.incarnation] == nil {
             metadata["labels", MetadataKey.incarnation] = "\(planned.record.incarnation)"
         }

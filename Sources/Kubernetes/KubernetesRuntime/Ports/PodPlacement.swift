@@ -9,7 +9,7 @@ struct PodPlacement: Placement, PodPort {
 
     func place(
         members count: Int,
-        in network: ClusterSpec.Network,
+        for spec: ClusterSpec,
         uid: String
     ) async throws(OperatorError) -> [ClusterRecord.Slot] {
         (0..<count).map { slot(ordinal: $0) }
@@ -22,8 +22,15 @@ struct PodPlacement: Placement, PodPort {
     }
 
     /// Nothing to check: a host name belongs to one member.
-    func checkFree(_ slots: [ClusterRecord.Slot], uid: String) async throws(OperatorError) {
-    }
+    func checkFree(
+        _ slots: [ClusterRecord.Slot],
+        for record: ClusterRecord
+    ) async throws(OperatorError) {}
+
+    func checkMetricsPorts(
+        of slots: [ClusterRecord.Slot],
+        uid: String
+    ) async throws(OperatorError) {}
 
     /// A Pod brings its own address.
     func fault(ofAddress address: String) async -> String? { nil }
