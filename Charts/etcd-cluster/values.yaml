@@ -64,8 +64,9 @@ monitoring:
     # its `members` to false. With networkPolicy.enabled, add Prometheus to networkPolicy.from.
     # Not with `external`.
     enabled: false
-    # With TLS, the Secret with Prometheus's tls.crt and tls.key. In tls.mode Auto, it defaults to
-    # NAME-client. Unless auth.enabled is true, that certificate can also read and write keys.
+    # Only for a cluster with TLS whose members have no separate metrics port, as before 0.6.0: the
+    # Secret with Prometheus's tls.crt and tls.key. In tls.mode Auto, it defaults to NAME-client.
+    # Unless auth.enabled is true, that certificate can also read and write keys.
     clientSecret: ""
   rules:
     # The operator's alerts, for this cluster only. Most need the operator's metrics too. Leave this

@@ -68,7 +68,8 @@ monitoring:
     # Scrape every cluster that is not in tlsClusters, without TLS. Turn this off if the clusters
     # have their own PodMonitors, as those of the chart etcd-cluster can.
     members: true
-    # Each cluster with TLS has its own CA, and gets a PodMonitor in its namespace:
+    # Only for clusters with TLS whose members have no separate metrics port, as before 0.6.0.
+    # Each has its own CA, and gets a PodMonitor in its namespace:
     #   - namespace: default
     #     name: secure
     #     # The Secret with Prometheus's tls.crt and tls.key; "" for no client certificate.

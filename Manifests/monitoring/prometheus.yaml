@@ -9,15 +9,16 @@ scrape_configs:
     static_configs:
       - targets: ["127.0.0.1:9379"]
 
-  # The members of all clusters without TLS. member-targets writes the file.
+  # The members that have a separate metrics port, or no TLS. member-targets writes the file.
   - job_name: etcd-member
     file_sd_configs:
       - files: [etcd-members.json]
     relabel_configs:
       - {source_labels: [__scheme__], regex: http, action: keep}
 
-  # Each cluster with TLS has its own CA, and so needs its own job. This one is for
-  # Manifests/samples/secure.yaml; `etcd-operator credentials` writes its files.
+  # Leave this job out, unless a cluster has TLS and no separate metrics port, as before 0.6.0.
+  # Each such cluster has its own CA, and so needs its own job. This one is for a cluster named
+  # secure; `etcd-operator credentials` writes its files.
   - job_name: etcd-member-secure
     file_sd_configs:
       - files: [etcd-members.json]

@@ -63,6 +63,12 @@ spec:
           sourceLabels: [__meta_kubernetes_namespace, cluster]
           regex: {{ .namespace }};{{ .name }}
         {{- end }}
+        # A member with a separate metrics port is scraped there instead.
+        - action: replace
+          sourceLabels: [__address__, __meta_kubernetes_pod_label_etcd_operator_dev_metrics_port]
+          regex: (.+):\d+;(\d+)
+          targetLabel: __address__
+          replacement: ${1}:${2}
 {{- end }}
 {{- range $tlsClusters }}
 {{- if and $.Values.watchNamespaces (not (has .namespace $.Values.watchNamespaces)) }}

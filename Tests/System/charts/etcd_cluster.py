@@ -19,6 +19,7 @@ metadata: {name: client}
 VOLUME = {"enabled": True}
 EXTERNAL = {"endpoints": ["https://a:2379", "https://b:2379"], "tls": {"secretName": "own"}}
 MONITOR = {"podMonitor": {"enabled": True}}
+NO_METRICS_PORT = {"separateMetricsPort": False}
 
 
 def spec(**values: Any) -> Any:
@@ -112,11 +113,18 @@ class ClusterChart(unittest.TestCase):
         store = {"pvc": {"claimName": claim["metadata"]["name"], "path": "etcd"}}
         self.assertEqual(cluster["spec"], PLAINTEXT | {"backup": backup | {"store": store}})
 
+    def test_the_monitor_of_a_new_cluster_names_no_secret(self) -> None:
+        for mode in ("Auto", "Provided", "Disabled"):
+            found = one("PodMonitor", CLUSTER, tls={"mode": mode}, monitoring=MONITOR)
+            [endpoint] = found["spec"]["podMetricsEndpoints"]
+            self.assertEqual(set(endpoint), {"port", "relabelings"})
+
     def test_the_monitor_presents_a_certificate_where_one_is_required(self) -> None:
         def secrets(tls: Any, name: str = "") -> Any:
             monitoring = {"podMonitor": {"enabled": True, "clientSecret": name}}
-            found = one("PodMonitor", CLUSTER, fullnameOverride="c", tls=tls, monitoring=monitoring)
-            config = found["spec"]["podMetricsEndpoints"][0]["tlsConfig"]
+            values = {"tls": tls, "settings": NO_METRICS_PORT, "monitoring": monitoring}
+            found = one("PodMonitor", CLUSTER, fullnameOverride="c", **values)
+            config = found["spec"]["podMetricsEndpoints"][1]["tlsConfig"]
             return config["ca"]["secret"]["name"], config.get("keySecret", {}).get("name")
 
         self.assertEqual(secrets({"mode": "Auto"}), ("c-client", "c-client"))
@@ -152,6 +160,7 @@ class ClusterChart(unittest.TestCase):
         s3 = {"store": {"s3": {"bucket": "b", "region": "r"}}}
         claim = {"store": {"pvc": {"claimName": "own"}}}
         certificate = {"podMonitor": {"enabled": True, "clientSecret": "own"}}
+        provided = {"tls": {"mode": "Provided"}, "settings": NO_METRICS_PORT}
         cases: list[tuple[str, Any]] = [
             ("unknown value replicaCount: .* replicas", {"replicaCount": 3}),
             ("unknown value backup.store.s4: .* s3", {"backup": {"store": {"s4": {}}}}),
@@ -159,7 +168,7 @@ class ClusterChart(unittest.TestCase):
             ("storageClass", {"backupVolume": {"storageClass": "fast"}}),
             ("both name a backup store", {"backupVolume": VOLUME, "backup": s3}),
             ("both name a backup store", {"backupVolume": VOLUME, "backup": claim}),
-            ("needs a client certificate", {"tls": {"mode": "Provided"}, "monitoring": MONITOR}),
+            ("needs a client certificate", {**provided, "monitoring": MONITOR}),
             ("has no TLS", {"monitoring": certificate}),
             ("no member Pods", {"external": EXTERNAL, "monitoring": MONITOR}),
             ("unknown alert X", {"monitoring": {"rules": {"enabled": True, "disabled": ["X"]}}}),

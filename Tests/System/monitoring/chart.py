@@ -38,20 +38,30 @@ def monitors(*tls_clusters: Any, **values: Any) -> list[Any]:
     return render("PodMonitor", monitoring=settings, **values)
 
 
-def target(monitor: Any, namespace: str, cluster: str) -> Any:
+def target(
+    monitor: Any,
+    namespace: str,
+    cluster: str,
+    *,
+    has_metrics_port: bool = False,
+    endpoint: int = 0,
+    host: str = "127.0.0.1",
+) -> Any:
     """The labels of a cluster's first Pod after relabeling, or None if Prometheus drops it."""
     labels = {
         "__meta_kubernetes_namespace": namespace,
         "__meta_kubernetes_pod_label_etcd_operator_dev_cluster": cluster,
         "__meta_kubernetes_pod_label_etcd_operator_dev_member": f"{cluster}-0",
     }
+    if has_metrics_port:
+        labels["__meta_kubernetes_pod_label_etcd_operator_dev_metrics_port"] = "2384"
     keys = {"sourceLabels": "source_labels", "targetLabel": "target_label"}
     job = {
         "job_name": "pods",
-        "static_configs": [{"targets": ["127.0.0.1:2379"], "labels": labels}],
+        "static_configs": [{"targets": [f"{host}:2379"], "labels": labels}],
         "relabel_configs": [
             {keys.get(key, key): value for key, value in step.items()}
-            for step in monitor["spec"]["podMetricsEndpoints"][0]["relabelings"]
+            for step in monitor["spec"]["podMetricsEndpoints"][endpoint]["relabelings"]
         ],
     }
     with tempfile.NamedTemporaryFile("w") as file:
@@ -121,6 +131,13 @@ class Chart(unittest.TestCase):
         confined = monitors(watchNamespaces=["shop"])[1]
         self.assertEqual(confined["spec"]["namespaceSelector"], {"matchNames": ["shop"]})
 
+    def test_a_member_is_scraped_on_its_metrics_port_if_it_has_one(self) -> None:
+        monitor = monitors()[1]
+        for host in ("127.0.0.1", "[::1]"):
+            for has_port, port in [(True, 2384), (False, 2379)]:
+                labels = target(monitor, "shop", "c", has_metrics_port=has_port, host=host)
+                self.assertEqual(labels["__address__"], f"{host}:{port}")
+
     def test_a_tls_cluster_is_scraped_only_by_its_own_monitor(self) -> None:
         _, plain, secure = monitors(SECURE)
         self.assertIsNone(target(plain, "shop", "secure"))
@@ -161,11 +178,22 @@ class Chart(unittest.TestCase):
 
 
 class ClusterChart(unittest.TestCase):
-    def test_members_get_the_labels_that_the_alerts_expect(self) -> None:
-        addresses = {"Disabled": "127.0.0.1:2379", "Auto": "c-0.c-peers.shop.svc:2379"}
+    def test_members_are_scraped_once_with_the_labels_that_the_alerts_expect(self) -> None:
         values = {"fullnameOverride": "c", "monitoring": {"podMonitor": {"enabled": True}}}
-        for mode, address in addresses.items():
-            labels = target(one("PodMonitor", CLUSTER, tls={"mode": mode}, **values), "shop", "c")
+        off = {"separateMetricsPort": False}
+        for mode, settings, has_port, address in [
+            ("Disabled", {}, True, "127.0.0.1:2384"),
+            ("Disabled", {}, False, "127.0.0.1:2379"),
+            ("Auto", {}, True, "127.0.0.1:2384"),
+            ("Auto", off, True, "127.0.0.1:2384"),
+            ("Auto", off, False, "c-0.c-peers.shop.svc:2379"),
+        ]:
+            monitor = one("PodMonitor", CLUSTER, tls={"mode": mode}, settings=settings, **values)
+            targets = [
+                target(monitor, "shop", "c", has_metrics_port=has_port, endpoint=index)
+                for index in range(len(monitor["spec"]["podMetricsEndpoints"]))
+            ]
+            [labels] = [labels for labels in targets if labels]
             found = [labels[key] for key in ("job", "cluster", "member", "__address__")]
             self.assertEqual(found, ["etcd-member", "c", "c-0", address])
 

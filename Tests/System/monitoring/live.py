@@ -37,6 +37,7 @@ def declare_clusters(lab: Lab) -> None:
         "secure",
         tls={"mode": "Auto"},
         auth={"enabled": True},
+        settings={"separateMetricsPort": False},
         healing={"quorumLoss": {"after": "1s"}},
         backup=backup("backups")
         | {"continuous": {"enabled": True}, "verify": {"schedule": "@daily"}},
@@ -46,7 +47,7 @@ def declare_clusters(lab: Lab) -> None:
     lab.declare("frozen")
     lab.declare("full", replicas=1, storage={"quota": "16Mi"})
     lab.declare("unsaved", replicas=1, backup=backup("broken"))
-    lab.declare("lost", replicas=1)
+    lab.declare("lost", replicas=1, tls={"mode": "Auto"})
     lab.declare("stopped", replicas=1)
 
 
