@@ -14,10 +14,6 @@ extension EtcdCluster {
 
     package mutating func inferDefaults(isSet: (_ path: String) -> Bool) {
         inferRetentionPolicy(isSet: isSet)
-        // An external etcd refuses every field that is about members.
-        if spec.isExternal, !isSet(ManagedFlags.metricsField) {
-            spec.settings.separateMetricsPort = nil
-        }
         // Only a backup store can provide a point in time.
         if ["time", "revision"].contains(where: { isSet("spec.restore.to.\($0)") }),
             !["backup", "file", "url"].contains(where: { isSet("spec.restore.from.\($0)") }),
