@@ -269,6 +269,9 @@ spec:
                         x-kubernetes-list-type: set
                         description: Key prefixes for which members log who puts or deletes a key, as JSON lines without values. The empty prefix covers all keys. Needs the embedded engine.
                     default: {}
+                  separateMetricsPort:
+                    type: boolean
+                    description: 'If true, each member also serves its metrics and health checks on a port without TLS that serves no keys: 2384 on Kubernetes, and status.members[].metricsURL on one machine. Defaults to true, but to false for a cluster created before 0.6.0.'
                   extraArgs:
                     type: object
                     maxProperties: 64
@@ -559,7 +562,7 @@ spec:
                     - Disabled
                     - Auto
                     - Provided
-                    description: Source of the certificates. Disabled uses no TLS. Auto issues and rotates CAs and certificates. Provided takes them from spec.tls.provided. Defaults to Disabled.
+                    description: Source of the certificates. Disabled uses no TLS. Auto issues and rotates CAs and certificates. Provided takes them from spec.tls.provided. If unset, a new cluster gets Auto, and an existing one keeps its TLS settings.
                   rotateBefore:
                     type: string
                     pattern: ^(0|([0-9]+(\.[0-9]{1,2})?d)?([0-9]+(\.[0-9]{1,2})?h|[0-9]+(\.[0-9])?m|[0-9]+s)*)$
@@ -1893,7 +1896,7 @@ spec:
                     description: Name of this restore, such as today's date. Each id is restored only once; change it to request another restore.
                   from:
                     type: object
-                    description: Source of the restore. Set exactly one of backup, file and url.
+                    description: Source of the restore. Set exactly one of backup, file, url and urlSecretRef.
                     properties:
                       backup:
                         type: string
@@ -1919,7 +1922,24 @@ spec:
                         type: string
                         pattern: ^\s*[Hh][Tt][Tt][Pp][Ss]?://[!-~]+\s*$
                         maxLength: 2000
-                        description: URL to download a snapshot file from, such as a presigned object store URL.
+                        description: URL to download a snapshot file from, such as a presigned object store URL. Every reader of the spec sees it, so on Kubernetes prefer urlSecretRef.
+                      urlSecretRef:
+                        type: object
+                        description: Kubernetes only. A Secret in place of url.
+                        properties:
+                          name:
+                            type: string
+                            pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
+                            maxLength: 253
+                            description: Name of a Secret in the cluster's namespace.
+                          key:
+                            type: string
+                            pattern: ^\.?[A-Za-z0-9_-][A-Za-z0-9._-]*$
+                            maxLength: 253
+                            description: Key that holds the URL of a snapshot file.
+                        x-kubernetes-validations:
+                        - rule: has(self.name) && has(self.key)
+                          message: name and key are required
                   to:
                     type: object
                     description: Point in time or revision to restore to. Requires that spec.backup.continuous was enabled at that point.
@@ -1941,14 +1961,14 @@ spec:
                 x-kubernetes-validations:
                 - rule: '!has(self.id) || (self.id != ''former-life'' && !self.id.startsWith(''data-loss-''))'
                   message: id must not be former-life or start with data-loss-, which are reserved for the operator
-                - rule: has(self.id) && ((has(self.to) && (has(self.to.time) || has(self.to.revision))) || has(self.from) && [has(self.from.backup), has(self.from.file), has(self.from.url)].filter(given, given).size() == 1)
-                  message: needs an id, and either to or exactly one of from.backup, from.file and from.url
+                - rule: has(self.id) && ((has(self.to) && (has(self.to.time) || has(self.to.revision))) || has(self.from) && [has(self.from.backup), has(self.from.file), has(self.from.url), has(self.from.urlSecretRef)].filter(given, given).size() == 1)
+                  message: needs an id, and either to or exactly one of from.backup, from.file, from.url and from.urlSecretRef
                 - rule: '!has(self.from) || !has(self.from.cluster) || has(self.from.backup) || (has(self.to) && (has(self.to.time) || has(self.to.revision)))'
                   message: from.cluster requires from.backup or to
                 - rule: '!has(self.from) || !has(self.from.timeline) || (has(self.from.backup) ? self.from.backup == ''latest'' : (has(self.to) && (has(self.to.time) || has(self.to.revision))))'
                   message: 'from.timeline requires from.backup: latest'
-                - rule: '!(has(self.to) && (has(self.to.time) || has(self.to.revision))) || (has(self.to.time) != has(self.to.revision) && !(has(self.from) && (has(self.from.file) || has(self.from.url))))'
-                  message: to takes either time or revision, and neither from.file nor from.url
+                - rule: '!(has(self.to) && (has(self.to.time) || has(self.to.revision))) || (has(self.to.time) != has(self.to.revision) && !(has(self.from) && (has(self.from.file) || has(self.from.url) || has(self.from.urlSecretRef))))'
+                  message: to takes either time or revision, and none of from.file, from.url and from.urlSecretRef
               standby:
                 type: object
                 description: Makes a new cluster a warm standby, which serves nothing and follows another cluster's backups until it is promoted. After promotion it has no effect, and can stay or be removed.
@@ -2800,6 +2820,9 @@ spec:
                     peerURL:
                       type: string
                       description: URL on which the member serves its peers.
+                    metricsURL:
+                      type: string
+                      description: URL of the member's separate metrics port, if it has one.
               plan:
                 type: object
                 description: The operator's next action.

@@ -117,7 +117,7 @@ spec:
                 type: string
                 pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
                 maxLength: 63
-                description: Each new value replaces the generated password. The old one stops working at once.
+                description: Each new value replaces the generated password, and in TLS mode Auto the certificate. The old ones stop working at once.
               secretName:
                 type: string
                 pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
