@@ -3,25 +3,26 @@ extension Resource {
     package var tree: FieldTree { tree { _, _ in true } }
 
     /// The resource as a user would write it, omitting fields that have their default value.
-    package var brief: FieldTree {
-        tree { field, value in field.isRequired || field.defaultValue?.value != value }
+    package var brief: FieldTree { tree(where: Self.isWorthWriting) }
+
+    fileprivate static func isWorthWriting(_ field: SchemaField<Self>, _ value: FieldTree.Value)
+        -> Bool
+    {
+        field.isRequired || field.defaultValue?.value != value
     }
 
-    /// Like `brief`, but the field at `path` is written even if it has its default value.
-    fileprivate func brief(stating path: FieldPath) -> FieldTree {
-        tree { field, value in
-            field.path == path || field.isRequired || field.defaultValue?.value != value
-        }
-    }
-
-    private func tree(
+    /// - Parameter stated: A value to write in place of a field's own, which may be absent.
+    fileprivate func tree(
+        stating stated: (path: FieldPath, value: FieldTree.Value)? = nil,
         where isWritten: (SchemaField<Self>, FieldTree.Value) -> Bool
     ) -> FieldTree {
         var root = TreeBuilder()
         root.set(["apiVersion"], .string(Self.apiVersion))
         root.set(["kind"], .string(Self.kind))
         for field in Self.schema.fields {
-            if let value = field.read(self), isWritten(field, value) {
+            if let stated, stated.path == field.path {
+                root.set(field.path.names, stated.value)
+            } else if let value = field.read(self), isWritten(field, value) {
                 root.set(field.path.names, value)
             }
             if field.path.names == ["metadata", "annotations"] {
@@ -38,7 +39,12 @@ extension Resource {
 
 extension EtcdCluster {
     /// Like `brief`, but always with `spec.tls.mode`, so that no default decides who can connect.
-    package var briefWithTLSMode: FieldTree { brief(stating: FieldPath(["spec", "tls", "mode"])) }
+    package var briefWithTLSMode: FieldTree {
+        let mode = (
+            FieldPath(["spec", "tls", "mode"]), FieldTree.Value.string(spec.tls.mode.rawValue)
+        )
+        return tree(stating: mode, where: Self.isWorthWriting)
+    }
 }
 
 /// Codes through `FieldTree`, so that stored, printed and user-written resources share one format.
