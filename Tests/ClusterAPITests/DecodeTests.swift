@@ -132,6 +132,7 @@ import YAML
         cluster.spec.settings.extraArgs = [.init(name: "max-txn-ops", value: "256")]
         cluster.spec.settings.separateMetricsPort = false
         cluster.spec.network.basePort = 23790
+        cluster.spec.tls.mode = .auto
         cluster.spec.paused = true
         cluster.spec.deletionPolicy = .delete
         let written = Node.yaml([Node(cluster.tree)])

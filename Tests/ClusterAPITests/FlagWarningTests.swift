@@ -33,10 +33,10 @@ import YAML
         func isWarned(_ fields: String) throws -> Bool {
             try warnings("", with: fields, on: .kubernetes).contains { $0.hasPrefix(open) }
         }
-        #expect(try isWarned(service))
+        #expect(try isWarned("\(service), tls: {mode: Disabled}"))
         #expect(try isWarned("\(service), tls: {mode: Auto, client: {allowPlaintext: true}}"))
-        #expect(try !isWarned("\(service), tls: {mode: Auto}"))
-        #expect(try !isWarned("\(service), auth: {enabled: true}"))
+        #expect(try !isWarned(service))
+        #expect(try !isWarned("\(service), tls: {mode: Disabled}, auth: {enabled: true}"))
         let anonymous = "\(service), tls: {mode: Auto, client: {requireCertificate: false}}"
         #expect(try warnings("", with: anonymous, on: .kubernetes).count == 1)
         let login = "\(anonymous), auth: {enabled: true}"
@@ -99,7 +99,7 @@ import YAML
         let provided =
             "tls: {mode: Provided, provided: {server: {directory: /s}, peer: {directory: /p}, "
             + "operator: {directory: /o}}}"
-        #expect(try warnings(limited).isEmpty)
+        #expect(try warnings(limited, with: "tls: {mode: Disabled}").isEmpty)
         #expect(try warnings(limited, with: provided).isEmpty)
     }
 

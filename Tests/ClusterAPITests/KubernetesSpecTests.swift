@@ -182,8 +182,7 @@ import YAML
         let decoded = EtcdCluster.decode(served: try served(tree(Self.pod, metadata: metadata)))
         var expected = try cluster(Self.pod)
         expected.metadata.annotations = ["note": "a"]
-        let paths: [String] = decoded.problems.map(\.path)
-        #expect(paths == ["spec.tls"], "only the lack of TLS")
+        #expect(decoded.problems.isEmpty)
         #expect(decoded.resource == expected)
     }
 }

@@ -32,10 +32,9 @@ import YAML
     @Test func `a spec without TLS and managed authentication is stored without their fields`()
         throws
     {
-        let plain = try cluster("")
+        let plain = try cluster("tls: {mode: Disabled}")
         #expect(plain.tree["spec"]?["tls"] == nil)
         #expect(plain.tree["spec"]?["auth"] == nil)
-        #expect(try cluster("tls: {mode: Disabled}") == plain)
     }
 
     @Test func `a spec with TLS and authentication is normalized and survives a round trip`() throws
@@ -93,13 +92,13 @@ import YAML
     }
 
     private static let warned: [[String]] = [
-        ["auth: {enabled: true}", "spec.auth.enabled"],
+        ["tls: {mode: Disabled}, auth: {enabled: true}", "spec.auth.enabled"],
         [
             "auth: {enabled: true}, tls: {mode: Auto, client: {allowPlaintext: true}}",
             "spec.auth.enabled",
         ],
-        ["tls: {extraNames: [a]}", "spec.tls.extraNames"],
-        ["tls: {client: {requireCertificate: false}}", "spec.tls.client"],
+        ["tls: {mode: Disabled, extraNames: [a]}", "spec.tls.extraNames"],
+        ["tls: {mode: Disabled, client: {requireCertificate: false}}", "spec.tls.client"],
         ["tls: {mode: Auto, \(directories)}", "spec.tls.provided"],
         ["auth: {rootPassword: {file: /root}}", "spec.auth.rootPassword"],
         [
@@ -119,7 +118,7 @@ import YAML
     }
 
     @Test func `on Kubernetes only a cluster without TLS gets the open-access warning`() throws {
-        let plain = EtcdCluster.decode(served: try tree(""))
+        let plain = EtcdCluster.decode(served: try tree("tls: {mode: Disabled}"))
         #expect(plain.resource != nil)
         #expect(plain.warnings.first?.message.hasSuffix("set spec.tls.mode to Auto") == true)
         #expect(EtcdCluster.decode(served: try tree("tls: {mode: Auto}")).problems.isEmpty)

@@ -227,7 +227,7 @@ import Testing
                    "settings": {"extraArgs": {"auth-token": "SECRET"}},
                    "restore": {"from": {"url": "https://me:SECRET@example.com/a.db?s=SECRET"}}},
                  "status": {"conditions": [{"reason": "SpecRejected", "message": "found SECRET"}],
-                   "members": [{"message": "leaky-0 exited with code 2: panic at SECRET"}]}}
+                   "members": [{"message": "leaky-0 exited with code 2: “panic at SECRET”"}]}}
                 """
             let log = """
                 {"level":"warn","msg":"took too long","took":"1s","request":"key:SECRET"}

@@ -164,7 +164,7 @@ import Testing
     private func isMigratedKey(_ path: String) -> Bool {
         [
             ".spec.healing.leases", ".defaultLeases", ".compactsHistory",
-            ".defaults.spec.engine.embedded",
+            ".defaults.spec.engine.embedded", ".defaults.spec.tls",
         ]
         .contains(where: path.hasSuffix)
     }

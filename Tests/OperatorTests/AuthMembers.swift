@@ -18,6 +18,8 @@ final class AuthMembers: Members, AuthRequests, PasswordStore {
         var changesLeft = Int.max
         var logins = 0
         var saved: RootUsers?
+        /// False if the passwords are saved elsewhere.
+        var savesPasswords = true
         /// The text that `spec.auth.rootPassword` names; nil if it cannot be read.
         var wantedRoot: String?
         var credentials: Account?
@@ -122,7 +124,7 @@ extension AuthMembers.State {
             if hasRootRole { return MemberError(.alreadyDone, "role name already exists") }
             hasRootRole = true
         case .addUser(let account), .setPassword(let account):
-            guard saved?.accounts.contains(account) == true else {
+            guard !savesPasswords || saved?.accounts.contains(account) == true else {
                 return MemberError(.refused, "the password of \(account) was not saved first")
             }
             if change == .addUser(account), passwords[account.name] != nil {

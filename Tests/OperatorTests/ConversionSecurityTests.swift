@@ -24,7 +24,8 @@ import YAML
         let manifest = cluster.briefWithTLSMode
         let mode: FieldTree.Value? = manifest["spec"]?["tls"]?["mode"]?.value
         #expect(mode == FieldTree.Value.string(cluster.spec.tls.mode.rawValue))
-        #expect(EtcdCluster.decode(manifest).resource == cluster)
+        let applied = try #require(EtcdCluster.decode(manifest).resource).spec
+        #expect(applied.tls == cluster.spec.tls && applied.auth == cluster.spec.auth)
         return (cluster.spec, conversion.problems.map(\.message).joined(separator: "\n"))
     }
 

@@ -106,7 +106,8 @@ import Testing
         try planned.accept(adopt)
         #expect(!planned.tls.isEnabled)
         let external = try Cluster(
-            #""external": {"endpoints": ["http://127.0.0.1:2379"]}"#,
+            #""external": {"endpoints": ["http://127.0.0.1:2379"]}, "#
+                + #""backup": {"schedule": "@daily", "store": {"file": {"path": "/backups"}}}"#,
             isServed: false
         )
         #expect(!external.tls.isEnabled && external.warnings.isEmpty)

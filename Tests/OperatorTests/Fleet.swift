@@ -68,6 +68,7 @@ final class Fleet: Sendable {
               replicas: \(replicas)
               engine: { type: etcd, etcd: { binary: \(binary) } }
               network: { basePort: \(basePort) }
+              tls: { mode: Disabled }
               \(fields)
             """
         try FileDisk().replace(specs + "/alpha.yaml", with: Array(text.utf8))

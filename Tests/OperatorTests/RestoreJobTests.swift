@@ -428,6 +428,7 @@ import Testing
         past.replaces = [TimelineID(uid: "u0", incarnation: 1)]
         past.replacedAt = past.replaces?.map { TimelineEnd($0, revision: 7) }
         past.replacedAt?[0].lastSign = Timestamp(seconds: 1_800_000_000)
+        past.defaults = .current
         #expect(try desk.prepared().past == past)
     }
 

@@ -125,6 +125,13 @@ import Testing
                     type != ClusterRecord.self || !migrated.contains(where: line.contains)
                 }
         }
-        #expect(lines(StateFile.encode(value)) == lines(stored), "\(path)")
+        // The defaults of a cluster with TLS get its mode.
+        let changes = lines(StateFile.encode(value)).difference(from: lines(stored))
+        let added: [String] = changes.insertions.map { change in
+            guard case .insert(_, let line, _) = change else { return "" }
+            return line.filter { $0 != " " }
+        }
+        #expect(changes.removals.isEmpty, "\(path)")
+        #expect(["", #""tls":{"mode":"Auto"},"#].contains(added.joined()), "\(path)")
     }
 }

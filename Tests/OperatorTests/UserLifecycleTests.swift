@@ -7,7 +7,7 @@ import Synchronization
 import Testing
 
 @Suite struct UserLifecycleTests {
-    private static let spec = "replicas: 3"
+    private static let spec = "replicas: 3, tls: { mode: Disabled }"
     private static let tls = "tls: { mode: Auto }"
     private static let standby = "standby: { cluster: db, store: { file: { path: /b } } }"
     private static let read = "{ prefix: /shop/, access: Read }"
@@ -222,6 +222,7 @@ import Testing
         #expect(try ready("shop", in: stage)?.reason == "AuthenticationPending")
 
         let auth = AuthMembers()
+        auth.state.withLock { $0.savesPasswords = false }
         stage.members.change { $0.auth = auth }
         await stage.pass(15)
         #expect(auth.now.isEnabled)

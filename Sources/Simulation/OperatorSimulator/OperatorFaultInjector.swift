@@ -500,6 +500,8 @@ final class OperatorFaultInjector {
     }
 
     private func declare() {
+        // Without `adopt`, a deleted cluster would come back as a new one, with TLS.
+        if settings.tls == .off, world.guests.isEmpty { settings.omitsMode = false }
         world.declare(
             world.options.spec(
                 replicas: replicas,

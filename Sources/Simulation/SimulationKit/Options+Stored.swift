@@ -126,7 +126,7 @@ extension Options {
             Field("hasAuthentication", \.sites.hasAuthentication),
             Field("isEncrypted", \.sites.isEncrypted),
             Field("stagesAllMembers", \.sites.stagesAllMembers),
-            Field("usesDefaultTLS", \.sites.usesDefaultTLS),
+            Field("sitesUseDefaultTLS", \.sites.usesDefaultTLS),
             Field("ages", \.sites.ages),
             Field("minor", \.sites.minor, in: 5...7),
         ]

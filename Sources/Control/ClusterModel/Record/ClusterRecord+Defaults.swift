@@ -10,8 +10,8 @@ package struct ResolvedSpec: Sendable {
 }
 
 extension ClusterRecord {
-    /// Gives the fields that a declaration omits the recorded defaults. Throws if it is invalid with
-    /// those, even if it is valid for a new cluster.
+    /// Gives the fields that a declaration omits the recorded defaults. Throws if it is invalid
+    /// with those, even if it is valid for a new cluster.
     ///
     /// - Parameters:
     ///   - declared: Decoded for a new cluster, or the last accepted spec if the source is gone.

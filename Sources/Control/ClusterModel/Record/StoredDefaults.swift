@@ -7,8 +7,8 @@ import ClusterAPI
 /// of these but `defaultTLS`, so a record that is rebuilt from such copies has its defaults.
 struct StoredDefaults: Codable {
     private let defaults: EtcdCluster?
-    /// Absent if they are the accepted settings. `defaults` has only their mode, because 0.5.0 would
-    /// also apply the rest to a spec that states the mode.
+    /// Absent if they are the accepted settings. `defaults` has only their mode, because 0.5.0
+    /// would also apply the rest to a spec that states the mode.
     private let defaultTLS: ClusterSpec.TLS?
     private let expiresTimelines: Bool?
     private let expiresAncestors: Bool?
