@@ -42,6 +42,10 @@ package protocol Disk: Sendable {
     /// waiting if the lock is taken. The lock is held until it is released or the process exits.
     func lock(_ path: String) throws(DiskError) -> any DiskLock
 
+    /// Follows a file or directory through renames. Until the result is released, it keeps its
+    /// space, and its file system cannot be unmounted.
+    func track(_ path: String) throws(DiskError) -> any TrackedFile
+
     /// Bytes that this user may still write on the file system that holds `path`. It is `.max` if
     /// the file system reports no size, so that writes are tried.
     func freeSpace(_ path: String) throws(DiskError) -> Int64
@@ -86,6 +90,12 @@ package protocol DiskFile: AnyObject, Sendable {
 /// A file lock, released by `release` or with the last reference.
 package protocol DiskLock: AnyObject, Sendable {
     func release()
+}
+
+/// A file or directory, wherever it is moved within its file system.
+package protocol TrackedFile: AnyObject, Sendable {
+    /// Whether it has no name left.
+    func isDeleted() throws(DiskError) -> Bool
 }
 
 /// How a file is opened. Every mode but `.read` reads and writes.

@@ -3,7 +3,7 @@ import Libc
 import Synchronization
 
 /// An open file descriptor. As a `DiskLock`, it holds the file's `flock`.
-final class FileHandle: DiskFile, DiskLock {
+final class FileHandle: DiskFile, DiskLock, TrackedFile {
     let path: String
     /// -1 once closed, so that a late call fails with EBADF instead of using a reused descriptor.
     private let descriptor: Atomic<Int32>
@@ -111,12 +111,16 @@ final class FileHandle: DiskFile, DiskLock {
         }
     }
 
-    func size() throws(DiskError) -> Int64 {
+    func size() throws(DiskError) -> Int64 { Int64(try status().st_size) }
+
+    func isDeleted() throws(DiskError) -> Bool { try status().st_nlink == 0 }
+
+    private func status() throws(DiskError) -> stat {
         var info = stat()
         guard unsafe fstat(descriptor.load(ordering: .relaxed), &info) == 0 else {
             throw DiskError(errno: errno, "inspect", path)
         }
-        return Int64(info.st_size)
+        return info
     }
 
     func close() {

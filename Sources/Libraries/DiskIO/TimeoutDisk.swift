@@ -118,6 +118,12 @@ package struct TimeoutDisk: Disk {
         }
     }
 
+    package func track(_ path: String) throws(DiskError) -> any TrackedFile {
+        let mount = locate(path, true)
+        let file = try run(on: mount, "open", path) { () throws(DiskError) in try base.track(path) }
+        return TimeoutTrackedFile(file, path: path, on: mount, self)
+    }
+
     package func freeSpace(_ path: String) throws(DiskError) -> Int64 {
         try run(on: locate(path, true), "examine", path) { () throws(DiskError) in
             try base.freeSpace(path)
@@ -127,6 +133,26 @@ package struct TimeoutDisk: Disk {
     package func totalSpace(_ path: String) throws(DiskError) -> Int64? {
         try run(on: locate(path, true), "examine", path) { () throws(DiskError) -> Int64? in
             try base.totalSpace(path)
+        }
+    }
+}
+
+private final class TimeoutTrackedFile: TrackedFile {
+    private let file: any TrackedFile
+    private let path: String
+    private let mount: String?
+    private let disk: TimeoutDisk
+
+    init(_ file: any TrackedFile, path: String, on mount: String?, _ disk: TimeoutDisk) {
+        self.file = file
+        self.path = path
+        self.mount = mount
+        self.disk = disk
+    }
+
+    func isDeleted() throws(DiskError) -> Bool {
+        try disk.run(on: mount, "examine", path) { [file] () throws(DiskError) in
+            try file.isDeleted()
         }
     }
 }

@@ -162,6 +162,15 @@ final class SimulatedDisk: Disk, @unchecked Sendable {  // because one thread dr
         return try reach("lock", path) { () throws(DiskError) in try world.disk.lock(path) }
     }
 
+    func track(_ path: String) throws(DiskError) -> any TrackedFile {
+        try reach("open", path) { () throws(DiskError) -> any TrackedFile in
+            if world.isHidden(path) {
+                throw DiskError(.notFound, "open", path, reason: "no such file or directory")
+            }
+            return try world.disk.track(path)
+        }
+    }
+
     func freeSpace(_ path: String) throws(DiskError) -> Int64 {
         try reach("look at", path) { () throws(DiskError) in
             if world.isShort { return DiskSpace.reserve.bytes - 1 }

@@ -157,6 +157,12 @@ package final class MemoryDisk: Disk {
         return MemoryLock(self, node)
     }
 
+    package func track(_ path: String) throws(DiskError) -> any TrackedFile {
+        let found = try access("open", path) { tree throws(DiskError) in tree.find(path) }
+        guard let found else { throw DiskError(.notFound, "open", path, reason: "no such file") }
+        return MemoryTrackedFile(self, found, path: path)
+    }
+
     package func freeSpace(_ path: String) throws(DiskError) -> Int64 {
         try access("measure", path) { tree throws(DiskError) in tree.freeBytes }
     }
@@ -241,6 +247,22 @@ private final class MemoryFile: DiskFile {
             throw DiskError(.other, operation, path, reason: "file is closed or read-only")
         }
         return try disk.access(operation, path, changes: kind != .read, body)
+    }
+}
+
+private final class MemoryTrackedFile: TrackedFile {
+    private let disk: MemoryDisk
+    private let node: Int
+    private let path: String
+
+    init(_ disk: MemoryDisk, _ node: Int, path: String) {
+        self.disk = disk
+        self.node = node
+        self.path = path
+    }
+
+    func isDeleted() throws(DiskError) -> Bool {
+        try disk.access("inspect", path) { tree throws(DiskError) in !tree.hasName(node) }
     }
 }
 

@@ -55,6 +55,15 @@ struct MemoryTree {
         }
     }
 
+    func hasName(_ wanted: Int) -> Bool {
+        var waiting = [Self.root]
+        while let number = waiting.popLast() {
+            if number == wanted { return true }
+            if let node = nodes[number] { waiting += node.names.map(\.value) }
+        }
+        return false
+    }
+
     var freeBytes: Int64 { max(0, capacity - used) }
 
     /// - Parameter followsLast: Whether to follow a symbolic link in the last path component.
