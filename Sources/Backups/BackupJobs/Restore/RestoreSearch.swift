@@ -186,7 +186,7 @@ struct RestoreSearch {
             return nil
         }
         let policy = record.accepted.spec.healing.dataLoss.policy
-        guard policy == .automatic else {
+        guard policy.isAutomatic else {
             throw unclear("spec.healing.dataLoss.policy is \(policy.rawValue)", series, wanted)
         }
         var newest = PointInTime(backup: "latest")

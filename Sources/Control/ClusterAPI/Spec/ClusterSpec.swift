@@ -181,11 +181,16 @@ package struct ClusterSpec: Hashable, Sendable {
     /// The policy for when a majority of members have permanently lost their data.
     package struct QuorumLoss: Hashable, Sendable {
         package enum Policy: String, CaseIterable, Hashable, Sendable {
-            /// The operator rebuilds the cluster from the survivor with the newest data.
+            /// The operator rebuilds the cluster, unless the lost data may still exist.
             case automatic = "Automatic"
+            /// It does so even then. See `StoredPolicies` for the form in a record.
+            case acceptLoss = "AcceptLoss"
             /// The operator rebuilds the cluster only when a user requests it.
             case manual = "Manual"
             case never = "Never"
+
+            /// The operator may act without a user.
+            package var isAutomatic: Bool { self == .automatic || self == .acceptLoss }
         }
 
         package var policy = Policy.automatic

@@ -51,12 +51,12 @@ extension EtcdCluster {
 
     private static let healingRules: Rules = [
         ignored("spec.healing.quorumLoss.after", dependingOn: ["spec.healing.quorumLoss.policy"]) {
-            if $0.cluster.spec.healing.quorumLoss.policy == .automatic { return nil }
-            return unless("spec.healing.quorumLoss.policy", is: "Automatic")
+            if $0.cluster.spec.healing.quorumLoss.policy.isAutomatic { return nil }
+            return unless("spec.healing.quorumLoss.policy", is: "Automatic or AcceptLoss")
         },
         ignored("spec.healing.dataLoss.after", dependingOn: ["spec.healing.dataLoss.policy"]) {
-            if $0.cluster.spec.healing.dataLoss.policy == .automatic { return nil }
-            return unless("spec.healing.dataLoss.policy", is: "Automatic")
+            if $0.cluster.spec.healing.dataLoss.policy.isAutomatic { return nil }
+            return unless("spec.healing.dataLoss.policy", is: "Automatic or AcceptLoss")
         },
     ]
 
@@ -97,7 +97,7 @@ extension EtcdCluster {
         needsStore("spec.backup.serviceAccountName") { $0.standby == nil },
         needsStore("spec.backup.objectives.rpo") { $0.backup.objectives.rpo > .zero },
         needsStore("spec.backup.objectives.rto") { $0.backup.objectives.rto > .zero },
-        needsStore("spec.healing.dataLoss.policy") { $0.healing.dataLoss.policy == .automatic },
+        needsStore("spec.healing.dataLoss.policy") { $0.healing.dataLoss.policy.isAutomatic },
         needsStore("spec.healing.dataLoss.after"),
         needsStore("spec.upgrade.backupFirst") { $0.upgrade.backupFirst == .required },
     ]

@@ -323,7 +323,9 @@ extension EtcdCluster {
             "spec.healing.quorumLoss.policy",
             \.spec.healing.quorumLoss.policy,
             "Recovery policy. Automatic rebuilds the cluster from the most up-to-date surviving "
-                + "member. Manual does so only when you set the annotation "
+                + "member, but waits for you if the lost data may still exist, as on a retained "
+                + "volume or in a moved directory. AcceptLoss does not wait for such data. Manual "
+                + "always waits until you run `recover`, or set the annotation "
                 + "etcd-operator.dev/recover-cluster to the cluster ID. Never disables recovery."
         ),
         .duration(
@@ -336,7 +338,9 @@ extension EtcdCluster {
             "spec.healing.dataLoss.policy",
             \.spec.healing.dataLoss.policy,
             "Restore policy. Automatic restores the latest backup, even if the cluster record was "
-                + "lost along with the data. Manual restores only when you set spec.restore. Never "
+                + "lost along with the data, but waits for you if that data may still exist. "
+                + "AcceptLoss does not wait for such data. "
+                + "Manual restores only when you set spec.restore. Never "
                 + "does not restore, and a new cluster starts empty."
         ),
         .duration(

@@ -154,7 +154,7 @@ extension ClusterView {
         findings.note(.degraded, .quorumLost, why)
         let policy = spec.healing.quorumLoss
         let delay = policy.after - elapsed(since: seen.quorumLostSince ?? seen.now.monotonic)
-        if policy.policy == .automatic, delay > .zero {
+        if policy.policy.isAutomatic, delay > .zero {
             return wait(delay, for: awaiting, until: "recovery begins", because: why)
         }
         return .act(.beginRecovery, because: why)
@@ -177,7 +177,7 @@ extension ClusterView {
         case .never: ("; spec.healing.quorumLoss.policy is Never", nil)
         case .manual where !record.isRecoveryApproved:
             ("", .approveRecovery(clusterID: record.clusterID))
-        case .manual, .automatic: nil
+        case .manual, .automatic, .acceptLoss: nil
         }
     }
 

@@ -57,7 +57,7 @@ package enum ChaosScenario: String, CaseIterable, Sendable, Codable {
         guard voters > 2 || self == .killAll else {
             return "with \(counted(voters, "voter")) the cluster would lose quorum"
         }
-        if self == .loseMajority, record.accepted.spec.healing.quorumLoss.policy != .automatic {
+        if self == .loseMajority, !record.accepted.spec.healing.quorumLoss.policy.isAutomatic {
             return
                 "spec.healing.quorumLoss.policy is not Automatic, so the cluster would not be "
                 + "recovered"

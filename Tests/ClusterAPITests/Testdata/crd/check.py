@@ -143,7 +143,7 @@ SPEC = {
         "basePort": [0, 1, 1023, 1024, 65500, 65501, -1, "80"]}),
     "healing": some({
         "unhealthyAfter": DURATIONS, "replaceAfter": DURATIONS, "learnerTimeout": DURATIONS,
-        "quorumLoss": some({"policy": ["Automatic", "Manual", "Never", "never", ""],
+        "quorumLoss": some({"policy": ["Automatic", "AcceptLoss", "Manual", "Never", "never", ""],
                             "after": DURATIONS})}),
     "maintenance": some({
         "hashCheck": DURATIONS,

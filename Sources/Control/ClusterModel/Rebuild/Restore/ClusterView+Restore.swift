@@ -45,7 +45,7 @@ extension ClusterView {
     }
 
     private var mayRestoreAutomatically: Bool {
-        spec.healing.dataLoss.policy == .automatic && (seen.backups?.last != nil || mayRepeatOrigin)
+        spec.healing.dataLoss.policy.isAutomatic && (seen.backups?.last != nil || mayRepeatOrigin)
             && !record.hasRestored(dataLossRestore.id)
     }
 

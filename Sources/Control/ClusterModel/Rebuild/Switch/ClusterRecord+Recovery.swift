@@ -89,7 +89,7 @@ extension ClusterRecord {
         guard let restore = activity.recovery?.restore, restore.origin == .dataLoss,
             salvaged.revision > restore.revision,
             let survivor = activity.recovery?.source?.survivor, member(survivor)?.departure == nil,
-            accepted.spec.healing.quorumLoss.policy == .automatic
+            accepted.spec.healing.quorumLoss.policy.isAutomatic
         else { return }
         dropRestore()
     }
