@@ -56,6 +56,15 @@ import Testing
         evidence.process(at: .zero).state
     }
 
+    @Test func `a user who declares a member lost gives up its retained volume`() {
+        var evidence = launched()
+        evidence.whereabouts = .absent("PersistentVolume pv")
+        evidence.lastNode = NodeView(node(ready: true))
+        #expect(evidence.volume(at: createdAt).whereabouts == .absent("PersistentVolume pv"))
+        evidence.isDeclaredLost = true
+        #expect(evidence.volume(at: createdAt).whereabouts == .destroyed)
+    }
+
     @Test func `a member on a dead node is unreachable until a user declares it lost`() throws {
         var evidence = launched(pod: pod(["running": [:]]), claim: claim)
         evidence.node = NodeView(node(ready: false))

@@ -195,9 +195,9 @@ extension Observation {
         }
     }
 
-    /// A copy with a member that has lost its data and exited.
+    /// A copy with a member that has lost its data for good, and exited.
     func lost(_ index: Int, _ state: DirectoryState = .gone) -> Observation {
-        ended(index).with(index) { $0.directory = state }
+        ended(index).with(index) { ($0.directory, $0.whereabouts) = (state, .destroyed) }
     }
 
     var known: ClusterRecord {

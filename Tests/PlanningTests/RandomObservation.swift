@@ -43,6 +43,7 @@ enum RandomObservation {
         for index in seen.members.indices where generator.chance(0.6) {
             seen.members[index] = member(seen.members[index], &generator)
         }
+        for index in seen.members.indices { seen.members[index].whereabouts = .destroyed }
         seen.spec.replicas = generator.pick([0, 1, 2, 3, 3, 3, 5])
         seen.spec.settings = record.accepted.spec.settings
         if generator.chance(0.1) { seen.spec.settings.snapshotCount = 78 }

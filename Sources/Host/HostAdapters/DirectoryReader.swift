@@ -32,6 +32,10 @@ struct DirectoryReader: VolumeReader, DirectoryPort {
         var volume = VolumeObservation(state: files.state(in: record))
         volume.lockedBy = lockedBy
         if !isRunning { volume.diskFault = files.diskFault }
+        volume.whereabouts = volumes.witness.observe(files, volume.state)
+        // A user may now want to unmount the disk.
+        let isAtRest = record.isMeantToStop || record.accepted.spec.paused
+        if !isRunning, isAtRest || volume.diskFault != nil { volumes.witness.release(member.name) }
         volume.lacksDatabase = isRunning && volume.state == .intact && files.lacksDatabase
         // A file may vanish during the walk; the next observation measures again.
         if isRunning, !member.isVoter { volume.received = try? directory.disk.size(of: files.data) }

@@ -14,6 +14,7 @@ struct DirectoryStorage: ClusterStorage, DirectoryPort {
     var location: String { directory.path }
 
     func maintain(_ record: ClusterRecord) async {
+        volumes.witness.forget(allBut: record.members.map(\.name))
         // If this fails, the state of the members' directories reports the missing sentinel.
         if record.activity.hasStarted { try? directory.renewSentinel(record) }
         if let ballast = volumes.ballast, let free = try? directory.disk.freeSpace(directory.path) {

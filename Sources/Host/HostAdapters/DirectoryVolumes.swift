@@ -22,6 +22,7 @@ package final class DirectoryVolumes: Volumes {
     let secretsDirectory: String?
     let clocks: Clocks
     let logger: Logger
+    let witness = DeletionWitness()
     /// When a purge last failed, by path, on the monotonic clock.
     let stuckTrash = Mutex<[String: Duration]>([:])
     /// The failed attempts to make safety backups from the trash, by restore.

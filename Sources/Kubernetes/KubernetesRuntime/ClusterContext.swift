@@ -40,7 +40,8 @@ package struct ClusterContext: Sendable {
     var backupRequests: @Sendable () -> [EtcdBackup] = { [] }
     /// The metadata of the cluster's cached Services; nil until they have been listed.
     package var services: @Sendable () -> [Object]? = { nil }
-    /// The simulator replaces these two and `sleep`.
+    /// Reads reclaim policies. The simulator replaces this, the next two and `sleep`.
+    package var volumeAPI: any APIServer
     package var connectAgent: Connector<any AgentConnection>
     package var connectWork: Connector<any WorkConnection>
     /// Returns early if the task is canceled.
@@ -63,6 +64,7 @@ package struct ClusterContext: Sendable {
     ) {
         self.name = name
         self.api = api
+        volumeAPI = api
         self.owner = owner
         self.memberImage = memberImage
         self.pullPolicy = pullPolicy

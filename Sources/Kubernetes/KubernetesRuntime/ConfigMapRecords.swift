@@ -19,6 +19,7 @@ package final class ConfigMapRecords: Records {
         var nodes: [String: String]
         var revisions: RecordRevisions
         var resourceVersion = ""
+        var volumes: [String: RecordedVolume] = [:]
     }
 
     private struct State {
@@ -34,6 +35,8 @@ package final class ConfigMapRecords: Records {
         var declared = ClusterSpec()
         /// The node on which each member's or seed's Pod was last observed.
         var podNodes: [String: String] = [:]
+        /// Each member's or seed's volume, as this operator last read it.
+        var volumes: [String: RecordedVolume] = [:]
     }
 
     private static let checkInterval = Duration.seconds(30)
@@ -133,7 +136,17 @@ package final class ConfigMapRecords: Records {
     func forgetPods(allBut names: Set<String>) {
         state.withLock { state in
             state.podNodes = state.podNodes.filter { names.contains($0.key) }
+            state.volumes = state.volumes.filter { names.contains($0.key) }
         }
+    }
+
+    package func volume(of member: String) -> RecordedVolume? {
+        state.withLock { $0.volumes[member] ?? $0.contents?.volumes[member] }
+    }
+
+    /// The next write stores it, or `checkIfDue` if the member has been launched.
+    func note(_ volume: RecordedVolume, of member: String) {
+        state.withLock { $0.volumes[member] = volume }
     }
 
     /// Replaces `nodes`, and returns once that is durable.
@@ -146,12 +159,16 @@ package final class ConfigMapRecords: Records {
     }
 
     /// Repairs a deleted or edited ConfigMap while the record is still in memory. An idle cluster
-    /// may not save its record for months.
+    /// may not save its record for months. Also saves the volumes that have changed.
     func checkIfDue() async throws(OperatorError) {
         let now = clocks.monotonicNow()
         let current = state.withLock { $0 }
-        guard let known = current.contents, now - current.checkedAt >= Self.checkInterval
-        else { return }
+        guard let known = current.contents else { return }
+        let hasNewVolume = known.record.members.contains { member in
+            member.launched && volume(of: member.name) != known.volumes[member.name]
+        }
+        if hasNewVolume { return try await replace(with: known) }
+        guard now - current.checkedAt >= Self.checkInterval else { return }
         state.withLock { $0.checkedAt = now }
         let stored = try await read()
         if stored?.resourceVersion != known.resourceVersion { try await replace(with: known) }
@@ -218,6 +235,14 @@ package final class ConfigMapRecords: Records {
         object["data", "nodes"] = .string(Object.strings(new.nodes).json)
         if let rollback { object["data", "rolledBack"] = .string(rollback) }
         var written = new
+        written.volumes = [:]
+        for name in new.record.members.map(\.name) {
+            written.volumes[name] = volume(of: name) ?? new.volumes[name]
+        }
+        if !written.volumes.isEmpty {
+            let volumes = Object.map(written.volumes.mapValues(\.stored))
+            object["data", "volumes"] = .string(volumes.json)
+        }
         written.revisions.advance(at: clocks.wallNow())
         object["data", "revisions"] = .string(written.revisions.text)
         if new.resourceVersion.isEmpty {
@@ -238,6 +263,9 @@ package final class ConfigMapRecords: Records {
         else { throw unusable("cluster.json, epoch or nodes is missing or invalid") }
         guard let revisions = RecordRevisions(text: data["revisions"] ?? "0") else {
             throw unusable("revisions is invalid")
+        }
+        guard let volumes = try? Object(json: Array((data["volumes"] ?? "{}").utf8)) else {
+            throw unusable("volumes is invalid")
         }
         let record: ClusterRecord
         do throws(StateFile.Unusable) {
@@ -264,7 +292,8 @@ package final class ConfigMapRecords: Records {
             epoch: epoch,
             nodes: nodes.stringFields,
             revisions: revisions,
-            resourceVersion: stored.resourceVersion
+            resourceVersion: stored.resourceVersion,
+            volumes: volumes.fields.mapValues { RecordedVolume(stored: $0) }
         )
     }
 

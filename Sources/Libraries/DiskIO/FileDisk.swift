@@ -126,10 +126,10 @@ package struct FileDisk: Disk {
 
     package func track(_ path: String) throws(DiskError) -> any TrackedFile {
         #if os(Linux)
-            // O_PATH, which Glibc hides. Closing it does not wait for the file system.
-            let flags: Int32 = 0o10_000_000
+        // O_PATH, which Glibc hides. Closing it does not wait for the file system.
+        let flags: Int32 = 0o10_000_000
         #else
-            let flags = O_RDONLY | O_NONBLOCK
+        let flags = O_RDONLY | O_NONBLOCK
         #endif
         return FileHandle(try descriptor(path, flags, 0, "open"), path: path)
     }

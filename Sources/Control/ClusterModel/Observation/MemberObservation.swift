@@ -3,6 +3,8 @@ package import ClusterAPI
 package struct MemberObservation: Hashable, Sendable {
     package var name: String
     package var directory: DirectoryState
+    /// Matters only for a blank directory. Nil counts as absent.
+    package var whereabouts: Whereabouts?
     /// The member is running and has a WAL, but no database file.
     package var lacksDatabase = false
     /// Why its disk takes no writes. Known only while it is stopped.

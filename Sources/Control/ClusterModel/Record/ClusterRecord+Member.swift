@@ -69,6 +69,8 @@ extension ClusterRecord {
         package var launched: Bool
         /// The member's WAL has been observed. From then on an empty directory means data loss.
         package var hasLog: Bool
+        /// True from when its files were seen deleted until it has data again, and otherwise nil.
+        package var isSeenDeleted: Bool?
         /// The configuration of the last or imminent start. It changes only after an edit (safety
         /// rule 35).
         @Shared package var launch: MemberLaunchConfig?

@@ -93,6 +93,9 @@ extension Remedy {
         case .approveRecovery(let id):
             "to recover the cluster from the most up-to-date surviving member, which may lose "
                 + "acknowledged writes, \(approve(id))"
+        case .findData:
+            "put the data back, or to go on without it, which may lose acknowledged writes, run "
+                + "`\(program) recover \(cluster.argument)`"
         case .recoverFromLearner(let id): "to recover from it, \(approve(id))"
         case .recoverWithoutVoter(let id): "restart it, or to recover without it, \(approve(id))"
         case .restoreFromVoter:
@@ -162,7 +165,7 @@ extension Observation {
             guard let replacement, replacement.refusal == nil, let id = record.member(name)?.id
             else { return false }
             return replacement.request.prefix { $0 != "/" } == id.description
-        case .approveRecovery, .recoverFromLearner, .recoverWithoutVoter:
+        case .approveRecovery, .findData, .recoverFromLearner, .recoverWithoutVoter:
             return record.isRecoveryApproved
         default: return false
         }

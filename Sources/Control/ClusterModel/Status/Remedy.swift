@@ -46,6 +46,8 @@ package enum Remedy: Hashable, Sendable, Codable {
 
     /// The policy leaves the recovery of this cluster to a user.
     case approveRecovery(clusterID: String)
+    /// Data that is not in place may still exist.
+    case findData(clusterID: String)
     /// Only a learner's copy is left.
     case recoverFromLearner(clusterID: String)
     /// An unmanaged voter is silent.
@@ -92,6 +94,7 @@ package enum Remedy: Hashable, Sendable, Codable {
         case .approveRecovery, .recoverFromLearner, .recoverWithoutVoter, .restoreFromVoter,
             .restoreFromVoters, .removeVoter:
             "a-majority-is-lost"
+        case .findData: "data-is-missing"
         case .restoreOrRecreate: "all-data-is-lost"
         case .saveDeletedFiles: "files-deleted-under-running-members"
         case .providePassword: "keys-or-passwords-are-lost"

@@ -4,6 +4,8 @@ package import ClusterAPI
 package enum Fact: Hashable, Sendable {
     /// The member has a WAL. From now on an empty directory means lost data.
     case hasLog(member: String)
+    /// The member's files were seen deleted, or it has data again.
+    case seenDeleted(member: String, Bool)
     /// A member marked for removal has exited because it was removed. The response to the removal
     /// may have been lost, and no other member may be left to ask.
     case unlisted(member: String, at: Timestamp)
@@ -35,7 +37,7 @@ package enum Fact: Hashable, Sendable {
     package var changesMembership: Bool {
         switch self {
         case .unlisted, .unmanagedVoters, .rejoined: true
-        case .forgottenIncarnations, .ledger, .raftPosition, .unusablePod: false
+        case .forgottenIncarnations, .ledger, .raftPosition, .unusablePod, .seenDeleted: false
         case .hasLog, .restoreServed, .restoreRefused, .damaged, .user, .inheritance: false
         }
     }
@@ -66,6 +68,9 @@ package enum Fact: Hashable, Sendable {
             guard let observed = seen.member(member.name) else { continue }
             if observed.directory == .intact, !member.hasLog {
                 facts.append(.hasLog(member: member.name))
+            }
+            if let isDeleted = observed.isSeenDeleted, isDeleted != (member.isSeenDeleted == true) {
+                facts.append(.seenDeleted(member: member.name, isDeleted))
             }
             // A recovery has already fixed whose votes count.
             if record.activity.recovery == nil, let departure = member.departure,
@@ -99,6 +104,8 @@ extension ClusterRecord {
         for fact in facts {
             switch fact {
             case .hasLog(let name): update(name) { $0.hasLog = true }
+            case .seenDeleted(let name, let isDeleted):
+                update(name) { $0.isSeenDeleted = isDeleted ? true : nil }
             case .unlisted(let name, let time): update(name) { $0.departure?.unlistedAt = time }
             case .unmanagedVoters(let found): unmanagedVoters = found.isEmpty ? nil : found
             case .user(let name, let entry):

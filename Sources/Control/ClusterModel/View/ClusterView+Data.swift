@@ -77,7 +77,7 @@ extension MemberView {
 extension ClusterRecord {
     /// A user approves a recovery with this annotation. Its value is the ID of the lost cluster, so
     /// it approves only one.
-    static let approvalAnnotation = "etcd-operator.dev/recover-cluster"
+    package static let approvalAnnotation = "etcd-operator.dev/recover-cluster"
 
     package var isRecoveryApproved: Bool {
         accepted.metadata.annotations[Self.approvalAnnotation] == clusterID

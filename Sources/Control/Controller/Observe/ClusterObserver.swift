@@ -174,6 +174,7 @@ final class ClusterObserver {
             process: volume.lockedBy.map(ProcessState.foreign) ?? process.state,
             probe: Probe(.exited)
         )
+        observed.whereabouts = volume.whereabouts
         observed.diskFault = volume.diskFault
         observed.isStopping = process.isStopping
         observed.killedAt = process.killedAt

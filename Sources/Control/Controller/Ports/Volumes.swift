@@ -44,6 +44,8 @@ package protocol VolumeReader: Sendable {
 
 package struct VolumeObservation: Hashable, Sendable, Codable {
     package var state: DirectoryState
+    /// See `MemberObservation.whereabouts`. An agent of 0.5.0 reports none.
+    package var whereabouts: Whereabouts?
     /// Why the data counts as in use although the runtime has no process for it.
     package var lockedBy: String?
     /// Why the disk of a stopped member takes no writes.

@@ -32,7 +32,7 @@ extension ClusterView {
         var causes: [String] = []
         if !lost.isEmpty {
             let count = "\(lost.count) of \(presumed.count) voters"
-            causes.append("the data of \(count) is lost (\(lost.names))")
+            causes.append("the data of \(count) is \(describeLoss(of: lost))")
         }
         let unstarted = (record.unmanagedVoters ?? []).filter { !$0.hasStarted }.map { "\($0.id)" }
         if !unstarted.isEmpty {
@@ -82,6 +82,9 @@ extension ClusterView {
             findings.note(.degraded, .everythingLost, what)
             let action = "the latest backup is restored"
             return wait(delay, for: returnOfData, until: action, because: what)
+        }
+        if mayRestoreAutomatically, awaitsAbsentData(under: spec.healing.dataLoss.policy) {
+            return awaitAbsentData(.everythingLost, what, &findings)
         }
         let learner = members.first { $0.isJoining && $0.record.hasLog && $0.directory == .intact }
         if let learner {
@@ -151,13 +154,26 @@ extension ClusterView {
         if let (blocker, remedy) = recoveryBlocker {
             return findings.refuse(.quorumLost, why + blocker, advising: remedy, seen)
         }
-        findings.note(.degraded, .quorumLost, why)
         let policy = spec.healing.quorumLoss
+        if awaitsAbsentData(under: policy.policy) {
+            return awaitAbsentData(.quorumLost, why, &findings)
+        }
+        findings.note(.degraded, .quorumLost, why)
         let delay = policy.after - elapsed(since: seen.quorumLostSince ?? seen.now.monotonic)
         if policy.policy.isAutomatic, delay > .zero {
             return wait(delay, for: awaiting, until: "recovery begins", because: why)
         }
         return .act(.beginRecovery, because: why)
+    }
+
+    private func awaitAbsentData(_ reason: Reason, _ why: String, _ findings: inout Findings)
+        -> Proposal
+    {
+        let remedy = Remedy.findData(clusterID: record.clusterID)
+        var refusal = findings.refuse(reason, why, advising: remedy, seen)
+        // Nothing triggers a reconcile when the data returns, or a deletion ends.
+        refusal.plan.recheckAfter = .seconds(2)
+        return refusal
     }
 
     /// The rest of the message, if the recovery needs a user.

@@ -14,6 +14,7 @@ final class MemberAgents: Sendable {
     private let reader: ObjectReader
     private let records: ConfigMapRecords
     private let shared: SharedObjects
+    private let volumes: VolumeWatch
     private let entries = Mutex<[String: MemberEntry]>([:])
     private let sequence = Atomic<UInt64>(0)
 
@@ -22,6 +23,7 @@ final class MemberAgents: Sendable {
         self.records = records
         self.shared = shared
         reader = ObjectReader(context: context)
+        volumes = VolumeWatch(context, records: records)
     }
 
     subscript(member: String) -> MemberEntry { entries.withLock { $0[member] } ?? MemberEntry() }
@@ -77,6 +79,7 @@ final class MemberAgents: Sendable {
         do throws(OperatorError) {
             evidence.pod = try await reader.pod(name, of: record)
             evidence.claim = try await reader.claim(of: name, record)
+            evidence.whereabouts = await volumes.observe(name, claim: evidence.claim, in: record)
             if evidence.hasNoVolume, let node = records.nodes[name] {
                 let found = try await context.api.read(.nodes, node, in: nil)
                 evidence.lastNode = found.map { NodeView($0) }

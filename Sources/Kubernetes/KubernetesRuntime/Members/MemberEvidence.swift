@@ -1,6 +1,6 @@
 package import AgentProtocol
 package import ClusterAPI
-import ClusterModel
+package import ClusterModel
 package import Controller
 import KubernetesModel
 
@@ -26,6 +26,9 @@ package struct MemberEvidence: Sendable {
     package var obstacle: SchedulingObstacle?
     /// How long that has been the obstacle.
     package var obstacleFor = Duration.zero
+
+    /// What became of its volume; nil while it has one.
+    package var whereabouts: Whereabouts?
 
     package var report: AgentReport?
     package var agentError: String?
@@ -74,9 +77,12 @@ package struct MemberEvidence: Sendable {
 
     package func volume(at now: Timestamp) -> VolumeObservation {
         guard let report else {
-            return VolumeObservation(state: isFenced ? .gone : .unreachable(absence(at: now)))
+            var volume = VolumeObservation(state: isFenced ? .gone : .unreachable(absence(at: now)))
+            volume.whereabouts = isDeclaredLost ? .destroyed : whereabouts
+            return volume
         }
         var volume = report.volume
+        if isDeclaredLost { volume.whereabouts = .destroyed }
         volume.claim = claim?.facts
         let isRunning = report.processID != nil
         if case .unknown(let why) = volume.state {

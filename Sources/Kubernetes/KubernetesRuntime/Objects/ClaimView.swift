@@ -16,6 +16,7 @@ package struct ClaimView: Hashable, Sendable {
     /// The size and class that the spec asked for.
     let request: String?
     let storageClass: String?
+    let volumeName: String?
     let requestedSize: Quantity?
     let capacity: Quantity?
     /// Why the storage driver failed to expand the volume after Kubernetes accepted the request.
@@ -50,6 +51,7 @@ package struct ClaimView: Hashable, Sendable {
         member = claim.name == "\(owner ?? "")-\(labels[MetadataKey.uid] ?? "")" ? owner : nil
         request = annotations[MetadataKey.request]
         storageClass = claim["spec", "storageClassName"].stringValue
+        volumeName = claim["spec", "volumeName"].stringValue
         requestedSize = Self.size(claim["spec", "resources", "requests", "storage"])
         capacity = Self.size(claim["status", "capacity", "storage"])
         expansionError = ["ControllerResizeError", "NodeResizeError"].map(claim.condition)

@@ -84,7 +84,8 @@ package struct ChaosRunner {
         if scenario.losesData {
             for name in names {
                 // Inside the member's directory, so that the rename stays on its disk.
-                let lost = "\(cluster.member(name).path)/lost-\(now.fileName)"
+                let taken = MemberDirectory.chaosPrefix + now.fileName
+                let lost = "\(cluster.member(name).path)/\(taken)"
                 try onDisk { () throws(DiskError) in
                     try directory.disk.rename(cluster.member(name).data, to: lost)
                 }

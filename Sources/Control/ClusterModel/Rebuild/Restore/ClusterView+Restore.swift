@@ -31,7 +31,8 @@ extension ClusterView {
     /// data is lost and such a restore is allowed.
     package var automaticRestoreDelay: Duration? {
         guard record.activity.hasBootstrapped, record.desired == .up, spec.replicas > 0,
-            mayRestoreAutomatically, memberWithUnknownData == nil, hasLostAllData
+            mayRestoreAutomatically, memberWithUnknownData == nil, hasLostAllData,
+            !awaitsAbsentData(under: spec.healing.dataLoss.policy)
         else { return nil }
         let delay = spec.healing.dataLoss.after
         // Never on the first observation of the loss.
@@ -44,7 +45,7 @@ extension ClusterView {
             || mayRestoreAutomatically
     }
 
-    private var mayRestoreAutomatically: Bool {
+    package var mayRestoreAutomatically: Bool {
         spec.healing.dataLoss.policy.isAutomatic && (seen.backups?.last != nil || mayRepeatOrigin)
             && !record.hasRestored(dataLossRestore.id)
     }

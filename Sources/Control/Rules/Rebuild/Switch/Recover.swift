@@ -74,6 +74,8 @@ extension ClusterView {
             return "the cluster was stopped with `etcd-operator down`"
         } else if spec.replicas == 0 {
             return "spec.replicas is 0"
+        } else if let why = absenceDuringRebuild {
+            return why
         } else if !hasLostQuorum, seedDestination == nil, recovery.room == nil {
             if let fault = seen.destinationFault { return "spec.network is unusable: \(fault)" }
             // Members whose Pods were deleted to make room for the seed can no longer show their
