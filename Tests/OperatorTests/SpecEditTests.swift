@@ -122,6 +122,17 @@ import Testing
         #expect(String(decoding: next.bytes, as: UTF8.self).contains(#"timeline: "1f2e3d4c-2""#))
     }
 
+    @Test func `the approval of a recovery is written as an annotation`() throws {
+        let edit = try SpecEdit(
+            file: "/specs/a.yaml",
+            text: Array(Self.one.utf8),
+            cluster: ClusterName(name: "one"),
+            setting: .approvedRecovery(clusterID: "1e3")
+        )
+        let metadata = #"{ name: one, annotations: {etcd-operator.dev/recover-cluster: "1e3"} }"#
+        #expect(String(decoding: edit.bytes, as: UTF8.self).hasSuffix(metadata))
+    }
+
     @Test(arguments: ["quickstart", "tuned"])
     func `scaling a sample manifest changes only one line`(name: String) throws {
         let path = "\(repositoryRoot())/Manifests/samples/\(name).yaml"

@@ -48,6 +48,10 @@ struct KubernetesCluster: ClusterHandle {
 
     var isExternal: Bool { !object["spec", "external"].isNull }
 
+    func approveRecovery(of clusterID: String) throws {
+        try kubectl.annotate(name.name, ClusterRecord.approvalAnnotation, with: .string(clusterID))
+    }
+
     func checkHasStore() throws {
         if hasStore { return }
         throw CommandFailure(

@@ -58,6 +58,7 @@ private struct PluginCommand: ParsableCommand {
                 subcommands: [
                     BackupCommand<KubernetesBackups>.self, RestoreCommand<KubernetesRestore>.self,
                     UndeleteCommand<KubernetesBackups>.self, ReplaceCommand<Kubectl>.self,
+                    RecoverCommand<Kubectl>.self,
                 ]
             ),
         ]

@@ -40,6 +40,9 @@ package protocol ClusterHandle {
     /// Asks the operator to replace a member, and returns once it has been removed.
     func replace(_ member: String, id: EtcdMemberID) async throws
 
+    /// Sets the annotation that lets the operator rebuild the cluster with this ID.
+    func approveRecovery(of clusterID: String) throws
+
     /// The EtcdUser of this name, which may be another cluster's.
     func user(named name: String) throws -> UserResource?
 

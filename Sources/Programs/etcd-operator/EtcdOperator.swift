@@ -81,7 +81,7 @@ struct EtcdOperator: AsyncParsableCommand {
                 subcommands: [
                     BackupCommand<BackupScope>.self, RestoreCommand<LocalRestore>.self,
                     UndeleteCommand<LocalUndelete>.self, ReplaceCommand<LocalClusters>.self,
-                    ChaosCommands.self,
+                    RecoverCommand<LocalClusters>.self, ChaosCommands.self,
                 ]
             ),
             CommandGroup(

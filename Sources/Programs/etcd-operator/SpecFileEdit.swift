@@ -42,6 +42,7 @@ struct SpecFileEdit: ParsableArguments {
             case .replicas: "scale"
             case .restartedAt: "restart"
             case .restore: "restore all of"
+            case .approvedRecovery: "recover"
             }
         try directory.resource(name).checkManaged(to: action)
         if let filename { Sudo.noteNamed(filename) }

@@ -121,6 +121,29 @@ extension EndToEndTests {
             }
         }
 
+        /// Safety rule 5: proven loss.
+        @Test func `a majority's moved data is awaited until a user runs recover`() async throws {
+            try await LoadedCluster.with(.ours) { loaded in
+                let early = try await loaded.cluster.operatorCommand("recover", "quickstart")
+                #expect(early.status == 4)
+                let leader = try #require(try loaded.status()["leader"] as? String)
+                let followers = LoadedCluster.names(0, 1, 2).filter { $0 != leader }
+                try await loaded.behindTheOperatorsBack {
+                    try await loaded.end(followers)
+                    for data in followers.map({ loaded.data(of: $0) }) {
+                        try FileManager.default.moveItem(atPath: data, toPath: data + ".away")
+                    }
+                }
+                try await eventually("the status has the command") {
+                    let plan = try loaded.status()["plan"] as? [String: Any]
+                    return (plan?["reason"] as? String)?.contains("recover quickstart") == true
+                }
+                let approval = try await loaded.cluster.operatorCommand("recover", "quickstart")
+                try #require(approval.status == 0, "\(approval.errors)")
+                try await loaded.settle(as: LoadedCluster.names(3, 4, 5))
+            }
+        }
+
         @Test
         func `the operator disarms the NOSPACE alarm after a cluster exceeds its quota`()
             async throws

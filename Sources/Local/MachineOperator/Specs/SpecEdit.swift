@@ -12,12 +12,19 @@ package struct SpecEdit: Hashable, Sendable {
         case replicas(Int)
         case restartedAt(Timestamp)
         case restore(ClusterSpec.Restore)
+        case approvedRecovery(clusterID: String)
+
+        /// The top-level key above `field`.
+        fileprivate var root: String {
+            if case .approvedRecovery = self { "metadata" } else { "spec" }
+        }
 
         fileprivate var field: String {
             switch self {
             case .replicas: "replicas"
             case .restartedAt: "restartedAt"
             case .restore: "restore"
+            case .approvedRecovery: "annotations"
             }
         }
 
@@ -26,15 +33,18 @@ package struct SpecEdit: Hashable, Sendable {
             case .replicas(let count): "spec.\(field) is \(count)"
             case .restartedAt(let time): "spec.\(field) is \(time)"
             case .restore(let restore): "spec.\(field).id is \(restore.id)"
+            case .approvedRecovery(let id): "\(ClusterRecord.approvalAnnotation) is \(id)"
             }
         }
 
-        /// The values to write, by key path below `spec`; nil removes a key. Each new key is
+        /// The values to write, by key path below `root`; nil removes a key. Each new key is
         /// inserted at the top of its mapping.
         fileprivate var values: [(path: [String], value: ScalarValue?)] {
             switch self {
             case .replicas(let count): [([field], .integer(Int64(count)))]
             case .restartedAt(let time): [([field], .string(time.description))]
+            case .approvedRecovery(let id):
+                [([field, ClusterRecord.approvalAnnotation], .string(id))]
             case .restore(let restore):
                 [
                     ([field, "allowOldUsers"], restore.allowsOldUsers.map { .boolean($0) }),
@@ -57,11 +67,13 @@ package struct SpecEdit: Hashable, Sendable {
             return [(path: [field, "to"], value: nil)]
         }
 
-        fileprivate func apply(to spec: inout ClusterSpec) {
+        fileprivate func apply(to cluster: inout EtcdCluster) {
             switch self {
-            case .replicas(let count): spec.replicas = count
-            case .restartedAt(let time): spec.restartedAt = time.description
-            case .restore(let restore): spec.restore = restore
+            case .replicas(let count): cluster.spec.replicas = count
+            case .restartedAt(let time): cluster.spec.restartedAt = time.description
+            case .restore(let restore): cluster.spec.restore = restore
+            case .approvedRecovery(let id):
+                cluster.metadata.annotations[ClusterRecord.approvalAnnotation] = id
             }
         }
     }
@@ -92,8 +104,9 @@ package struct SpecEdit: Hashable, Sendable {
         guard let declared = old.clusters.first(where: { $0.name == name }) else {
             throw OperatorError(.notFound, "the file does not declare \(name)", at: path)
         }
-        before = (record.flatMap(old.cluster(for:)) ?? declared).spec
-        let field = "spec.\(change.field)"
+        let resolved = record.flatMap(old.cluster(for:)) ?? declared
+        before = resolved.spec
+        let field = "\(change.root).\(change.field)"
         var edited = text
         var mark = Mark(line: 1, column: 1)
         do throws(YAMLError) {
@@ -104,7 +117,7 @@ package struct SpecEdit: Hashable, Sendable {
             for (path, value) in values {
                 let edit = try ScalarEdit(
                     of: edited,
-                    setting: object + ["spec"] + path,
+                    setting: object + [change.root] + path,
                     to: value,
                     inDocument: document
                 )
@@ -121,7 +134,7 @@ package struct SpecEdit: Hashable, Sendable {
         if let error = new.errors.first { throw OperatorError(.usage, error) }
         var wanted = old.clusters
         for index in wanted.indices where wanted[index].name == name {
-            change.apply(to: &wanted[index].spec)
+            change.apply(to: &wanted[index])
         }
         guard new.clusters == wanted else {
             throw OperatorError(
@@ -131,9 +144,9 @@ package struct SpecEdit: Hashable, Sendable {
                 remedy: "edit the file manually"
             )
         }
-        var after = before
+        var after = resolved
         change.apply(to: &after)
-        bytes = after == before ? text : edited
+        bytes = after == resolved ? text : edited
         place = "\(path.escapingControls()):\(mark)"
         warnings = new.warnings.filter { !old.warnings.contains($0) && !new.skipped.contains($0) }
     }

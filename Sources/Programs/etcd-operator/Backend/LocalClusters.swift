@@ -117,6 +117,22 @@ struct LocalCluster: ClusterHandle {
         try await ControlClient(directory, waiting: Terminal.reportWaiting).replace(id, in: name)
     }
 
+    func approveRecovery(of clusterID: String) throws {
+        guard let record = try files.record() else {
+            throw CommandFailure(.failed, "\(name.argument) has no record")
+        }
+        let replacement = try SpecReplacement(of: record.source)
+        let edit = try SpecEdit(
+            file: record.source,
+            text: replacement.text,
+            cluster: name,
+            setting: .approvedRecovery(clusterID: clusterID),
+            in: record
+        )
+        if edit.bytes != replacement.text { try replacement.write(edit.bytes) }
+        OperatorPresence(directory, asking: true).warn(afterEditing: record.source)
+    }
+
     func user(named name: String) throws -> UserResource? {
         try files.users.resources().first { $0.metadata.name == name }
     }
