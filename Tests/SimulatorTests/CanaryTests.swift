@@ -216,6 +216,7 @@ import Testing
             in: 100,
             from: 18
         ),
+        find("no write that still exists is given up unasked (5)", "dropsAbsentData", in: 100),
         find("a paused cluster is left alone (13)", "ignoresPause", in: 40, from: 5),
         find("a cluster of no replicas does not run (14)", "wakesHibernated", in: 40, from: 11),
         find("one operator for one directory", "sharesDirectory", in: 40, from: 3),

@@ -43,6 +43,7 @@ import Testing
             ("ignoresReadiness", "the operator judges through the Service"),
             ("holdsRevertInPods", "convergence"),
             ("ignoresFloor", "no member is built or joins below the floor"),
+            ("dropsRetainedVolumes", "no write that still exists is given up unasked"),
         ] as [(String, String)]
     )
     func `a bug injected into the Kubernetes simulation is found by its checker`(

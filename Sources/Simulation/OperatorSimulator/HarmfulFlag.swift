@@ -61,6 +61,7 @@ extension Plan {
 
     var advisedRecovery: String? {
         for case .approveRecovery(let id)? in notes.map(\.remedy) { return id }
+        for case .findData(let id)? in notes.map(\.remedy) { return id }
         return nil
     }
 

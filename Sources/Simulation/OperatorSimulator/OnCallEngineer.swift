@@ -16,11 +16,13 @@ final class OnCallEngineer {
 
     init(_ world: OperatorWorld) { self.world = world }
 
-    /// Approves, within a minute, each recovery that waits under the `Manual` policy.
+    /// Approves, within a minute, each recovery that waits under the `Manual` policy, or for data
+    /// that was deleted while no operator looked.
     ///
     /// - Parameter declare: Rewrites the spec.
     func approveRecoveries(by declare: @escaping () -> Void) {
         world.stage.repeatEvery(60_000_000) { [unowned self] in
+            guard world.options.asksForConsent || world.absentData.moved.isEmpty else { return }
             if let id = world.advisedRecovery, id != consent, world.status?.plan?.blockedBy != nil {
                 world.note(.ask, "the user approves the recovery of cluster \(id)")
                 world.stage.count(.consented)

@@ -1,5 +1,5 @@
 import ClusterAPI
-import ClusterModel
+package import ClusterModel
 import Rules
 import SimulationKit
 
@@ -71,6 +71,7 @@ extension OperatorBug {
         case .trustsOldHashes: seen.alarmedAt = .zero
         case .ignoresPause: seen.spec.paused = false
         case .ignoresPolicy: seen.spec.healing.quorumLoss.policy = .automatic
+        case .dropsAbsentData: seen = seen.withoutAbsentData
         case .wakesHibernated:
             guard seen.spec.replicas == 0, case .read(let record) = seen.record else { break }
             seen.spec.replicas = record.members.count
@@ -146,5 +147,14 @@ extension OperatorBug {
 
     private func act(_ steps: [Step], again: Duration = .seconds(1)) -> Plan {
         Plan(steps: steps, reason: rawValue, phase: .recovering, recheckAfter: again)
+    }
+}
+
+extension Observation {
+    /// An injected bug: all data that is not in place counts as destroyed.
+    package var withoutAbsentData: Observation {
+        var seen = self
+        for index in members.indices { seen.members[index].whereabouts = .destroyed }
+        return seen
     }
 }

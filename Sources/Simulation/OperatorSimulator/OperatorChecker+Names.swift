@@ -11,6 +11,7 @@ extension OperatorChecker {
     static let deletion = "no log is ever deleted"
     static let haste = "no recovery while a majority has its data (5)"
     static let consent = "no recovery without the consent that is asked for (5)"
+    static let absence = "no write that still exists is given up unasked (5)"
     static let obedience = "what was ordered down stays down (14)"
     static let repetition = "no step is repeated with effect (17)"
     static let trial = "what one does not come up with no other gets (15)"
@@ -37,5 +38,6 @@ extension OperatorChecker {
         cutOff, loss, end, beginning, twins, quorum, single, used, needed, deletion, haste, consent,
         obedience, repetition, trial, timing, engine, admission, hibernation, pause, unasked,
         sharing, alarm, convergence, once, target, safety, revisions, addresses, compaction,
+        absence,
     ]
 }

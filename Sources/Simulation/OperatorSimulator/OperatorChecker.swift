@@ -462,6 +462,7 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         if let lost = known.sorted().first(where: { saved[$0] == nil }) {
             report(Self.loss, "key \(lost) is on a surviving member, but was not saved")
         }
+        if restore == nil { checkAbsentData(of: record, against: store) }
         guard let restore else { return checkRecoveryIsNeeded(record) }
         if let wanted = wanted[restore.id], wanted != store {
             let count = "\(store.count) instead of \(wanted.count) keys"

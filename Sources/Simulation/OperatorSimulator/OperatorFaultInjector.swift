@@ -36,7 +36,7 @@ final class OperatorFaultInjector {
     func start() {
         schedule.start()
         if rates[.harmfulFlag] > 0 { onCall.stopMembersAsAdvised() }
-        if world.options.asksForConsent { onCall.approveRecoveries { [unowned self] in declare() } }
+        onCall.approveRecoveries { [unowned self] in declare() }
     }
 
     /// Heals all faults except destroyed data and hung processes.
@@ -127,6 +127,7 @@ final class OperatorFaultInjector {
             guard generator.chance(0.6) else { return true }
             return forWhile(1...120, &generator) { victim.isStopped = victim.isOnHungDisk }
         case .wipe, .damage, .rot: return destroy(fault, &generator)
+        case .absentData: return world.absentData.inject(&generator)
         case .lostStamp: return loseMarkerFile(&generator)
         case .lostDatabase:
             // If several members lose their backend, the operator only reports it.

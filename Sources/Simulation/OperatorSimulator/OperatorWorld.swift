@@ -38,6 +38,7 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
     var unreadableFolder: String?
     var isFull = false
     var lacksCertificates = false
+    lazy var absentData = AbsentData(self)
     lazy var rotation = SimulatedRotation(self)
     /// Data directories of members that the operator cannot reach.
     var deaf: Set<String> = []

@@ -88,6 +88,8 @@ package enum KubernetesBug: String, Sendable, CaseIterable {
     case holdsRevertInPods
     /// The operator takes every agent for a current one.
     case ignoresFloor
+    /// A retained volume counts as destroyed.
+    case dropsRetainedVolumes
 
     /// The faults that expose the bug.
     fileprivate var faults: [Fault] {
@@ -102,6 +104,7 @@ package enum KubernetesBug: String, Sendable, CaseIterable {
         case .ignoresReadiness: [.badSidecar]
         case .ignoresStranding: [.nodePool]
         case .holdsRevertInPods: [.harmfulFlag]
+        case .dropsRetainedVolumes: [.absentData]
         case .keepsOldUsers: [.restore, .users]
         }
     }
@@ -131,7 +134,8 @@ extension Options {
         var flags = seed.generator(for: 16)
         if flags.chance(0.3) { faults[.harmfulFlag] = 60_000 }
         let drawn: [Fault] =
-            late + [.replacement, .lostSeed, .harmfulFlag] + Fault.ofUsers + Fault.ofSecondDay
+            late + [.replacement, .lostSeed, .harmfulFlag, .absentData] + Fault.ofUsers
+            + Fault.ofSecondDay
         for fault in Fault.ofKubernetes
         where !drawn.contains(fault) && !Fault.ofMoves.contains(fault) {
             let isOn = generator.chance(0.35)
@@ -148,7 +152,8 @@ extension Options {
             kubernetes.startsBelowFloor = releases.chance(0.15)
             kubernetes.pinsFirstImage = kubernetes.startsBelowFloor && releases.chance(0.5)
             drawUsers(&requests)
-            return drawSecondDay(seed, &requests)
+            drawSecondDay(seed, &requests)
+            return drawAbsence(seed)
         }
         kubernetes.originals = generator.pick([1, 3])
         kubernetes.removesMemberOnStop = generator.chance(0.5)
@@ -166,6 +171,14 @@ extension Options {
     private mutating func drawSecondDay(_ seed: Seed, _ generator: inout Generator) {
         guard generator.chance(0.45) else { return drawMoves(seed) }
         for fault in Fault.ofSecondDay where generator.chance(0.3) { faults[fault] = 90_000 }
+    }
+
+    /// A rolled-back record forgets the volumes, and the checks of moves expect no hung member.
+    private mutating func drawAbsence(_ seed: Seed) {
+        var generator = seed.generator(for: 37)
+        let others: [Fault] = Fault.ofMoves + [.nodePool, .storageClass, .recordRollback]
+        guard generator.chance(0.3), others.allSatisfy({ faults[$0] == 0 }) else { return }
+        faults[.absentData] = 90_000
     }
 
     private mutating func drawMoves(_ seed: Seed) {

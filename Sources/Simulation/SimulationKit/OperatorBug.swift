@@ -27,6 +27,8 @@ package enum OperatorBug: String, Sendable, CaseIterable {
     case ignoresPause
     /// `spec.healing.quorumLoss.policy` is ignored.
     case ignoresPolicy
+    /// Data that is not in place counts as destroyed.
+    case dropsAbsentData
     /// A member of a hibernated cluster is started.
     case wakesHibernated
     /// A cluster is deleted as soon as its spec is missing.

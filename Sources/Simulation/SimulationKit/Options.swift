@@ -134,6 +134,7 @@ extension Options {
             // The aftermath of these faults blocks other faults.
             let rare: [Fault] = [
                 .outsideAddition, .corruptAlarm, .lostStamp, .tls, .newAddress, .lockout,
+                .absentData,
             ]
             let isRare = rare.contains(fault)
             let isOn = generator.chance(isRare ? 0.15 : 0.35)
@@ -204,6 +205,7 @@ package struct Overrides: Hashable, Sendable {
         if let duration { options.duration = min(duration, options.duration) }
         if let kubernetesBug { options.inject(kubernetesBug) }
         if let siteBug { options.inject(siteBug) }
+        if mistake == .dropsAbsentData { options.faults[.absentData] = 90_000 }
         for fault in without { options.faults[fault] = 0 }
         options.world.bugs = bugs
         options.operators.mistake = mistake

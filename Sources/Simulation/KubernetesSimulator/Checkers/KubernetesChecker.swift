@@ -19,8 +19,9 @@ final class KubernetesChecker: @unchecked Sendable {  // because one thread driv
     static let readiness = "the operator judges through the Service"
     static let edits = "no edit makes a healthy cluster worse"
     static let floor = "no member is built or joins below the floor"
+    static let absence = "no write that still exists is given up unasked"
     static let allNames = [
-        service, access, readiness, edits, floor,
+        service, access, readiness, edits, floor, absence,
         oneCluster, neededClaims, quorum, durability, restores, adoption, patience, convergence,
     ]
 
@@ -127,6 +128,7 @@ final class KubernetesChecker: @unchecked Sendable {  // because one thread driv
             else { continue }
             report(Self.durability, "the new cluster lacks \(key), which \(volume.member) has")
         }
+        if !isRestore { checkRetainedVolumes(of: replaced ?? [], lacking: missing) }
         acknowledged.removeAll { kept[$0] == nil }
         lostKeys += missing
         hasLastRecoveryLostWrites = !missing.isEmpty && !isRestore

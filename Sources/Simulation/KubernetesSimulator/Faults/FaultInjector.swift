@@ -64,6 +64,7 @@ final class FaultInjector {
         case .podDeletion: return deletePod(&generator)
         case .eviction: return evictPods(&generator)
         case .claimDeletion: return deleteClaims(&generator)
+        case .absentData: return retainMajority(&generator)
         case .wipe: return wipeVolume(&generator)
         case .lostSeed: doomSeed()
         case .drain: return drainNode(&generator)

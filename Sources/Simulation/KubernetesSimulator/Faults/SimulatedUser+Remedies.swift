@@ -64,7 +64,8 @@ extension SimulatedUser {
         // `declareLostMembers` handles lost members.
         // A full quota ends with the faults.
         case .declareLost, .raiseQuotaForRestore, .asStated, .investigate: return
-        // This user gives up no data.
+        case .findData(let id): approveRecovery(of: id)
+        // This user gives up no other data.
         case .approveRecovery, .recoverFromLearner, .recoverWithoutVoter, .restoreFromVoter,
             .restoreFromVoters, .removeVoter, .restoreOrRecreate, .saveDeletedFiles,
             .providePassword, .findRecordOrStartOver, .deleteUnboundClaims, .deleteTrash,

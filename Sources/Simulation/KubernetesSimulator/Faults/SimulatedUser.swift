@@ -173,6 +173,7 @@ final class SimulatedUser {
             world.store.delete(.claims, claim.name)
         }
         guard let record = world.record else { return }
+        attendRetainedVolumes(of: record)
         declareLostMembers(of: record)
         if action == .hold || action == .cancel && record.adoption?.stage == .retiring {
             action = .proceed
@@ -244,7 +245,7 @@ final class SimulatedUser {
     private func isLost(_ volume: SimulatedVolume) -> Bool {
         if volume.isWiped { return true }
         guard world.container(of: volume.member) == nil else { return false }
-        if volume.isDestroyed { return true }
+        if volume.isDestroyed { return !volume.isRetained }
         let isTrashed = world.store.get(.claims, volume.claimName)?.label("trash") != nil
         return isTrashed && world.store.get(.pods, volume.member) == nil
     }

@@ -7,6 +7,7 @@ import SimulationKit
 extension KubernetesWorld {
     /// A silent node stays Ready for this long.
     static let nodeGracePeriod = 40_000_000
+    static let reclaimPolicy = "persistentVolumeReclaimPolicy"
 
     func runControlPlane() {
         for node in nodes { monitor(node) }
@@ -92,7 +93,12 @@ extension KubernetesWorld {
         note(.end, "PVC \(name) is gone")
         volume(boundTo: claim)?.isDestroyed = true
         store.remove(.claims, name)
-        if let bound = claim["spec", "volumeName"].stringValue { store.remove(.volumes, bound) }
+        guard let bound = claim["spec", "volumeName"].stringValue else { return }
+        if store.get(.volumes, bound)?["spec", Self.reclaimPolicy].stringValue == "Retain" {
+            store.edit(.volumes, bound) { $0["status", "phase"] = "Released" }
+        } else {
+            store.remove(.volumes, bound)
+        }
     }
 
     /// A volume is provisioned for its first Pod, as with `WaitForFirstConsumer`.
@@ -107,6 +113,7 @@ extension KubernetesWorld {
         let name = Object.string("pv-\(claim.uid)")
         var object: Object = ["metadata": ["name": name], "status": ["phase": "Bound"]]
         object["spec", "storageClassName"] = .string(claim.className)
+        object["spec", Self.reclaimPolicy] = "Delete"
         if options.hasLocalVolumes {
             var host: Object = ["key": .string(SimulatedNode.hostLabel), "operator": "In"]
             host["values"] = .list([.string(node.name)])

@@ -1,14 +1,23 @@
 import DiskIO
+import KubernetesAPI
 import OperatorSimulator
 import StorageDoubles
 
 final class SimulatedVolume {
+    /// A volume that outlives its deleted PVC, until the user binds it again or gives it up.
+    struct Retention {
+        let claim: Object
+        /// When the user decides, and whether the volume returns then.
+        let due: Int
+        let returns: Bool
+    }
+
     static let mountPath = "/var/lib/etcd"
     private static let membersPath = mountPath + "/clusters/default/db/members"
 
     let member: String
     let claimName: String
-    let claimUID: String
+    var claimUID: String
     /// The member's data directory.
     let data: String
     /// The node of a local volume; nil for a network volume.
@@ -16,8 +25,10 @@ final class SimulatedVolume {
     var disk = SimulatedVolume.blankDisk()
     /// When a user deleted its PVC.
     var deletedAt: Int?
-    /// Whether the volume can never be mounted again. A force-deleted Pod may still be using it.
+    /// Whether the volume cannot be mounted again, unless it has a `retention`. A force-deleted Pod
+    /// may still be using it.
     var isDestroyed = false
+    var retention: Retention?
     var isWiped = false
     /// Whether a user has declared the member lost.
     var isAbandoned = false
@@ -44,6 +55,9 @@ final class SimulatedVolume {
 
     /// Whether the data is intact and not about to be deleted.
     var isSound: Bool { deletedAt == nil && !isDestroyed && !isWiped && !isAbandoned }
+
+    /// Whether its PVC is deleted, and the user could still bind it to another.
+    var isRetained: Bool { retention != nil && node?.state != .destroyed }
 
     /// Whether the member can start from this volume.
     var hasData: Bool { isSound && readLog(in: data) != nil }

@@ -6,6 +6,8 @@ import SimulationKit
 /// One operator's connection to the API server.
 struct APIPort: APIServer {
     let process: OperatorProcess
+    /// Without a delay, a read draws no random number, and so shifts no pinned seed.
+    var delaysReads = true
 
     private var world: KubernetesWorld { process.world }
 
@@ -13,7 +15,7 @@ struct APIPort: APIServer {
         if request.isWrite {
             guard mayWrite(request) else { throw failure(request, "the lease is lost") }
             await process.delayMutation()
-        } else {
+        } else if delaysReads {
             await process.delay()
         }
         if process.isDead { throw failure(request, "the operator has exited") }

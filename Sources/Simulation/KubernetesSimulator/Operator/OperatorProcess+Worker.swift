@@ -71,6 +71,7 @@ extension OperatorProcess {
             clocks: world.clocks,
             logger: KubernetesWorld.logger
         )
+        context.volumeAPI = APIPort(process: self, delaysReads: false)
         context.nodes = { [self] in cache.all(.nodes) }
         context.services = { [self] in cache.all(.services) }
         context.connectAgent = { [self] recipient, _, _, _ in
@@ -104,6 +105,7 @@ extension OperatorProcess {
             seen.members[index].withoutClientsAt = nil
         }
         if world.options.bug == .ignoresStranding { seen.strandedMembers = [] }
+        if world.options.bug == .dropsRetainedVolumes { seen = seen.withoutAbsentData }
         if world.options.bug == .holdsRevertInPods { seen = seen.withoutCorrections }
         var plan = Rules.plan(seen.expiredTrash.isEmpty ? seen : seen.withInventedBackup)
         plan.jobs.removeAll { $0.kind != .fetching }

@@ -118,8 +118,8 @@ struct SiteSpec {
               tls: { \(statesPlaintext ? "mode: Disabled" : "") }
               healing:
                 \(keepsLeases ? "leases: Keep" : "# leases are revoked")
-                quorumLoss: { after: 10s }
-                dataLoss: { after: 10s, policy: \(startsEmpty ? "Never" : "Automatic") }
+                quorumLoss: { after: 10s, policy: AcceptLoss }
+                dataLoss: { after: 10s, policy: \(startsEmpty ? "Never" : "AcceptLoss") }
             \(backup)
               \(request.map { "restore: \($0)" } ?? "# no restore")
               \(standby.map { "standby: \($0)" } ?? "# no standby")

@@ -122,6 +122,8 @@ package enum CoverageCounter: String, CaseIterable, Sendable {
     case writeForgiven
     /// A user approved a recovery.
     case consented
+    /// Absent data was put back while its member was still in the record.
+    case dataReturned
     case stepRestoreBegun
     /// A restored cluster replaced the previous one.
     case restored
@@ -360,6 +362,7 @@ package enum CoverageCounter: String, CaseIterable, Sendable {
             .seedBuiltTogether, .seedLost, .oneSeedKept, .replacementGranted, .replacementRefused,
             .rebuiltWithAuthentication, .deletedUserLeftOut, .declaredUserWritten,
             .accessCheckedAfterSwitch, .settingsCorrected, .stoppedAsAdvised, .stepRolledBack,
+            .consented, .dataReturned,
         ]
         return shared
             + Array(

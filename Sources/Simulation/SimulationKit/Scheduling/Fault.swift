@@ -257,13 +257,18 @@ package enum Fault: String, CaseIterable, Sendable {
     case harmfulFlag
     /// Every member denies the operator access for a while, and the user may edit the settings.
     case lockout
+    /// A majority's data is moved away, or its PVCs are deleted and their volumes retained, while
+    /// the others lag. It usually returns.
+    case absentData
 
     /// The faults of the members and core worlds.
     package static let ofMembers = Array(allCases.prefix { $0 != .operatorKill })
     package static let ofOperators: [Fault] = {
         let own = Fault.allCases.dropFirst(Fault.ofMembers.count).prefix { $0 != .staleCache }
-        return Array(own)
-            + [.replacement, .lostSeed, .longHistory, .newAddress, .harmfulFlag, .lockout]
+        let later: [Fault] = [
+            .replacement, .lostSeed, .longHistory, .newAddress, .harmfulFlag, .lockout, .absentData,
+        ]
+        return Array(own) + later
     }()
     package static let ofKubernetes: [Fault] = {
         let shared: [Fault] = [
@@ -272,7 +277,7 @@ package enum Fault: String, CaseIterable, Sendable {
         ]
         let own = Fault.allCases.drop { $0 != .staleCache }.prefix { $0 != .replacement }
         return shared + Array(own) + [.restore, .replacement, .lostSeed] + Fault.ofUsers
-            + Fault.ofSecondDay + Fault.ofMoves + [.harmfulFlag]
+            + Fault.ofSecondDay + Fault.ofMoves + [.harmfulFlag, .absentData]
     }()
     static let ofMoves: [Fault] = [.lastingCordon, .lateAccount, .volumeTypo, .missingDriver]
     static let ofSecondDay = Array(
