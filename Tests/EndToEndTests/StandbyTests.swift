@@ -297,9 +297,10 @@ extension EndToEndTests {
                         continuous: { enabled: true, flushInterval: 1s } }
                     """
                 let ports = "{ basePort: \(RunningCluster.nextPort()) }"
-                let cluster = try await RunningCluster.start(
-                    spec: try LoadedCluster.spec(kind, 1, ports, fields)
-                )
+                // The operator does not watch the files of a cluster that is down.
+                let spec = try LoadedCluster.spec(kind, 1, ports, fields)
+                    .replacing("dataLoss: {", with: "dataLoss: { policy: AcceptLoss,")
+                let cluster = try await RunningCluster.start(spec: spec)
                 try await cluster.takeLock()
                 try await cluster.putAndAwaitLog("good")
                 let file = cluster.folder.path + "/good.db"

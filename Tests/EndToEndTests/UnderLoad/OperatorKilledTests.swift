@@ -40,6 +40,14 @@ extension EndToEndTests.HealingUnderLoadTests {
     @Test func `quorum recovery completes although the operator keeps being killed`() async throws {
         try await LoadedCluster.each(Kind.firstOrAll(Kind.all)) { loaded in
             try await loaded.destroyLeaderAndFollower()
+            // Only this operator has seen the files deleted.
+            try await eventually("both deletions are recorded") {
+                let text = String(
+                    decoding: try readFile("\(loaded.folder)/cluster.json"),
+                    as: UTF8.self
+                )
+                return text.ranges(of: "\"isSeenDeleted\"").count == 2
+            }
             var record = ""
             var kills = 0
             repeat {

@@ -77,7 +77,8 @@ class Site(Operator):
                 "extraArgs": {"client-threads": self.client_threads},
                 "autoCompaction": {"mode": "Periodic", "retention": "2m"},
             },
-            "healing": {"quorumLoss": {"after": "5s"}},
+            # The operator may be killed before it has seen a wipe.
+            "healing": {"quorumLoss": {"after": "5s", "policy": "AcceptLoss"}},
             "backup": {
                 "schedule": f"@every {BACKUP_INTERVAL}s",
                 "continuous": {"enabled": True, "flushInterval": f"{FLUSH_INTERVAL}s"},

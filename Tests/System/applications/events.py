@@ -2,6 +2,7 @@
 
 import contextlib
 import math
+import shutil
 import threading
 import time
 from collections.abc import Callable, Iterator
@@ -132,6 +133,7 @@ class Events:
         victims = {name: pid for name, pid in cluster.members().items() if name != leader}
         for name in victims:
             cluster.path(f"members/{name}/data").rename(cluster.root / f"lost-{name}")
+            shutil.rmtree(cluster.root / f"lost-{name}")
         kill(list(victims.values()))
         cluster.settle("the cluster is recovered", lambda: cluster.status()["incarnation"] > old)
 
