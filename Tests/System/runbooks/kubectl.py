@@ -10,9 +10,6 @@ from .machine import edit
 def main(words: list[str]) -> None:
     if words[0] == "patch":
         edit(json.loads(words[-1]))
-    elif words[0] == "annotate":
-        key, _, value = words[-1].partition("=")
-        edit({"metadata": {"annotations": {key: value}}})
     else:
         verb = words[1:] if words[0] == "etcd-operator" else words
         os.execvp("sudo", ["sudo", "etcd-operator", *verb])

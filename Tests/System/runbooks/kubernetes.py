@@ -41,6 +41,7 @@ SPEC = {
         "unhealthyAfter": "15s",
         "replaceAfter": "25s",
         "quorumLoss": {"after": "10s"},
+        "dataLoss": {"after": "10s"},
     },
     "backup": {
         "schedule": "@daily",
@@ -169,6 +170,31 @@ def too_many_members(page: Runbook) -> None:
     if "Blocked by" not in page.follow(1):
         raise Failed("the plan is not blocked")
     edit({"replicas": 3})
+
+
+@runbook("Data is missing")
+def volumes_retained(page: Runbook) -> None:
+    old = status().fields["clusterID"]
+    members = "-l 'etcd-operator.dev/member,!etcd-operator.dev/trash'"
+    volumes = [claim["spec"]["volumeName"] for claim in get(f"pvc {members}")["items"]]
+
+    def set_policy(policy: str) -> None:
+        patch = json.dumps({"spec": {"persistentVolumeReclaimPolicy": policy}})
+        run(f"kubectl patch pv {' '.join(volumes)} -p '{patch}'")
+
+    set_policy("Retain")
+    run(f"kubectl delete pvc,pods {members}")
+    page.expect()
+    wait("each volume is named", lambda: all(name in page.describe() for name in volumes))
+    # Longer than the fencing of the members and `dataLoss.after`.
+    time.sleep(90)
+    page.expect()
+    for name in volumes:
+        page.follow(1, VOLUME=name)
+    wait("the cluster is Ready", is_healthy, 300)
+    if status().fields["clusterID"] != old:
+        raise Failed("the cluster was rebuilt")
+    set_policy("Delete")
 
 
 @runbook("A majority is unreachable")

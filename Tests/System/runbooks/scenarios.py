@@ -80,7 +80,7 @@ def majority_lost(page: Runbook, _: Writer) -> Loss:
     take_away(names()[:2], "rm -r data")
     loss = last_seconds()
     page.expect()
-    page.follow(1, CLUSTER_ID=old)
+    page.follow(1)
     wait("the cluster is rebuilt", lambda: machine.status().get("clusterID", old) != old)
     return loss
 
@@ -121,19 +121,30 @@ def diverged(page: Runbook, writer: Writer) -> Loss:
     return None
 
 
-@runbook("Lost data may come back", healing={"quorumLoss": {"after": "2m"}})
+@runbook("Data is missing")
 def data_comes_back(page: Runbook, _: Writer) -> Loss:
     moved, old = names()[:2], machine.status()["clusterID"]
     take_away(moved, f"mv data {STATE}/moved-$(basename $PWD)")
     page.expect()
-    page.follow(1)
+    # Longer than `quorumLoss.after`.
+    time.sleep(15)
     for name in moved:
-        run(f"mv -T {STATE}/moved-{name} {CLUSTER}/members/{name}/data")
-    page.follow(2)
+        page.follow(2, FOUND=f"{STATE}/moved-{name}", DATA_DIR=f"{CLUSTER}/members/{name}/data")
     wait("the members are back", lambda: machine.is_true("Ready"))
     if machine.status()["clusterID"] != old:
         raise Failed("the cluster was rebuilt")
     return None
+
+
+@runbook("Data is missing")
+def data_stays_away(page: Runbook, _: Writer) -> Loss:
+    old = machine.status()["clusterID"]
+    take_away(names(), "mv data moved")
+    loss = last_seconds()
+    page.expect()
+    page.follow(3)
+    wait("the cluster is restored", lambda: machine.status().get("clusterID", old) != old)
+    return loss
 
 
 @runbook("A disk was replaced by a copy", storage={"paths": [f"{DISKS}"]})
