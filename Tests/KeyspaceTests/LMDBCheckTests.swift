@@ -188,6 +188,20 @@ import Testing
         #expect(try open(try readFile(directory.path + "/data.mdb")).get() == 0)
     }
 
+    @Test func `a store of LMDB 1.0 is reported as another format, and not as damaged`() throws {
+        // The start of a file that LMDB 1.0.4 wrote: the page's type, the magic and the version.
+        var bytes = [UInt8](repeating: 0, count: 8192)
+        bytes[18] = 0x08
+        bytes.replaceSubrange(24..<29, with: [0xDE, 0xC0, 0xEF, 0xBE, 0x03])
+        guard case .failure(let error) = try open(bytes) else {
+            Issue.record("the store was opened")
+            return
+        }
+        #expect(error.kind == .otherFormat, "\(error)")
+        bytes[24] = 0
+        #expect(try refusal(bytes) != "none")
+    }
+
     private func refusal(_ bytes: [UInt8]) throws -> String {
         guard case .failure(let error) = try open(bytes) else { return "none" }
         #expect(error.kind == .corrupted)

@@ -79,7 +79,16 @@ struct LMDBCheck: ~Copyable {
             throw LMDBEnvironment.error(errno, "check", directory)
         }
         var check = LMDBCheck(directory, descriptor)
-        try check.run()
+        _ = try check.run()
+    }
+
+    /// For a store that LMDB has rejected: whether it passes the check, or is one of LMDB 1.0.
+    static func rulesOutDamage(in directory: String) throws(BackendError) -> Bool {
+        let descriptor = unsafe open(directory + "/data.mdb", O_RDONLY | O_CLOEXEC)
+        guard descriptor >= 0 else { throw LMDBEnvironment.error(errno, "check", directory) }
+        var check = LMDBCheck(directory, descriptor)
+        if try check.hasNewerHead() { return true }
+        return try check.run()
     }
 
     private init(_ directory: String, _ descriptor: Int32) {
@@ -89,13 +98,23 @@ struct LMDBCheck: ~Copyable {
 
     deinit { close(descriptor) }
 
-    private mutating func run() throws(BackendError) {
-        guard let (free, tables) = try readHead() else { return }
+    /// Returns false if the meta pages are not those of LMDB 0.9.
+    private mutating func run() throws(BackendError) -> Bool {
+        guard let (free, tables) = try readHead() else { return false }
         _ = try walk(free, .freePages)
         for table in try walk(tables, .tables) { _ = try walk(table, .rows) }
+        return true
     }
 
     // MARK: Meta pages
+
+    private static let magic: UInt32 = 0xBEEF_C0DE
+
+    /// In LMDB 1.0, a page's header is 8 bytes longer, and the format's version is 3.
+    private mutating func hasNewerHead() throws(BackendError) -> Bool {
+        guard try read(32, at: 0) else { return false }
+        return number(UInt32.self, at: 24) == Self.magic && number(UInt32.self, at: 28) == 3
+    }
 
     /// Returns the free list and the main table from the newer meta page.
     private mutating func readHead() throws(BackendError) -> (free: Table, tables: Table)? {
@@ -135,7 +154,7 @@ struct LMDBCheck: ~Copyable {
     /// Reads a meta page and returns its transaction ID; nil if its magic or version is wrong.
     private mutating func transaction(at offset: Int) throws(BackendError) -> UInt64? {
         guard try read(152, at: offset), number(UInt16.self, at: 10) & UInt16(Kind.head) != 0,
-            number(UInt32.self, at: 16) == 0xBEEF_C0DE, number(UInt32.self, at: 20) == 1
+            number(UInt32.self, at: 16) == Self.magic, number(UInt32.self, at: 20) == 1
         else { return nil }
         return number(UInt64.self, at: 144)
     }

@@ -49,7 +49,7 @@ final class LMDBEnvironment: @unchecked Sendable {  // LMDB does its own locking
                 directory
             )
             let flags = UInt32(MDB_NOTLS | MDB_RDONLY)
-            try unsafe Self.check(mdb_env_open(created, directory, flags, 0), "open", directory)
+            try unsafe Self.checkOpened(mdb_env_open(created, directory, flags, 0), directory)
             tables = try unsafe Self.openTables(created, directory, isReadOnly: true)
         } catch {
             unsafe mdb_env_close(created)
@@ -125,6 +125,17 @@ final class LMDBEnvironment: @unchecked Sendable {  // LMDB does its own locking
     // MARK: Opening
 
     private static func create(_ directory: String) throws(BackendError) -> OpaquePointer {
+        // The shared library can be replaced after the build.
+        var (major, minor): (Int32, Int32) = (0, 0)
+        _ = unsafe mdb_version(&major, &minor, nil)
+        guard major == 0 else {
+            throw BackendError(
+                kind: .otherFormat,
+                operation: "open",
+                path: directory,
+                detail: "the system's library is LMDB \(major).\(minor), which has another format"
+            )
+        }
         var created: OpaquePointer?
         try unsafe check(mdb_env_create(&created), "create environment", directory)
         guard let created = unsafe created else {
@@ -180,7 +191,16 @@ final class LMDBEnvironment: @unchecked Sendable {  // LMDB does its own locking
                 detail: "cannot allocate memory"
             )
         }
-        try check(code, "open", directory)
+        try checkOpened(code, directory)
+    }
+
+    /// LMDB rejects a file of another format with the same codes as a damaged one.
+    private static func checkOpened(_ code: Int32, _ directory: String) throws(BackendError) {
+        guard code == MDB_INVALID || code == MDB_VERSION_MISMATCH,
+            try LMDBCheck.rulesOutDamage(in: directory)
+        else { return try check(code, "open", directory) }
+        let detail = "the files are not damaged, but have the format of another version of LMDB"
+        throw BackendError(kind: .otherFormat, operation: "open", path: directory, detail: detail)
     }
 
     private static func openTables(

@@ -71,6 +71,12 @@ extension Fatal {
         case .noAddressSpace:
             Fatal(.failure, "\(error)", remedy: "remove the limit (`ulimit -v`, `LimitAS=`)")
         case .corrupted, .badKey: Fatal(.corruption, "\(error)", remedy: "replace this member")
+        case .otherFormat:
+            Fatal(
+                .foreignData,
+                "\(error)",
+                remedy: "keep the data, and use the LMDB that wrote it; this build needs LMDB 0.9"
+            )
         case .permissionDenied, .notFound:
             Fatal(.dataDirectory, "\(error)", remedy: "make the data directory writable")
         case .ioFailure, .closed, .other:

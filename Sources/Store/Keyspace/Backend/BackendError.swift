@@ -8,6 +8,8 @@ package struct BackendError: Error, Hashable, Sendable, CustomStringConvertible 
         case noAddressSpace
         case ioFailure
         case corrupted
+        /// The files or the library are of another format version. The data may be intact.
+        case otherFormat
         case permissionDenied
         case notFound
         /// A key is empty or longer than the backend takes.
