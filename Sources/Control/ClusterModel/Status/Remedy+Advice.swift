@@ -111,6 +111,9 @@ extension Remedy {
                 + (name.map { "restore backup \($0) with `\(program) restore \(cluster.argument)`" }
                     ?? "name a backup in spec.restore")
                 + ", or delete the cluster\(remains) and recreate it"
+        case .acceptDamage(let id):
+            "to continue with the newest data that can be read, which may lose acknowledged "
+                + "writes, \(approve(id))"
         case .saveDeletedFiles:
             "save it before the process exits (`etcdctl snapshot save`; for real etcd, copy the "
                 + "deleted `db` that the process holds open) and restore from the copy"
@@ -167,6 +170,7 @@ extension Observation {
             return replacement.request.prefix { $0 != "/" } == id.description
         case .approveRecovery, .findData, .recoverFromLearner, .recoverWithoutVoter:
             return record.isRecoveryApproved
+        case .acceptDamage: return record.isRecoveryApproved
         default: return false
         }
     }

@@ -60,6 +60,8 @@ package enum Remedy: Hashable, Sendable, Codable {
     case removeVoter(id: String, clusterID: String)
     /// No member has data.
     case restoreOrRecreate(backup: String?)
+    /// Only damaged data is left.
+    case acceptDamage(clusterID: String)
     /// A member runs on deleted files.
     case saveDeletedFiles
     /// The operator is locked out. The last resort is a restore, unless flags may be the cause.
@@ -95,7 +97,7 @@ package enum Remedy: Hashable, Sendable, Codable {
             .restoreFromVoters, .removeVoter:
             "a-majority-is-lost"
         case .findData: "data-is-missing"
-        case .restoreOrRecreate: "all-data-is-lost"
+        case .restoreOrRecreate, .acceptDamage: "all-data-is-lost"
         case .saveDeletedFiles: "files-deleted-under-running-members"
         case .providePassword: "keys-or-passwords-are-lost"
         case .findRecordOrStartOver, .deleteUnboundClaims: "the-record-is-lost-or-outdated"

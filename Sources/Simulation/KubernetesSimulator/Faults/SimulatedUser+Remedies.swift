@@ -67,7 +67,7 @@ extension SimulatedUser {
         case .findData(let id): approveRecovery(of: id)
         // This user gives up no other data.
         case .approveRecovery, .recoverFromLearner, .recoverWithoutVoter, .restoreFromVoter,
-            .restoreFromVoters, .removeVoter, .restoreOrRecreate, .saveDeletedFiles,
+            .restoreFromVoters, .removeVoter, .restoreOrRecreate, .saveDeletedFiles, .acceptDamage,
             .providePassword, .findRecordOrStartOver, .deleteUnboundClaims, .deleteTrash,
             .deleteTrashedClaims, .deleteDamagedBackup, .deleteUnencryptedBackups,
             .deleteBackupsOfEarlierCluster, .takeOverOrDeleteCluster, .takeOverFromOtherCluster:

@@ -31,7 +31,7 @@ extension ClusterView {
     /// data is lost and such a restore is allowed.
     package var automaticRestoreDelay: Duration? {
         guard record.activity.hasBootstrapped, record.desired == .up, spec.replicas > 0,
-            mayRestoreAutomatically, memberWithUnknownData == nil, hasLostAllData,
+            mayRestoreAutomatically, memberWithUnknownData == nil, hasLostAllData, !suspectsMachine,
             !awaitsAbsentData(under: spec.healing.dataLoss.policy)
         else { return nil }
         let delay = spec.healing.dataLoss.after
