@@ -253,6 +253,30 @@ import Testing
         #expect(membership.members.count == 4)
     }
 
+    @Test func `a WAL that is damaged before the database's last entry loses no write`() throws {
+        let lost = try LostMajority()
+        let backend = try lost.backend()
+        let segment = LostMajority.log + "/0000000000000000-0000000000000000.wal"
+        try lost.disk.rot(segment, at: 150, bit: 0)
+        #expect(throws: StartError.self) { try salvage(lost, backend) }
+        let before = try lost.disk.read(segment, maxSize: 1 << 20)
+        let store = StoreDirectories(in: "/data/member", on: lost.disk) { _ throws(BackendError) in
+            backend.reopen()
+            return backend
+        }
+        let log = try SurvivorReplay.rebuildLog(
+            LostMajority.log,
+            in: "/data/rebuilt",
+            for: store,
+            on: lost.disk
+        )
+        let logger = Logger(label: "salvage") { _ in SwiftLogNoOpLogHandler() }
+        let salvaged = try SurvivorReplay(store, on: lost.disk, log: log, logger: logger)
+        #expect(salvaged.memberID == lost.own)
+        #expect(salvaged.raise.lastIndex.rawValue == 9 && salvaged.keyspace.keyCount == 4)
+        #expect(try lost.disk.read(segment, maxSize: 1 << 20) == before)
+    }
+
     @Test func `rebuilding a snapshot from a data directory twice gives the same hash`() throws {
         let lost = try LostMajority()
         let backend = try lost.backend()

@@ -1,8 +1,6 @@
 import DiskIO
 import EtcdProto
 import Keyspace
-import LMDBStore
-import Logging
 import Member
 import NIOCore
 import Raft
@@ -26,6 +24,12 @@ enum SalvageCommand {
         flags: [
             Flag("data-dir", .text, "", "Path to a copy of a member's data directory."),
             Flag("output", .text, "", "Snapshot file to create; it must not exist."),
+            Flag(
+                "skip-damage",
+                .boolean,
+                "false",
+                "Use what is left of a damaged WAL or database. The last writes may be missing."
+            ),
             Command.writeOut,
         ],
         examples: [
@@ -40,8 +44,20 @@ enum SalvageCommand {
             when: WallClock.text(milliseconds: WallClock.milliseconds()),
             incarnation: "the snapshot \(output)"
         )
-        let directory = try DataDirectory(salvaging: path, stamp: stamp, on: call.disk)
-        let salvage = try salvaged(directory, call)
+        let skipsDamage = call.flags.isOn("skip-damage")
+        let directory = try DataDirectory(
+            salvaging: path,
+            stamp: stamp,
+            converts: !skipsDamage,
+            on: call.disk
+        )
+        let source = try SalvageSource(directory, call)
+        let salvage: SurvivorReplay
+        if skipsDamage {
+            salvage = try source.replayAroundDamage()
+        } else {
+            salvage = try source.replay()
+        }
         defer { salvage.backend.close() }
         let status = try AtomicFile.make(output, on: call.disk) { file throws(Fatal) in
             try SnapshotCommands.damaged { () throws(SnapshotError) in
@@ -50,44 +66,6 @@ enum SalvageCommand {
         }
         StandardStream.output.write(try row(salvage, status).text(call.format))
         return .stopped
-    }
-
-    private static func salvaged(
-        _ directory: DataDirectory,
-        _ call: Command.Call
-    ) throws(Fatal) -> SurvivorReplay {
-        let predatesAuth = try directory.predatesAuth()
-        do throws(StartError) {
-            // Map twice the current size, whatever the member's quota was: the WAL may hold as much
-            // data again.
-            let rows = directory.member + "/store/data.mdb"
-            let size: Int64
-            do throws(DiskError) {
-                size = try call.disk.status(rows)?.size ?? 0
-            } catch {
-                throw .disk(error)
-            }
-            let mapSize = max(Quota.mapSize(configured: 0), Int(clamping: size) * 2)
-            let store = StoreDirectories(in: directory.member, on: call.disk) {
-                directory throws(BackendError) in
-                try LMDBBackend(directory: directory, mapSize: mapSize)
-            }
-            return try SurvivorReplay(
-                store,
-                on: call.disk,
-                log: directory.log,
-                predatesAuth: predatesAuth,
-                logger: Logger(label: "etcd-member") { _ in
-                    LineLogHandler(level: .warning, asJSON: false)
-                }
-            )
-        } catch {
-            let cause = Fatal.start(error)
-            guard cause.code == .corruption else { throw cause }
-            // The remedy of a failed start assumes a cluster that still runs.
-            let remedy = "use another member's directory, or a backup"
-            throw Fatal(cause.code, cause.what, remedy: remedy)
-        }
     }
 
     private static func row(

@@ -50,12 +50,15 @@ package struct DataDirectory: Sendable {
     /// Locks a copy of a member's data directory to extract its keys, and marks it retired. No
     /// member may start from it afterwards, because its modified data would contradict the other
     /// members'.
+    ///
+    /// - Parameter converts: False leaves upstream etcd's files as they are.
     package init(
         salvaging path: String,
         stamp: RetiredMarker,
+        converts: Bool = true,
         on disk: any Disk
     ) throws(Fatal) {
-        try Self.convertCopy(path, on: disk)
+        if converts { try Self.convertCopy(path, on: disk) }
         try onDisk { () throws(DiskError) in
             guard try WAL.exists(on: disk, directory: path + "/member/wal") else {
                 // A copy still names the original's --wal-dir, which must not be changed.
