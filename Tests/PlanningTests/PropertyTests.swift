@@ -37,7 +37,7 @@ import Testing
             "AllocateMember", "AddLearner", "RecordLearner", "PromoteLearner", "RecordVoter",
             "CompareHashes", "Compact", "Defragment", "DisarmAlarms", "BeginRecovery",
             "CancelRecovery", "SelectSurvivor", "SnapshotSurvivor", "CreateSeedMember",
-            "RetireOldMembers", "AbandonSurvivor", "CorrectSettings",
+            "RetireOldMembers", "AbandonSurvivor", "CorrectSettings", "ExamineDamagedData",
         ]
         #expect(Set(all).subtracting(kinds).sorted() == [])
         #expect(kinds.subtracting(all).sorted() == [])
@@ -142,7 +142,7 @@ import Testing
             hold(!VoterSet(seen).hasQuorum)
             hold(seen.members.allSatisfy { $0.isRunning || !$0.directory.isUnreadable })
         case .rebuild(.chooseSurvivor), .rebuild(.salvage), .rebuild(.abandonSurvivor),
-            .rebuild(.buildSeed), .rebuild(.cancelRecovery):
+            .rebuild(.buildSeed), .rebuild(.cancelRecovery), .rebuild(.examineDamage):
             hold(record.activity.recovery?.phase != .retiring)
             let isHopeless = ClusterView(record, seen).presumedVoters.allSatisfy { voter in
                 seen.member(voter.name)?.hasLostData == true

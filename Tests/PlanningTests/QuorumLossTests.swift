@@ -260,6 +260,7 @@ import Testing
         seen = seen.with {
             $0.accepted.metadata.annotations["etcd-operator.dev/recover-cluster"] = id
         }
+        seen = seen.with(2) { $0.examinedDamage = .unreadable }
         #expect(plan(seen.withWALs()).steps.map(\.kind) == ["SelectSurvivor"])
     }
 

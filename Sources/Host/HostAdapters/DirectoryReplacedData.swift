@@ -25,8 +25,15 @@ struct DirectoryReplacedData: ReplacedData, DirectoryPort {
         _ member: String,
         etcd: String?
     ) async throws(OperatorError) -> Recovery.SourceSnapshot {
-        let data = directory.member(member).data
-        var salvaged = try await salvage(data, of: member, etcd: etcd, in: workDirectory)
+        let files = directory.member(member)
+        let isDamaged = try files.isMarkedDamaged()
+        var salvaged = try await salvage(
+            files.data,
+            of: member,
+            etcd: etcd,
+            isDamaged: isDamaged,
+            in: workDirectory
+        )
         // Relative, because the state directory may be moved before the snapshot is used.
         salvaged.snapshot = String(salvaged.snapshot.dropFirst(directory.path.count + 1))
         return salvaged
@@ -37,10 +44,12 @@ struct DirectoryReplacedData: ReplacedData, DirectoryPort {
         _ data: String,
         of member: String,
         etcd: String?,
+        isDamaged: Bool = false,
         in parent: String
     ) async throws(OperatorError) -> Recovery.SourceSnapshot {
         let work = "\(parent)/\(clocks.wallNow().fileName)"
-        let copy = SurvivorCopy(folder: work, data: work + "/data", name: member, etcd: etcd)
+        var copy = SurvivorCopy(folder: work, data: work + "/data", name: member, etcd: etcd)
+        copy.isDamaged = isDamaged
         do throws(OperatorError) {
             do throws(DiskError) {
                 try await directory.disk.copy(data, to: copy.data)

@@ -15,6 +15,8 @@ package struct MemberObservation: Hashable, Sendable {
     package var unmarkedDamage: String?
     /// Read only when `needsWALEnds` says so.
     package var walEnd: WALEnd?
+    /// Nil unless the data is damaged, and this operator has tried to read it.
+    package var examinedDamage: ExaminedDamage?
     package var process: ProcessState
     package var probe: Probe
     package var exits = ExitHistory()

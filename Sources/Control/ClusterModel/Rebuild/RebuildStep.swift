@@ -14,6 +14,8 @@ package enum RebuildStep: Hashable, Sendable {
     case beginRestore(PreparedRestore)
     case beginRecovery
     case cancelRecovery
+    /// Find out how much of a member's damaged data can be read, from a copy.
+    case examineDamage(member: String)
     /// Record the surviving member to take a snapshot of; nil if no member has data.
     case chooseSurvivor(member: String?)
     /// Postpone selecting the survivor and its snapshot until the new cluster serves.
@@ -75,6 +77,8 @@ package enum RebuildStep: Hashable, Sendable {
         case .beginRecovery:
             ("BeginRecovery", .recoveryBegun, "begin recovery from a surviving member")
         case .cancelRecovery: ("CancelRecovery", .recoveryCancelled, "cancel the recovery")
+        case .examineDamage(let name):
+            ("ExamineDamagedData", nil, "read what is left of \(name)'s damaged data")
         case .chooseSurvivor(let name?):
             (
                 "SelectSurvivor", .survivorChosen,
@@ -132,6 +136,7 @@ package enum RebuildStep: Hashable, Sendable {
     var target: String? {
         switch self {
         case .chooseSurvivor(let member): member
+        case .examineDamage(let member): member
         case .makeRoom(let members): members.joined(separator: ",")
         default: nil
         }
@@ -155,6 +160,7 @@ package enum RebuildStep: Hashable, Sendable {
     package var scalesWithData: Bool {
         switch self {
         case .salvage, .makeRoom, .buildSeed, .usePreparedSeed, .retireOld, .promoteStandby: true
+        case .examineDamage: true
         default: false
         }
     }

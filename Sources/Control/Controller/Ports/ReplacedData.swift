@@ -7,7 +7,8 @@ package protocol ReplacedData: Sendable {
     func checkSpaceToSalvage(_ member: String) async throws(OperatorError)
 
     /// Takes a snapshot of a copy of the member's data. Throws `.damaged` if the data is corrupt,
-    /// and `.process` if the attempt failed for a reason that may lie in the data.
+    /// and `.process` if the attempt failed for a reason that may lie in the data. Of data that is
+    /// marked as damaged, it takes what can be read, and sets the snapshot's `end`.
     ///
     /// - Parameter etcd: The member's binary; nil for an embedded member.
     func salvage(_ member: String, etcd: String?) async throws(OperatorError)

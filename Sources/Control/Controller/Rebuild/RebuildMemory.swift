@@ -2,8 +2,8 @@ import ClusterAPI
 package import ClusterModel
 import Synchronization
 
-/// What this operator knows about a seed's data. A new operator builds the seed again, or checks
-/// the standby's volume, which costs only time.
+/// What this operator knows about a seed's data, and about damaged data. A new operator builds the
+/// seed again, or checks the standby's volume or the damage, which costs only time.
 final class RebuildMemory: Sendable {
     /// Includes the passwords that the data got, which is why it is not persisted.
     let seed = Mutex<(build: SeedBuild, accounts: [Account], users: SeedUsers?)?>(nil)
@@ -12,6 +12,8 @@ final class RebuildMemory: Sendable {
     let otherSeedsAwaitedSince = Mutex<Duration?>(nil)
     let staged = Mutex<StagedData?>(nil)
     let promotionAsked = Mutex<Timestamp?>(nil)
+    /// By member.
+    let examinedDamage = Mutex<[String: ExaminedDamage]>([:])
 
     func forgetSeed() { seed.withLock { $0 = nil } }
 
@@ -62,6 +64,7 @@ extension Executor {
         }
         guard case .read(let record) = seen.record else { return }
         observeOtherSeeds(of: record, &seen)
+        memory.addExaminedDamage(to: &seen)
         guard let (build, accounts, users) = memory.seed.withLock({ $0 }) else { return }
         seen.seedBuild = build
         guard record.activity.recovery?.phase == .building else { return }

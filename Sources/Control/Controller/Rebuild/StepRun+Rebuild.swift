@@ -15,6 +15,7 @@ extension StepRun {
         case .beginRestore(let prepared): try await beginRestore(prepared)
         case .beginRecovery: try await beginRecovery()
         case .cancelRecovery: return try await cancelRecovery()
+        case .examineDamage(let name): return try await examineDamage(of: name)
         case .chooseSurvivor(let name): return try await chooseSurvivor(name)
         case .deferSalvage: return try await deferSalvage()
         case .salvage: return try await salvage()

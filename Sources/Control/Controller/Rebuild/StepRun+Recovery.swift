@@ -82,11 +82,13 @@ extension StepRun {
             }
             return .changed(from: "no member has any data", to: "no safety backup is needed")
         }
-        guard let end = seen.member(name)?.walEnd else {
+        guard let end = seen.member(name)?.lastReadableEntry else {
             return .notYet("\(name)'s WAL has not been read yet")
         }
+        let isDamaged = seen.member(name)?.directory.isDamaged == true
         try await changeMembers { record in
             record.chooseSurvivor(name, walEnd: end, nonce: executor.newUID())
+            if isDamaged { record.updateRecovery { $0.source?.isDamaged = true } }
             record.deferSafetyBackupIfPossible(seen)
             record.takeIdentity(of: seen.seedBuild)
         }
@@ -131,7 +133,10 @@ extension StepRun {
             return .notYet("a process from the previous attempt has not exited yet")
         }
         let state = await volumes.state(of: name, in: record)
-        guard state == .intact else { return .notYet("\(name)'s directory has changed (\(state))") }
+        let isDamaged = source.isDamaged == true
+        guard isDamaged ? state.isDamaged : state == .intact else {
+            return .notYet("\(name)'s directory has changed (\(state))")
+        }
         try await memberData.checkMovable(name)
         try await replacedData.checkSpaceToSalvage(name)
         var etcd: String?
@@ -148,10 +153,7 @@ extension StepRun {
                 try await changeMembers { $0.countFailedSnapshot(failure) }
             }
             guard error.code == .damaged else { throw error }
-            try await memberData.markDamaged(
-                name,
-                because: "cannot snapshot its data: \(error.what)"
-            )
+            try await markDamaged(name, because: "cannot snapshot its data: \(error.what)")
             return .notYet("\(name)'s data is damaged: \(error)")
         }
         let reported = await executor.highestReportedRevision(of: record)
@@ -169,11 +171,19 @@ extension StepRun {
         )
     }
 
-    /// - Parameter damage: Marks the survivor's data as damaged, so that it is not chosen again.
+    /// Data that is marked already keeps its first cause, and is examined again.
+    private func markDamaged(_ name: String, because damage: String) async throws(OperatorError) {
+        memory.note(nil, of: name)
+        if record.activity.recovery?.source?.isDamaged == true { return }
+        try await memberData.markDamaged(name, because: damage)
+    }
+
+    /// - Parameter damage: Marks the survivor's data as damaged, so that it is chosen again only
+    ///   for what can be read of it.
     func abandonSurvivor(damage: String?) async throws(OperatorError) -> Outcome {
         guard let name = record.activity.recovery?.source?.survivor else { return .unchanged }
 
-        if let damage { try await memberData.markDamaged(name, because: damage) }
+        if let damage { try await markDamaged(name, because: damage) }
         try await changeMembers { $0.abandonSurvivor() }
         let state = seen.member(name)?.directory ?? .gone
         let why = damage ?? "its directory has changed (\(state))"

@@ -1,13 +1,58 @@
+import ClusterAPI
 import ClusterModel
 
+/// Damaged data is still in place, so a recovery or an automatic restore first reads what it can.
 extension ClusterView {
-    /// No voter is left, and no backup is restored automatically. Nil unless damage is the reason.
-    func handleDamagedData(_ findings: inout Findings) -> Proposal? {
-        guard suspectsMachine else { return nil }
-        let why =
-            "\(damagedVoters.names) have all reported damaged data, and no other voter is left. "
-            + "The cause may be their machine, so check its disks, memory and system libraries"
+    /// The damaged voters that may yet be a source.
+    var salvageableVoters: [MemberView] {
+        damagedVoters.filter { member in
+            switch member.observed.examinedDamage {
+            case nil, .readable?: true
+            case .unreadable?: false
+            case .failed(let attempts)?: attempts < Self.maxSalvageAttempts
+            }
+        }
+    }
+
+    /// The damaged voters that the recovery must compare with its other sources. A requested
+    /// restore replaces the data anyway.
+    var damagedSources: [MemberView] {
+        guard let recovery = record.activity.recovery, recovery.phase == .stopping else {
+            return []
+        }
+        if let restore = recovery.restore, restore.origin != .dataLoss { return [] }
+        return salvageableVoters
+    }
+
+    /// A user has approved a recovery without any intact voter, and there is data to try.
+    var mayRecoverFromDamage: Bool { record.isRecoveryApproved && !salvageableVoters.isEmpty }
+
+    /// No voter is left, and no backup is restored automatically. Nil unless damaged data may help.
+    func handleDamagedData(_ what: String, _ findings: inout Findings) -> Proposal? {
+        let names = salvageableVoters.names
+        if mayRecoverFromDamage {
+            let why = "\(what), but the damaged data of \(names) is in place"
+            return .act(.beginRecovery, because: why)
+        }
         let remedy = Remedy.acceptDamage(clusterID: record.clusterID)
+        if suspectsMachine {
+            let why =
+                "\(damagedVoters.names) have all reported damaged data, and no other voter is "
+                + "left. The cause may be their machine, so check its disks, memory and libraries"
+            return findings.refuse(.everythingLost, why, advising: remedy, seen)
+        }
+        // A store that is about to be read may allow an automatic restore.
+        let isStoreUnread = spec.backup.store.isThere && seen.backups?.isUnread == true
+        if names.isEmpty || isStoreUnread && seen.backupsBlocker == nil { return nil }
+        let why = "\(what), but the damaged data of \(names) is in place"
         return findings.refuse(.everythingLost, why, advising: remedy, seen)
+    }
+}
+
+extension MemberView {
+    /// Whether its data is as it was when the recovery chose it. A new operator does not know what
+    /// damaged data holds, and so chooses again.
+    func isUsable(as source: Recovery.Source) -> Bool {
+        source.isDamaged == true ? observed.examinedDamage?.end != nil : directory == .intact
     }
 }

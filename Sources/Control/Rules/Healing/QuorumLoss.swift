@@ -93,7 +93,7 @@ extension ClusterView {
             let remedy = Remedy.recoverFromLearner(clusterID: record.clusterID)
             return findings.refuse(.quorumLost, why, advising: remedy, seen)
         }
-        if let proposal = handleDamagedData(&findings) { return proposal }
+        if let proposal = handleDamagedData(what, &findings) { return proposal }
         // Until the store is known to be empty, it is too early to advise giving up.
         if spec.backup.store.isThere, seen.backups?.isUnread == true {
             if let blocker = seen.backupsBlocker {

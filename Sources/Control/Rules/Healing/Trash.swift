@@ -15,6 +15,7 @@ extension ClusterView {
             // A copy of the survivor, its snapshot and the seed.
             guard let recovery = record.activity.recovery, recovery.deferred == nil,
                 recovery.phase == .salvaging || recovery.phase == .building
+                    || !damagedSources.isEmpty
             else { return false }
             return !disk.hasRoom(for: 3 * disk.dataSize)
         }

@@ -30,23 +30,34 @@ package struct MemberTools: RecoveryTools {
     private func takeSnapshot(of copy: SurvivorCopy) async throws(OperatorError)
         -> Recovery.SourceSnapshot
     {
-        if let etcd = copy.etcd { return try await force(etcd, copy) }
+        if let etcd = copy.etcd, !copy.isDamaged { return try await force(etcd, copy) }
         let snapshot = copy.folder + "/salvaged.db"
-        let output = try await runner.run(
-            programs.embeddedPath,
-            [
-                "snapshot", "salvage", "--data-dir", copy.data, "--output", snapshot,
-                "--write-out", "json",
-            ],
-            log: copy.folder + "/salvage.log"
-        )
+        var arguments = [
+            "snapshot", "salvage", "--data-dir", copy.data, "--output", snapshot,
+            "--write-out", "json",
+        ]
+        if copy.isDamaged { arguments.append("--skip-damage") }
+        let log = copy.folder + "/salvage.log"
+        let output = try await runner.run(programs.embeddedPath, arguments, log: log)
         let revision = try Self.revision(in: output, of: "snapshot salvage")
-        return Recovery.SourceSnapshot(
+        var salvaged = Recovery.SourceSnapshot(
             snapshot: snapshot,
             hasHash: true,
             revision: revision,
             bump: 0
         )
+        guard copy.isDamaged else { return salvaged }
+        let failure = "`snapshot salvage` printed no position"
+        let last = try toolResult(SalvagedPosition.self, in: output, failure: failure)
+        let commit = last.raftIndex - min(last.entriesCommitted, last.raftIndex)
+        salvaged.end = WALEnd(term: last.raftTerm, index: last.raftIndex, commit: commit)
+        return salvaged
+    }
+
+    private struct SalvagedPosition: Decodable {
+        let raftTerm: UInt64
+        let raftIndex: UInt64
+        let entriesCommitted: UInt64
     }
 
     package func stage(

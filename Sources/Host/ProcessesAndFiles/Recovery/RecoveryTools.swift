@@ -41,6 +41,8 @@ package struct SurvivorCopy: Hashable, Sendable {
     package var name: String
     /// The member's binary if it ran upstream etcd; nil for an embedded member.
     package var etcd: String?
+    /// Take what can be read, and report where that ends.
+    package var isDamaged = false
 
     package init(folder: String, data: String, name: String, etcd: String?) {
         self.folder = folder

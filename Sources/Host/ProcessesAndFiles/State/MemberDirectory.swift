@@ -219,6 +219,10 @@ package struct MemberDirectory: Sendable {
         }
     }
 
+    package func isMarkedDamaged() throws(OperatorError) -> Bool {
+        try onDisk { () throws(DiskError) in try disk.status(damageMarker) != nil }
+    }
+
     private func damage() throws(DiskError) -> String? {
         guard try disk.status(damageMarker) != nil else { return nil }
         let text = String(decoding: try disk.read(damageMarker, maxSize: 64 << 10), as: UTF8.self)

@@ -24,7 +24,9 @@ struct PodReplacedData: ReplacedData, PodPort {
     func clearRecoveryWork() async throws(OperatorError) -> Bool {
         var isClear = true
         for member in try currentRecord().members {
-            guard agents[member.name].evidence.report?.volume.state == .intact else { continue }
+            guard let state = agents[member.name].evidence.report?.volume.state,
+                state == .intact || state.isDamaged
+            else { continue }
             let result = try await send(.clearRecoveryWork, to: member.name)
             if try !result.required(\.flag) { isClear = false }
         }

@@ -86,10 +86,12 @@ extension ClusterView {
             recovery.restore == nil,
             recovery.failedBuilds == nil, let salvaged = recovery.salvaged,
             record.desired != .deleted, !spec.paused,
-            let saved = seen.backups?.logEnd(of: record.incarnation)
+            let saved = revisionToCompareWithSurvivor
         else { return nil }
         func isNewer(_ revision: Int64) -> Bool {
             if revision > salvaged.revision { return true }
+            // An intact source wins a tie.
+            if revision == salvaged.revision, recovery.source?.isDamaged == true { return true }
             // A read in a later term saw everything committed before it, so the survivor's entries
             // beyond that read were never committed.
             guard let read = seen.backups?.log?.read, let source = recovery.source else {

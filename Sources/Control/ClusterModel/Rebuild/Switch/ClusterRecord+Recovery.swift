@@ -83,6 +83,7 @@ extension ClusterRecord {
             $0.phase = .building
             $0.lastFailure = nil
         }
+        dropRestoreOlderThanDamagedData()
         // An automatic restore was to replace lost data, but newer data has reappeared. Only at
         // this point can it be distinguished from a restore that begins later because the survivor
         // lacks writes.

@@ -27,7 +27,8 @@ extension ClusterRecord {
             // The same data has a higher revision in a timeline that began with it.
             recovered = (restore.parent?.revision ?? restore.revision, time)
         } else if let salvaged = recovery.salvaged, let survivor = recovery.source?.survivor {
-            source = "member \(survivor)"
+            let isDamaged = recovery.source?.isDamaged == true
+            source = isDamaged ? "damaged member \(survivor)" : "member \(survivor)"
             recovered = (salvaged.revision, observed.first { $0.name == survivor }?.revisionTime)
         } else {
             return nil

@@ -77,6 +77,8 @@ package struct Recovery: Hashable, Sendable, Codable {
         package var token: String
         /// The member whose slot and configuration the first seed takes, if not the survivor.
         package var model: String?
+        /// True if its data is damaged. The last entry is then the last that can be read.
+        package var isDamaged: Bool?
 
         package init(
             survivor: String,
@@ -109,6 +111,8 @@ package struct Recovery: Hashable, Sendable, Codable {
         package var accounts: [String]?
         /// True if a seed's data must have neither leases nor their keys.
         package var revokesLeases: Bool?
+        /// The last entry in a snapshot of damaged data.
+        package var end: WALEnd?
 
         package init(snapshot: String, hasHash: Bool, revision: Int64, bump: Int64) {
             self.snapshot = snapshot

@@ -5,7 +5,7 @@ extension ClusterView {
     /// Failed attempts after which a recovery turns to its next best source.
     static let maxAttempts = 5
     /// The limit if the next source may hold fewer writes: half an hour of retries.
-    private static let maxSalvageAttempts = 60
+    static let maxSalvageAttempts = 60
 
     /// Takes a recovery or restore through its phases. No other rule runs meanwhile.
     func recover(_ findings: inout Findings) -> [Proposal] {
@@ -54,8 +54,8 @@ extension ClusterView {
     private func reasonToCancel(_ recovery: Recovery) -> String? {
         if recovery.phase == .retiring { return nil }
         // The survivor turned out damaged. Canceling lets a restore from a backup begin. With the
-        // user's approval, a learner's copy is still a source.
-        if recovery.restore == nil, recovery.salvaged == nil,
+        // user's approval, a learner's copy or damaged data is still a source.
+        if recovery.restore == nil, recovery.salvaged == nil, !mayRecoverFromDamage,
             members.allSatisfy(\.hasLostData) || !record.isRecoveryApproved && hasLostAllData
         {
             return "every voter has lost its data"
@@ -116,33 +116,43 @@ extension ClusterView {
                 + "and it may be the most up to date"
             return [refuse(forUnknown: unknown, why, &findings)]
         }
+        let damaged = damagedSources
+        if let next = damaged.first(where: { $0.observed.examinedDamage?.end == nil }) {
+            let why = "it may have writes that no other source has"
+            return [.act(.examineDamage(member: next.name), because: why)]
+        }
         let intact = members.filter { $0.directory == .intact }
         let candidates = intact.compactMap(Candidate.init)
         if candidates.isEmpty, mayRankMembersLater {
             return [.act(.deferSalvage, because: recovery.why)]
         }
-        guard candidates.count == intact.count, !intact.isEmpty || recovery.restore != nil else {
+        let newer = damaged.compactMap(Candidate.init).filter { copy in
+            candidates.allSatisfy { $0.isOlder(than: copy) }
+        }
+        let best = (candidates + newer).max()
+        guard candidates.count == intact.count, best != nil || recovery.restore != nil else {
             return [.wait(for: "the surviving members' WALs to be read", because: recovery.why)]
         }
-        return [.act(.chooseSurvivor(member: candidates.max()?.name), because: recovery.why)]
+        return [.act(.chooseSurvivor(member: best?.name), because: recovery.why)]
     }
 
     private func salvage(_ recovery: Recovery) -> Proposal {
-        guard let survivor = member(recovery.source?.survivor ?? ""), survivor.directory == .intact
+        guard let source = recovery.source, let survivor = member(source.survivor),
+            survivor.isUsable(as: source)
         else {
-            let why = "the selected member's data is no longer intact"
+            let why = "the selected member's data is no longer known to be readable"
             return .act(.abandonSurvivor(damage: nil), because: why)
         }
         let failures = recovery.failedSalvages ?? 0
         let failure = "cannot snapshot its data: \(recovery.lastFailure?.message ?? "tool failed")"
         // The data may be the very reason for the restore, and crash whatever opens it.
-        if recovery.restore != nil, failures >= Self.maxAttempts {
+        if recovery.restore != nil, source.isDamaged != true, failures >= Self.maxAttempts {
             let why = "\(survivor.name): \(failure); its directory goes to the trash unchanged"
             return .act(.skipSalvage, because: why)
         }
         let hasAlternative =
             members.contains { $0.name != survivor.name && $0.directory == .intact }
-            || hasBackupToRestore
+            || hasBackupToRestore || source.isDamaged == true
         if failures >= Self.maxSalvageAttempts, hasAlternative {
             return .act(.abandonSurvivor(damage: failure), because: "\(survivor.name): \(failure)")
         }
@@ -224,11 +234,15 @@ private struct Candidate: Comparable {
     private let id: UInt64
 
     init?(_ member: MemberView) {
-        guard let end = member.observed.walEnd else { return nil }
+        guard let end = member.observed.lastReadableEntry else { return nil }
         name = member.name
         trust = member.departure?.isSuspect == true ? 0 : 1
         self.end = end
         id = member.id?.number ?? 0
+    }
+
+    func isOlder(than other: Candidate) -> Bool {
+        (end.term, end.index) < (other.end.term, other.end.index)
     }
 
     static func < (left: Candidate, right: Candidate) -> Bool {
