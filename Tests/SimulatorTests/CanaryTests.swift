@@ -221,6 +221,7 @@ import Testing
         find("a cluster of no replicas does not run (14)", "wakesHibernated", in: 40, from: 11),
         find("one operator for one directory", "sharesDirectory", in: 40, from: 3),
         find("no acknowledged write is lost", "dropsUndecided", in: 400, from: 10),
+        find("no acknowledged write is lost", "ignoresDamagedData", in: 400),
         find("members end with all that was acknowledged", "losesLastWrite", in: 100, from: 2),
         find("no step is repeated with effect (17)", "addsTwice", in: 100, from: 6),
         find(

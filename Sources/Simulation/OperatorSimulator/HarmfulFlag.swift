@@ -62,6 +62,7 @@ extension Plan {
     var advisedRecovery: String? {
         for case .approveRecovery(let id)? in notes.map(\.remedy) { return id }
         for case .findData(let id)? in notes.map(\.remedy) { return id }
+        for case .acceptDamage(let id)? in notes.map(\.remedy) { return id }
         return nil
     }
 

@@ -68,6 +68,10 @@ extension OperatorBug {
             let plan = Rules.plan(seen)
             guard case .promote? = plan.steps.first else { return plan }
             return act([], again: .seconds(600))
+        case .ignoresDamagedData:
+            for index in seen.members.indices where seen.members[index].directory.isDamaged {
+                seen.members[index].examinedDamage = .unreadable
+            }
         case .trustsOldHashes: seen.alarmedAt = .zero
         case .ignoresPause: seen.spec.paused = false
         case .ignoresPolicy: seen.spec.healing.quorumLoss.policy = .automatic

@@ -54,6 +54,8 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
     var lastCompaction: (run: Int?, at: Int)?
     /// The cluster ID of each entry in the trash, by its path.
     var trashOwners: [String: String] = [:]
+    /// The WALs from before damage that left their databases intact, by data directory.
+    var damagedLogs: [String: Replica.Log] = [:]
 
     init(_ world: OperatorWorld) { self.world = world }
 
@@ -446,7 +448,10 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         }
         let store = SimulatedSnapshot(puts).story.store
         guard let record = world.record else { return }
-        let logs = record.members.compactMap(world.log)
+        let logs = record.members.compactMap(world.log) + salvageableLogs(record)
+        if record.activity.recovery?.source?.isDamaged == true {
+            world.stage.count(.damageSalvaged)
+        }
         let revision = logs.map(\.story.revision).max() ?? 0
         let restore = record.activity.recovery?.restore
         let known = acknowledged.keys.filter { key in

@@ -126,6 +126,7 @@ final class OperatorFaultInjector {
             // Some stopped processes never resume.
             guard generator.chance(0.6) else { return true }
             return forWhile(1...120, &generator) { victim.isStopped = victim.isOnHungDisk }
+        case .damage where world.options.damagesMany: return world.damageManyWALs(&generator)
         case .wipe, .damage, .rot: return destroy(fault, &generator)
         case .absentData: return world.absentData.inject(&generator)
         case .lostStamp: return loseMarkerFile(&generator)

@@ -60,6 +60,7 @@ package struct SimulatedTools: RecoveryTools, BinaryStore {
     package func salvage(_ copy: SurvivorCopy) async throws(OperatorError)
         -> Recovery.SourceSnapshot
     {
+        if copy.isDamaged { return try SimulatedDatabase.salvage(copy, on: disk) }
         do throws(WALError) {
             let commands = try commands(in: copy.data)
             let snapshot = SimulatedSnapshot(commands)

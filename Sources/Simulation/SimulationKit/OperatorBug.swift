@@ -20,6 +20,8 @@ package enum OperatorBug: String, Sendable, CaseIterable {
     case holdsRevert
     /// A recovery drops the entries that the survivor did not know to be committed.
     case dropsUndecided
+    /// Damaged data counts as lost.
+    case ignoresDamagedData
     /// A learner is added again if the response to the first request was lost.
     case addsTwice
 

@@ -20,6 +20,8 @@ package struct OperatorOptions: Hashable, Sendable {
     package var asksForConsent = false
     /// Whether the spec begins without `spec.tls.mode`.
     package var usesDefaultTLS = false
+    /// Whether the fault `damage` hits all or most WALs at once, and leaves the databases intact.
+    package var damagesMany = false
     package var mistake: OperatorBug?
 
     static func swarm(_ generator: inout Generator) -> OperatorOptions {
@@ -37,6 +39,7 @@ package struct OperatorOptions: Hashable, Sendable {
         if other.below(8) == 0 { options.guests = other.pick([1, 3]) }
         options.asksForConsent = other.below(4) == 0
         options.usesDefaultTLS = other.below(3) != 0
+        options.damagesMany = other.below(4) == 0
         return options
     }
 }
@@ -52,6 +55,7 @@ extension OperatorOptions: CustomStringConvertible {
         if guests > 0 { parts.append("adopts a \(guests)-member cluster") }
         if asksForConsent { parts.append("quorumLoss.policy Manual") }
         if usesDefaultTLS { parts.append("the default TLS mode") }
+        if damagesMany { parts.append("damage to many WALs") }
         if let mistake { parts.append("injected bug \(mistake.rawValue)") }
         return parts.joined(separator: ", ")
     }

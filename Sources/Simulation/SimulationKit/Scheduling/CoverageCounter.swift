@@ -144,6 +144,8 @@ package enum CoverageCounter: String, CaseIterable, Sendable {
     case restartedInLockout
     /// A run ended with the status reporting a deleted database that only a user can save.
     case stoppedForDeletedDatabase
+    /// A recovery chose a member with damaged data as its survivor.
+    case damageSalvaged
 
     // Counters of the Kubernetes world only.
 
