@@ -60,6 +60,21 @@ import Testing
         #expect(progress(seen) == .complete(generation: generation, problems: [warning]))
     }
 
+    @Test func `rollout status of zero replicas waits until the members have stopped`() {
+        func scaledToZero(running: Bool, isPaused: Bool = false) -> Observation {
+            var seen = Orders.cluster(Orders.record(.serving), running: running)
+            (seen.spec.replicas, seen.spec.paused) = (0, isPaused)
+            let spec = seen.spec
+            return seen.with(record: { $0.accepted.spec = spec })
+        }
+        let serving = scaledToZero(running: true)
+        #expect(progress(serving) == .waiting("waiting for the members to stop"))
+        let paused = "the cluster is paused; set spec.paused to false to continue"
+        #expect(progress(scaledToZero(running: true, isPaused: true)) == .waiting(paused))
+        let generation = serving.known.accepted.metadata.generation
+        #expect(progress(scaledToZero(running: false)) == .complete(generation: generation))
+    }
+
     @Test func `rollout status waits while a restore's backup is being fetched`() {
         #expect(progress(requested()) == .waiting("fetching the backup"))
     }

@@ -43,7 +43,8 @@ extension KubernetesCluster {
         let accepted = record.accepted.spec
         let restartedAt = record.restartedAt(declared: declared["restartedAt"].stringValue)
         guard restartedAt == accepted.restartedAt,
-            declared["restore", "id"].stringValue == accepted.restore?.id
+            declared["restore", "id"].stringValue == accepted.restore?.id,
+            (declared["replicas"].intValue == 0) == (accepted.replicas == 0)
         else { return unread }
         record.accepted.metadata.generation = generation
         return RolloutProgress(record, status, isCurrent: true)

@@ -79,9 +79,10 @@ struct RolloutStatus<Source: RolloutSource>: AsyncParsableCommand {
             "Wait until a cluster's spec is rolled out.",
             """
             Prints progress while waiting. Exits with 0 when the latest edit of the spec, \
-            including a restore, is complete and all members are healthy voters. Exits with 1 if \
-            the edit is rejected, the rollout has halted, the restore has failed, the cluster is \
-            down, or the wait times out or is interrupted. A timeout does not stop the rollout.
+            including a restore, is complete and all members are healthy voters, or have stopped \
+            if spec.replicas is 0. Exits with 1 if the edit is rejected, the rollout has halted, \
+            the restore has failed, the cluster is down, or the wait times out or is interrupted. \
+            A timeout does not stop the rollout.
 
             The operator keeps trying when a rollout stalls. With --timeout, this command prints \
             the cause and keeps waiting. Without it, the command exits with 1.

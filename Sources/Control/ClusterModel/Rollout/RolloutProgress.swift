@@ -24,6 +24,8 @@ package enum RolloutProgress: Hashable, Sendable {
         let ignored: [String] = record.spentRestoreWarning.map { [$0] } ?? []
         let isUpgrading = record.hasPendingUpgrade && status.plan?.blockedBy == nil
         let awaitsUpgrade = isUpgrading && status.floorViolation != nil
+        // A cluster is Ready until its first member stops.
+        let isStopping = record.accepted.spec.replicas == 0 && record.activity.permits(.shutdown)
         if status.observedGeneration < generation {
             self = unobserved
         } else if let failure, failure.id == restore {
@@ -33,7 +35,7 @@ package enum RolloutProgress: Hashable, Sendable {
         } else if reason == .rolloutHalted || reason == .restoreIgnored {
             self = .failed(message)
         } else if status.phase == Plan.Phase.paused.rawValue,
-            restore != nil || ready?.status != .true
+            restore != nil || isStopping || ready?.status != .true
         {
             self = .waiting("the cluster is paused; set spec.paused to false to continue")
         } else if let restore, (ready?.status ?? .true) == .true || status.isAtRest {
@@ -48,6 +50,8 @@ package enum RolloutProgress: Hashable, Sendable {
             self = .complete(generation: status.observedGeneration, problems: ignored)
         } else if !isCurrent || status.incarnation != record.incarnation {
             self = unobserved
+        } else if isStopping, ready?.status == .true {
+            self = .waiting("waiting for the members to stop")
         } else if ready?.status == .true {
             var problems = status.conditions.filter(\.needsAttention).map {
                 "\($0.reason): \($0.message)"
