@@ -17,7 +17,7 @@ import Testing
 /// A new cluster's initial data when the backup store already has its name (safety rules 1 and 11).
 @Suite struct RestoreJobTests {
     /// A planned local cluster, and a store that may hold an earlier incarnation's backups.
-    private final class Desk {
+    final class Desk {
         private static let snapshot = [UInt8](repeating: 7, count: 512)
 
         let disk = MemoryDisk()
@@ -41,7 +41,7 @@ import Testing
 
         deinit { folder.remove() }
 
-        private var series: BackupSeries {
+        var series: BackupSeries {
             get throws { BackupSeries(of: Sample.name, in: try FolderStore(folder.path)) }
         }
 
@@ -54,6 +54,7 @@ import Testing
             hash: UInt32 = 1,
             restores: [String]? = nil,
             authRevision: UInt64? = nil,
+            resource: FieldTree = FieldTree(.map([])),
             place: String = "m1 9 9 /state/clusters/default/orders"
         ) throws {
             let series = try series
@@ -92,7 +93,7 @@ import Testing
                 snapshot: sums.snapshot,
                 object: sums.object,
                 restores: restores,
-                resource: FieldTree(.map([]))
+                resource: resource
             )
             backup.authRevision = authRevision
             try series.add(backup, object, .none) { _ in }
@@ -293,6 +294,7 @@ import Testing
         }
         desk.traits = traits
         try desk.store("full-1")
+        if id == RestoreOrigin.earlierClusterID { try desk.announce(.stopped) }
         return try await desk.fetch { $0.id = id }
     }
 
@@ -371,14 +373,6 @@ import Testing
         #expect(try await Desk().fetch() == "")
     }
 
-    @Test func `a cluster that lost all its files restores its newest backup`() async throws {
-        let desk = try Desk()
-        try desk.store("full-1")
-        try desk.store("full-2", at: 60)
-        try desk.store("full-3", at: 90, cause: .safety)
-        #expect(try await desk.fetch() == "backup full-2")
-    }
-
     @Test func `undoing a restore finds its safety backup in the backup store`() async throws {
         let begun = Timestamp(seconds: 1_800_000_090)
         let desk = try Desk { record in
@@ -430,14 +424,6 @@ import Testing
         past.replacedAt?[0].lastSign = Timestamp(seconds: 1_800_000_000)
         past.defaults = .current
         #expect(try desk.prepared().past == past)
-    }
-
-    @Test func `a deleted cluster's backups are not restored automatically`() async throws {
-        let desk = try Desk { $0.predecessors = ["u0"] }
-        try desk.store("full-1")
-        #expect(try await desk.fetch() == "")
-        try desk.store("full-2", uid: "u1")
-        #expect(try await desk.fetch() == "backup full-2")
     }
 
     @Test(arguments: [

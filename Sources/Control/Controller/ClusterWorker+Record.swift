@@ -129,7 +129,7 @@ extension ClusterWorker {
             }
             throw OperatorError(
                 .refused,
-                "\(changed.source) still declares \(name), so it would be recreated empty",
+                "\(changed.source) still declares \(name), so it would be created again",
                 remedy: "remove the cluster from that file first"
             )
         }

@@ -26,7 +26,7 @@ struct Founding {
         case .clone(let own): (place, source) = (own, latest(in: 1 - own))
         case .rebuildFrom(let named): (place, source) = (model[named].place, named)
         case .startEmpty(let own): place = own
-        case .declareAgain(let deleted): place = model[deleted].place
+        case .startOver(let deleted): place = model[deleted].place
         default: fatalError("no cluster is created when \(step)")
         }
         var listed = stores[place].contents()
@@ -47,16 +47,14 @@ struct Founding {
             prepared.past = own.map { InheritedMetadata(from: $0, in: listed) }
             record.restore(prepared, at: Self.time)
         } else {
-            if case .declareAgain(let deleted) = step {
+            if case .startOver(let deleted) = step {
                 record.predecessors = (model[deleted].predecessors ?? []) + [deleted.uid]
             }
             record.beginEmptyTimeline(at: Self.time)
         }
         guard let origin = record.origin else { fatalError("no origin when \(step)") }
         listed.add(origins: [origin])
-        takeover = listed.firstTakeover(ignoresBackups: step == .startEmpty(place: place)).map(
-            Hashed.init
-        )
+        takeover = listed.firstTakeover(ignoresBackups: source == nil).map(Hashed.init)
         (saved, predecessors) = (.init(origin), record.predecessors)
     }
 }

@@ -65,11 +65,11 @@ struct HistoryModel: Hashable {
         for letter in letters {
             steps.append(.promote(letter))
             if latest[self[letter].place] != letter { steps.append(.rebuildFrom(letter)) }
-            // Otherwise the new cluster would find backups, and restore them or wait.
+            // Otherwise it would take over from the others, as `startEmpty` does.
             let hidden = (self[letter].predecessors ?? []) + [letter.uid]
             let own = letters.filter { self[$0].place == self[letter].place }
             if self[letter].state == .deleted, own.allSatisfy({ hidden.contains($0.uid) }) {
-                steps.append(.declareAgain(letter))
+                steps.append(.startOver(letter))
             }
         }
         for place in stores.indices {
@@ -118,7 +118,7 @@ struct HistoryModel: Hashable {
             noteDecision()
             save(letter)
         case .delete(let letter): stop(letter, isDeletion: true)
-        case .promote, .rebuild, .rebuildFrom, .clone, .startEmpty, .declareAgain:
+        case .promote, .rebuild, .rebuildFrom, .clone, .startEmpty, .startOver:
             found(verdicts.founding(by: step, in: self), by: step)
         }
     }

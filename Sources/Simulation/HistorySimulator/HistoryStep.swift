@@ -96,8 +96,9 @@ package enum HistoryStep: Hashable, Sendable, CustomStringConvertible {
     case clone(into: Int)
     /// A new site has `dataLoss.policy: Never`.
     case startEmpty(place: Int)
-    /// On the machine where this cluster was deleted.
-    case declareAgain(Letter)
+    /// Like `startEmpty`, on the machine where this cluster was deleted. With another policy, the
+    /// new cluster there waits, or is a `rebuild`.
+    case startOver(Letter)
 
     /// A new site passes over what `latest` offers.
     var overrulesStore: Bool {
@@ -124,7 +125,7 @@ package enum HistoryStep: Hashable, Sendable, CustomStringConvertible {
         case .rebuildFrom(let source): "a new site restores the timeline of \(source)"
         case .clone(let place): "a new site in \(named(place)) restores the other name's latest"
         case .startEmpty(let place): "a new site starts empty in \(named(place))"
-        case .declareAgain(let cluster): "\(cluster) is declared again on its machine"
+        case .startOver(let cluster): "\(cluster) starts over, empty, on its machine"
         }
     }
 }

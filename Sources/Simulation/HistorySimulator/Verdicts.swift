@@ -28,7 +28,7 @@ final class Verdicts {
         var hasher = Hasher()
         hasher.combine(model.stores)
         hasher.combine(step)
-        if case .declareAgain(let deleted) = step { hasher.combine(model[deleted].predecessors) }
+        if case .startOver(let deleted) = step { hasher.combine(model[deleted].predecessors) }
         let key = hasher.finalize()
         if let known = foundings[key] { return known }
         let founding = Founding(by: step, in: model)

@@ -104,7 +104,7 @@ struct NamedHistory: Sendable, CustomTestStringConvertible {
         NamedHistory(
             "a standby of an empty start does not replace a cluster that it has never seen",
             readOnly,
-            [.promote(.a), .delete(.b), .declareAgain(.b), .promote(.c), .wait],
+            [.promote(.a), .delete(.b), .startOver(.b), .promote(.c), .wait],
             latest: [nil, .c],
             warning: [.a, .d]
         ),
@@ -122,7 +122,7 @@ struct NamedHistory: Sendable, CustomTestStringConvertible {
             "a lost ancestor contests an empty start after a deletion",
             oneName,
             [
-                .lose(.a), .rebuild(place: 0), .delete(.b), .declareAgain(.b), .bringBack(.a),
+                .lose(.a), .rebuild(place: 0), .delete(.b), .startOver(.b), .bringBack(.a),
                 .wait,
             ],
             latest: [nil],

@@ -87,6 +87,20 @@ extension BackupJobTests {
         }
     }
 
+    @Test func `a cluster that is deleted and declared again is rebuilt from its backups`()
+        async throws
+    {
+        try await withSites(HistorySetting()) { sites in
+            try await sites.take(.delete(.a))
+            try sites.declare(in: 0, after: .a)
+            try await sites.restore(.b, .newest(id: RestoreOrigin.earlierClusterID))
+            try await sites.take(.save(.b))
+            var model = HistoryRun(HistorySetting())
+            for step in [HistoryStep.delete(.a), .rebuild(place: 0)] { model.take(step) }
+            #expect(try sites.contents(of: 0).records == model.contents(of: 0).records)
+        }
+    }
+
     @Test func `a rebuild under a spent id says so, if a takeover has passed over that restore`()
         async throws
     {

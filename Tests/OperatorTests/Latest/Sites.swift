@@ -98,10 +98,10 @@ final class Sites {
             try await startEmpty(
                 declare(in: place) { $0.accepted.spec.healing.dataLoss.policy = .never }
             )
-        case .declareAgain(let deleted):
-            let letter = try declare(in: place(of: deleted), after: deleted)
-            let found = try await fetch(.newest(id: RestoreOrigin.earlierClusterID), for: letter)
-            #expect(found.snapshot.isEmpty)
+        case .startOver(let deleted):
+            let letter = try declare(in: place(of: deleted), after: deleted) {
+                $0.accepted.spec.healing.dataLoss.policy = .never
+            }
             try await startEmpty(letter)
         case .clone(let place):
             var wanted = ClusterSpec.Restore.newest(id: "clone")

@@ -27,6 +27,8 @@ package struct TimelineNotes: Hashable, Sendable {
     package var deleted: Set<String> = []
     /// Each cluster's last heartbeat before any deletion, by UID.
     package var lastSigns: [String: Heartbeat] = [:]
+    /// Each cluster's very last heartbeat, by UID.
+    package var lastHeartbeats: [String: Heartbeat] = [:]
     package var promotions: Set<Promotion> = []
     /// One for each store.
     package var times: [StoreTimes] = []
@@ -35,12 +37,20 @@ package struct TimelineNotes: Hashable, Sendable {
     /// Why takeovers and promotions cannot be read, by their object names.
     package var unreadable: [String: String] = [:]
 
+    /// Whether the timeline's cluster has reported a stop or deletion with no write after
+    /// `revision`, and nothing since.
+    package func hasStoppedCleanly(_ timeline: TimelineID, at revision: Int64) -> Bool {
+        guard let last = lastHeartbeats[timeline.uid] else { return false }
+        return last.isFinal && last.timeline == timeline && last.saved == revision
+    }
+
     mutating func merge(_ other: TimelineNotes) {
         listed.formUnion(other.listed)
         takeovers.formUnion(other.takeovers)
         resumed.merge(other.resumed, uniquingKeysWith: max)
         deleted.formUnion(other.deleted)
         lastSigns.merge(other.lastSigns) { $0.time < $1.time ? $1 : $0 }
+        lastHeartbeats.merge(other.lastHeartbeats) { $0.time < $1.time ? $1 : $0 }
         promotions.formUnion(other.promotions)
         times += other.times
         ledgers.merge(other.ledgers, uniquingKeysWith: StoredLedger.later)
@@ -110,6 +120,7 @@ extension BackupSeries {
             for number in (max(1, last - Self.keptHeartbeats + 1)...last).reversed() {
                 let name = heartbeatName(number, of: uid)
                 let found = try decode(Heartbeat.self, at: name)
+                if number == last { notes.lastHeartbeats[uid] = found }
                 guard found?.state == .deleted else {
                     notes.lastSigns[uid] = found
                     if found != nil, let time = heartbeatTimes[name] { times.note(lifeAt: time) }

@@ -79,8 +79,8 @@ struct RestoreSearch {
                     InheritedMetadata(from: $0.timeline, in: contents)
                 }
                 var searched = contents
-                // The clusters that were deleted here stay deleted, but their restores are spent.
-                if record.predecessors != nil, try mayGoBack(wanted) {
+                // A requested restore of the newest data may run again after a deletion here.
+                if record.predecessors != nil, try !mayRunAgain(wanted) {
                     searched = try storing { () throws(StoreError) in try series.contents() }
                 }
                 let earlier = try earlierClusterSource(of: record, wanted, in: searched, series)
@@ -123,14 +123,16 @@ struct RestoreSearch {
         return (try RestoreSource(path: file, on: cluster.disk), past)
     }
 
-    /// False for a restore of the newest data under the cluster's own name, which may run again.
-    private func mayGoBack(_ wanted: ClusterSpec.Restore) throws(OperatorError) -> Bool {
+    /// Whether a user has requested the newest data under the cluster's own name.
+    private func mayRunAgain(_ wanted: ClusterSpec.Restore) throws(OperatorError) -> Bool {
         let isEnd = wanted.time == nil && wanted.revision == nil && wanted.timeline == nil
-        guard wanted.backup == "latest", isEnd else { return true }
-        return try storeOf(wanted.cluster).0 != cluster.name
+        guard wanted.origin != .earlierCluster, wanted.backup == "latest", isEnd else {
+            return false
+        }
+        return try storeOf(wanted.cluster).0 == cluster.name
     }
 
-    /// The newest backup of an earlier cluster with this name whose local files are all lost. It is
+    /// The newest backup of an earlier cluster with this name, which was lost or deleted. It is
     /// used if that cluster already ran the requested restore, or if no restore was requested, so
     /// that its later writes are not lost too (safety rules 1 and 11).
     private func earlierClusterSource(
@@ -201,11 +203,49 @@ struct RestoreSearch {
             uploaded: nil
         )
         let writer = try storing { () throws(StoreError) in try series.writer(of: found.backup) }
-        guard WriterIdentity(writer)?.isLike(cluster.writerPlace) == true else {
+        let isDeletedHere = last.isDeleted && record.predecessors?.contains(last.id.uid) == true
+        guard isDeletedHere || WriterIdentity(writer)?.isLike(cluster.writerPlace) == true else {
             let why = "they were taken \(Phrase.fromElsewhere)"
             throw unclear(why, series, wanted)
         }
+        guard isAsked || mayRestoreUnasked(found, of: last.id) else {
+            throw absentWrites(of: last.id, series, record)
+        }
         return (.backup(found), InheritedMetadata(from: last.id, in: contents))
+    }
+
+    /// Whether a new cluster may continue from this data without a user: the store has every write
+    /// of the earlier cluster, or its members' data went with their Pods.
+    private func mayRestoreUnasked(_ found: PastSnapshot, of timeline: TimelineID) -> Bool {
+        let storage = found.backup.resource?["spec"]?["storage"]
+        let wasEphemeral =
+            found.backup.uid == timeline.uid && storage?["ephemeral"]?.value == .bool(true)
+        return wasEphemeral || found.contents.notes.hasStoppedCleanly(timeline, at: found.revision)
+    }
+
+    /// The error for when the earlier cluster's members may have writes that its backups lack.
+    private func absentWrites(
+        of timeline: TimelineID,
+        _ series: BackupSeries,
+        _ record: ClusterRecord
+    ) -> OperatorError {
+        let search =
+            if record.isOnKubernetes {
+                "look for retained PersistentVolumes of its members"
+            } else if record.predecessors?.contains(timeline.uid) == true {
+                "look for its members' data in \(state.root)/trash"
+            } else {
+                "check whether \(state.root) was moved, or is not mounted"
+            }
+        return OperatorError(
+            .refused,
+            "found existing backups of a cluster named \(series.cluster), which may lack its last "
+                + "writes, because no clean stop has saved them",
+            at: series.place,
+            remedy: "\(search). To go on without those writes, restore the newest backup with "
+                + "`etcd-operator restore \(series.cluster.argument) --force`, or set "
+                + "spec.healing.dataLoss.policy to Never to start empty"
+        )
     }
 
     /// The error for when a user must choose between restoring a backup and starting empty.

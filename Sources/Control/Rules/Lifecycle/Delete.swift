@@ -24,7 +24,7 @@ extension ClusterView {
 
     private func completeDeletion() -> Proposal {
         guard seen.missing != nil else {
-            // Nothing has been moved yet, and the declared cluster would be recreated empty.
+            // Nothing has been moved yet, and the declared cluster would be created again.
             let why = "a spec file declares the cluster again"
             return .act(.setDesiredState(record.desiredBefore ?? .up), because: why)
         }

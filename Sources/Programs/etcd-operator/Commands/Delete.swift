@@ -15,13 +15,13 @@ struct Delete: AsyncParsableCommand {
             external etcd is left alone: only its backups stop.
 
             Remove the cluster from its spec file first. A cluster that is still declared is not \
-            deleted, because the operator would recreate it empty. Only a running operator can \
+            deleted, because the operator would create it again. Only a running operator can \
             check this; if no spec files are left, start `etcd-operator run` without arguments.
 
             With -f, removes the manifests' objects from the operator's spec files, then deletes \
             the clusters. A file with no other documents is removed, even the one given to -f. \
             Its previous version is saved in replaced-specs/ in the state directory. Backups stay \
-            in their store.
+            in their store, and a cluster that is declared again does not start empty beside them.
 
             If the deletion is recorded but cannot be carried out yet, the command says so and \
             exits with 4; the operator completes it later.
