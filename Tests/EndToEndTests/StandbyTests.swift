@@ -227,6 +227,11 @@ extension EndToEndTests {
             #expect(message?.contains("nothing was lost") == true, "\(message ?? "")")
             let events = try await source.operatorCommand("events", "quickstart").output
             #expect(events.contains("LastWritesSaved") && !events.contains("LogEnded"))
+
+            _ = try await source.operatorCommand("scale", "quickstart", "--replicas=1")
+            let rollout = try await source.operatorCommand("rollout", "status", "quickstart")
+            let printed = rollout.output + rollout.errors
+            #expect(rollout.status == 1 && printed.contains("stays stopped"), "\(printed)")
             await source.stop()
             return standby
         }

@@ -21,6 +21,8 @@ package struct Planner {
         { cluster, _ in cluster.spec.paused ? [Proposal(.paused)] : [] },
         { $0.leaveCanceledAdoption(&$1) },
         { $0.delete(&$1) },
+        // Before a restore or a recovery, which would also start members.
+        { $0.holdReplacedSource(&$1) },
         { cluster, _ in cluster.releaseSeedsForMembers() },
         { cluster, _ in cluster.dropPlannedMember() },
         { cluster, _ in cluster.makeRoom() },

@@ -156,8 +156,8 @@ extension ClusterView {
     }
 
     func reportSupersession(_ findings: inout Findings) -> [Proposal] {
-        // After a switchover, the stopped primary is as its user wants it.
-        if isMeantToRun, let message = seen.supersession {
+        // After a switchover, the stopped primary is as its user wants it, or its hold is reported.
+        if isMeantToRun, record.plannedStop?.successor == nil, let message = seen.supersession {
             // After a revert, no other cluster is meant to have the clients, so it stays ready.
             let isReverted = seen.backups?.succession?.isReverted == true
             var note = Note(isReverted ? .advice : .unmet, .superseded, message)

@@ -141,6 +141,47 @@ extension BackupJobTests {
         }
     }
 
+    @Test(arguments: [HistorySetting(), HistorySetting(hasTwoNames: true)])
+    func `a promotion from a stop holds its source until a takeover`(setting: HistorySetting)
+        async throws
+    {
+        try await withSites(setting) { sites in
+            try await sites.hibernate(.a)
+            #expect(try await sites.checkStart(of: .a).isFinal)
+            try await sites.take(.promote(.a))
+            #expect(try await sites.checkStart(of: .a).successor?.timeline.uid == "b")
+            try await sites.take(.delete(.b))
+            #expect(try await sites.checkStart(of: .a).successor?.timeline.uid == "b")
+            try await sites.job(.a).takeOverWithoutBackup()
+            let result = try await sites.checkStart(of: .a)
+            #expect(result.successor == nil && result.isFinal)
+            #expect(try sites.contents(of: 0).choice(.name).timeline?.id.uid == "a")
+        }
+    }
+
+    @Test func `a promotion before a stop does not hold its source`() async throws {
+        try await withSites(HistorySetting(hasTwoNames: true)) { sites in
+            try await sites.take(.promote(.a))
+            try await sites.hibernate(.a)
+            let result = try await sites.checkStart(of: .a)
+            #expect(result.successor == nil && result.isFinal)
+        }
+    }
+
+    @Test func `a known promotion holds its source although the store has lost the marker`()
+        async throws
+    {
+        try await withSites(HistorySetting(hasTwoNames: true)) { sites in
+            try await sites.hibernate(.a)
+            try await sites.take(.promote(.a))
+            _ = try await sites.checkStart(of: .a)
+            try sites.series(of: 0).store.remove("default/orders/timelines/b-1.promoted")
+            #expect(try await sites.checkStart(of: .a).successor?.timeline.uid == "b")
+            try await sites.job(.a).takeOverWithoutBackup()
+            #expect(try await sites.checkStart(of: .a).successor == nil)
+        }
+    }
+
     private func withSites(_ setting: HistorySetting, _ body: (Sites) async throws -> Void)
         async throws
     {

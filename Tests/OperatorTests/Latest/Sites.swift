@@ -154,7 +154,29 @@ final class Sites {
         }
     }
 
-    private func job(_ letter: Letter) throws -> BackupJob {
+    /// Scales a cluster to 0, with the record that the operator keeps of that.
+    func hibernate(_ letter: Letter) async throws {
+        try await backUp(letter)
+        sites[letter.rawValue].isRunning = false
+        var writes = LastWrites(at: now)
+        writes.end = DatabaseEnd(revision: 5, authRevision: 0, appliedIndex: 1)
+        var stop = PlannedStop(began: now, incarnation: try record(letter).incarnation)
+        (stop.stage, stop.lastWrites) = (.saving, writes)
+        try change(letter) { $0.plannedStop = stop }
+        try await StopJob(of: cluster(letter), try #require(stop.order)).run()
+    }
+
+    /// Runs the check before a hibernated cluster's start, and records what it has found.
+    func checkStart(of letter: Letter) async throws -> StopResult {
+        try change(letter) { $0.plannedStop?.startAsked = now }
+        let order = try #require(try record(letter).plannedStop?.order)
+        try await StopJob(of: cluster(letter), order).run()
+        let result = try #require(try observed(letter).stop)
+        try change(letter) { $0.plannedStop?.successor = result.successor }
+        return result
+    }
+
+    func job(_ letter: Letter) throws -> BackupJob {
         try BackupJob(of: cluster(letter), memberBinary: nil) { _ in }
     }
 

@@ -9,6 +9,9 @@ package struct Promotion: Hashable, Sendable, Codable {
     package let timeline: TimelineID
     /// The timeline that it has its data from.
     package let source: TimelineID
+    /// `LastWrites.time` of the clean stop that the source reported last when this was stored; nil
+    /// if its last heartbeat was no such stop.
+    package var stop: Timestamp?
 
     package init(of cluster: ClusterName, _ timeline: TimelineID, from source: TimelineID) {
         (self.cluster, self.timeline, self.source) = ("\(cluster)", timeline, source)
@@ -61,7 +64,7 @@ extension BackupSeries {
         if let word, let promotion, try decode(Promotion.self, at: word) == nil {
             // A crash has left a part of an earlier attempt.
             try store.remove(word)
-            _ = try store.create(word, Self.encode(promotion))
+            try create(promotion, as: word)
         }
         let report = word?.replacing(".promoted", with: ".deleted") ?? ""
         let saysDeleted = names.contains(report)
@@ -69,10 +72,26 @@ extension BackupSeries {
         case nil: break
         case .promote:
             guard let promotion else { return }
-            let name = "\(originsFolder)/\(promotion.timeline).promoted"
-            _ = try store.create(name, Self.encode(promotion))
+            try create(promotion, as: "\(originsFolder)/\(promotion.timeline).promoted")
         case .reportDeletion: _ = try store.create(report, [])
         case .withdrawDeletion: try store.remove(report)
         }
+    }
+
+    private func create(_ promotion: Promotion, as name: String) throws(StoreError) {
+        var marker = promotion
+        let uid = promotion.source.uid
+        if let number = try heartbeatNumbers(of: uid).last,
+            let last = try decode(Heartbeat.self, at: heartbeatName(number, of: uid)),
+            last.isFinal, last.timeline == promotion.source
+        {
+            marker.stop = last.checked?.time
+        }
+        _ = try store.create(name, Self.encode(marker))
+    }
+
+    /// The promotions and takeovers in `store`, from one short listing.
+    package func decisions() throws(StoreError) -> TimelineNotes {
+        try readNotes(among: try store.list(originsFolder))
     }
 }

@@ -39,8 +39,11 @@ extension TimelineNotes {
     func successors(of timeline: Timeline, besides present: Set<String>) -> [Successor] {
         let uid = timeline.id.uid
         let overruled = timeline.takeovers.flatMap(\.replaces).map(\.timeline.uid)
+        // The markers of one promotion in two stores may differ in their `stop`.
+        var seen: Set<TimelineID> = []
         return promotions.sorted { $0.timeline < $1.timeline }.compactMap { promotion in
             let marker = promotion.timeline
+            guard seen.insert(marker).inserted else { return nil }
             if present.contains(marker.uid) || overruled.contains(marker.uid) { return nil }
             let isDescendant = timeline.origin?.ancestors.contains { $0.uid == marker.uid } == true
             let isEarlier = times.contains { $0.isMarker(marker, laterThan: uid) }

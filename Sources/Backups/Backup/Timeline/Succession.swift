@@ -1,4 +1,4 @@
-import ClusterAPI
+package import ClusterAPI
 
 /// How a cluster relates to the others with its name, by the choice that a new site would make.
 package struct Standing: Hashable, Sendable {
@@ -48,7 +48,17 @@ extension BackupSeries.Contents {
     }
 
     /// The takeover that a user has asked for; nil if there is nothing to replace.
-    package var takeover: Takeover? { current.flatMap { takeover(of: ends(besides: $0)) } }
+    package var takeover: Takeover? { takeover(including: nil) }
+
+    /// Like `takeover`, and also over a promoted timeline that this listing may lack.
+    package func takeover(including promoted: TimelineID?) -> Takeover? {
+        guard let current else { return nil }
+        var replaced = ends(besides: current)
+        if let promoted, !replaced.contains(where: { $0.timeline.uid == promoted.uid }) {
+            replaced.append(TimelineEnd(promoted, revision: 0))
+        }
+        return takeover(of: replaced)
+    }
 
     /// The takeover that goes with the first announcement of the `current` timeline, for the
     /// clusters whose ends its origin could not record.

@@ -37,6 +37,8 @@ package struct TimelineNotes: Hashable, Sendable {
     /// Why takeovers and promotions cannot be read, by their object names.
     package var unreadable: [String: String] = [:]
 
+    package init() {}
+
     /// Whether the timeline's cluster has reported a stop or deletion with no write after
     /// `revision`, and nothing since.
     package func hasStoppedCleanly(_ timeline: TimelineID, at revision: Int64) -> Bool {
@@ -44,7 +46,7 @@ package struct TimelineNotes: Hashable, Sendable {
         return last.isFinal && last.timeline == timeline && last.saved == revision
     }
 
-    mutating func merge(_ other: TimelineNotes) {
+    package mutating func merge(_ other: TimelineNotes) {
         listed.formUnion(other.listed)
         takeovers.formUnion(other.takeovers)
         resumed.merge(other.resumed, uniquingKeysWith: max)

@@ -6,8 +6,8 @@ package import Controller
 import DiskIO
 package import ProcessesAndFiles
 
-/// Stores the last writes of a stopped cluster and its last heartbeat, or withdraws that heartbeat
-/// before a start. It needs no member, and can be repeated.
+/// Stores the last writes of a stopped cluster and its last heartbeat. Before a start, it looks for
+/// a promoted standby, or withdraws that heartbeat. It needs no member, and can be repeated.
 package struct StopJob: Sendable {
     private let cluster: ClusterDirectory
     private let log: LogDirectory
@@ -27,7 +27,11 @@ package struct StopJob: Sendable {
         guard let record = try currentRecord() else { return }
         var result: StopResult?
         do throws(OperatorError) {
-            result = order.state == .starting ? withdraw(record) : try await save(record)
+            if let check = order.check {
+                result = findSuccessor(check, record)
+            } else {
+                result = order.state == .starting ? withdraw(record) : try await save(record)
+            }
         } catch {
             result = StopResult(order, problem: error.description, isFinal: false)
         }
@@ -69,6 +73,38 @@ package struct StopJob: Sendable {
             series.hasKey = spec.keyFile != nil
             return series
         }
+    }
+
+    /// Deleting the promoted cluster changes nothing: its writes are in its backups.
+    private func findSuccessor(_ check: StartCheck, _ record: ClusterRecord) -> StopResult {
+        var notes = TimelineNotes()
+        var problem: String?
+        for series in stores(of: record, timeout: .seconds(12)) {
+            do throws(StoreError) {
+                let found = try series.decisions()
+                notes.merge(found)
+                problem = problem ?? found.unreadable.map { "\($0.key): \($0.value)" }.min()
+            } catch {
+                problem = problem ?? error.description
+            }
+        }
+        let stopped: Timestamp? = order.lastWrites?.time
+        let marked: [PromotedStandby] = notes.promotions
+            .filter { $0.source == record.timeline && $0.stop != nil && $0.stop == stopped }
+            .sorted { $0.timeline < $1.timeline }
+            .map { PromotedStandby(cluster: $0.cluster, timeline: $0.timeline) }
+        let overruled: [String] = notes.takeovers.filter { $0.timeline.uid == record.uid }
+            .flatMap(\.replaces).map(\.timeline.uid)
+        let candidates: [PromotedStandby] = (check.known.map { [$0] } ?? []) + marked
+        let successor = candidates.first { !overruled.contains($0.timeline.uid) }
+        // A takeover may follow at any time.
+        var result = StopResult(
+            order,
+            problem: problem,
+            isFinal: problem == nil && successor == nil
+        )
+        result.successor = successor
+        return result
     }
 
     private func withdraw(_ record: ClusterRecord) -> StopResult {

@@ -2,6 +2,7 @@ package import Backup
 import ClusterAPI
 package import ClusterModel
 package import Controller
+import DiskIO
 import ProcessesAndFiles
 
 /// Announcing the cluster's timeline in the stores, and detecting whether another has replaced it.
@@ -20,7 +21,8 @@ extension BackupJob {
         var (all, seen) = try succession(of: record, series, contents, memory)
         memory.succession = seen
         memory.noteRequests(in: all, of: record)
-        var takeover = takesOver ? all.takeover : nil
+        let promoted = record.plannedStop?.successor?.timeline
+        var takeover = takesOver ? all.takeover(including: promoted) : nil
         if !takesOver, contents.origins[record.timeline] == nil {
             let policy = record.accepted.spec.healing.dataLoss.policy
             takeover = all.firstTakeover(ignoresBackups: policy == .never)
@@ -55,6 +57,35 @@ extension BackupJob {
             }
         }
         memory.ledgerVersion = current.ledgerVersion
+    }
+
+    /// The takeover of a stopped cluster, which has no member to back up. A start that a promoted
+    /// standby has held up then goes ahead.
+    package func takeOverWithoutBackup() async throws(OperatorError) {
+        try await whenFree { () async throws(OperatorError) in try recordTakeover() }
+        guard let order = try cluster.record()?.plannedStop?.order, order.check != nil else {
+            return
+        }
+        try await StopJob(of: cluster, order).run()
+    }
+
+    private func recordTakeover() throws(OperatorError) {
+        let record = try cluster.bootstrappedRecord()
+        let lock = try directory.lock()
+        defer { lock.release() }
+        var memory = directory.memory().forStores(of: record.accepted.spec.backup)
+        let (series, contents) = try list(record, &memory, isEmptied: true)
+        var targets = WriteSet(series, listed: contents)
+        let fence = try storing { () throws(StoreError) in
+            try acquireFence(seizes: true, of: record, series, contents, &targets, &memory)
+        }
+        (memory.fence, memory.isReadOnly) = (fence, nil)
+        memory.forgetLost()
+        // The stores have the new epoch, also if the takeover fails.
+        try directory.save(memory)
+        try announce(record, series, contents, takesOver: true, in: &targets, &memory)
+        memory.note(targets)
+        try directory.save(memory)
     }
 
     /// Tells standbys of a new backup, which they would otherwise find only within the hour.

@@ -87,9 +87,15 @@ package struct BackupJob: Sendable {
 
     /// Like `run`, but waits for any other backup to finish first.
     package func runWhenFree(_ order: BackupOptions) async throws(OperatorError) -> Backup {
+        try await whenFree { () async throws(OperatorError) in try await run(order) }
+    }
+
+    func whenFree<Value>(_ work: () async throws(OperatorError) -> Value)
+        async throws(OperatorError) -> Value
+    {
         while true {
             do throws(OperatorError) {
-                return try await run(order)
+                return try await work()
             } catch {
                 guard error.code == .locked else { throw error }
                 report("waiting for another backup to finish")

@@ -58,16 +58,16 @@ struct KubernetesBackupCreator: KubectlBackend, BackupCreator {
         }
         let limit = try timeout.map { try duration($0, option: "--timeout") }
         let shell = try scope.shell()
+        // An EtcdBackup resource cannot request a takeover.
+        if takingOver {
+            return try shell.run(["backup", "create"], ["--take-over"], showsProgress: true)
+        }
         guard shell.cluster.object["spec", "replicas"].intValue != 0 else {
             throw CommandFailure(
                 .failed,
                 "\(shell.cluster.name.argument) is stopped, so it has no member to back up",
                 remedy: "raise spec.replicas first"
             )
-        }
-        // An EtcdBackup resource cannot request a takeover.
-        if takingOver {
-            return try shell.run(["backup", "create"], ["--take-over"], showsProgress: true)
         }
         guard shell.cluster.object["spec", "paused"] != true else {
             throw CommandFailure(

@@ -113,7 +113,8 @@ struct BackupCreate<Source: BackupCreator>: AsyncParsableCommand {
         help: """
             Declare that this cluster has the right data. It takes over a backup location that \
             another operator last wrote to, or that was emptied, and replaces the other clusters \
-            with its name there. Their standbys switch to it.
+            with its name there. Their standbys switch to it. A stopped cluster takes over \
+            without a backup.
             """
     )
     var takeOver = false

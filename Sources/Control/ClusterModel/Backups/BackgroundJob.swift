@@ -15,7 +15,7 @@ package indirect enum BackgroundJob: Hashable, Sendable, Codable {
     case rewind(RewindJobRequest)
     /// Fetch what a standby lacks from its source's store.
     case follow(StandbyFetchRequest)
-    /// Store the final writes and the heartbeat of a planned stop, or withdraw the stop.
+    /// Store the final writes and the heartbeat of a planned stop, or prepare the start after it.
     case announce(StopJobRequest)
 
     /// A cluster runs one job of each kind at a time.
@@ -48,6 +48,8 @@ extension BackgroundJob: CustomStringConvertible {
         case .writeDeltaLog: "start the delta log"
         case .fetch(let restore): "fetch the snapshot for restore \(restore.id)"
         case .follow: "fetch the changes of the standby's source"
+        case .announce(let order) where order.check != nil:
+            "check the backup store for a promoted standby"
         case .announce(let order): "tell the backup store that the cluster is \(order.state)"
         case .drill: "run a restore drill"
         case .rewind(let order): "rewind the keys of user \(order.user) (\(order.restore.id))"

@@ -32,6 +32,10 @@ package struct PlannedStop: Hashable, Sendable, Codable {
     @Shared package var lastWrites: LastWrites?
     /// Why an ended stop may have left writes unsaved.
     package var problem: String?
+    /// Set while a start waits for a `StartCheck`, which it identifies.
+    package var startAsked: Timestamp?
+    /// The standby that was promoted from this stop. It keeps the cluster stopped until a takeover.
+    package var successor: PromotedStandby?
 
     package init(began: Timestamp, incarnation: Int) {
         (self.began, self.incarnation) = (began, incarnation)
@@ -40,9 +44,20 @@ package struct PlannedStop: Hashable, Sendable, Codable {
     /// On Kubernetes, the members' Pods must stay.
     package var readsMembers: Bool { stage == .flushing || stage == .stopping }
 
-    /// The state that has yet to be written to the stores.
+    /// Whether a store may say that the cluster has stopped with all its writes saved.
+    package var mayBeReportedClean: Bool {
+        guard let lastWrites, stage == .saving || stage == .ended else { return false }
+        return lastWrites.doubt == nil
+    }
+
+    /// What the stores have yet to be told or asked.
     package var order: StopJobRequest? {
-        switch stage {
+        if let startAsked {
+            var check = StopJobRequest(.starting, began: began, lastWrites)
+            check.check = StartCheck(asked: startAsked, known: successor)
+            return check
+        }
+        return switch stage {
         case .saving: StopJobRequest(isDeletion ? .deleted : .stopped, began: began, lastWrites)
         case .withdrawing: StopJobRequest(.starting, began: began, nil)
         case .flushing, .stopping, .ended: nil
@@ -51,12 +66,14 @@ package struct PlannedStop: Hashable, Sendable, Codable {
 
     package func moved(to stage: Stage) -> PlannedStop {
         var next = self
-        next.stage = stage
+        (next.stage, next.startAsked) = (stage, nil)
+        if stage == .withdrawing { next.successor = nil }
         return next
     }
 
     var summary: String {
-        switch stage {
+        if startAsked != nil { return "check the backup store for a promoted standby" }
+        return switch stage {
         case .flushing: "back up the latest writes"
         case .stopping: "prepare to stop the members"
         case .saving: "save the last writes"
@@ -64,6 +81,25 @@ package struct PlannedStop: Hashable, Sendable, Codable {
         case .withdrawing: "prepare to start the members"
         }
     }
+}
+
+package struct PromotedStandby: Hashable, Sendable, Codable {
+    /// As `namespace/name`.
+    package let cluster: String
+    /// Its first timeline.
+    package let timeline: TimelineID
+
+    package init(cluster: String, timeline: TimelineID) {
+        (self.cluster, self.timeline) = (cluster, timeline)
+    }
+}
+
+/// Asks the backup stores whether a standby was promoted from a stop.
+package struct StartCheck: Hashable, Sendable, Codable {
+    /// Keeps an earlier start's result from answering this one.
+    package let asked: Timestamp
+    /// What an earlier check has found. It counts even if no store responds.
+    package let known: PromotedStandby?
 }
 
 /// A request for a job to record a stop, or the start after one, in the backup stores.
@@ -76,6 +112,8 @@ package struct StopJobRequest: Hashable, Sendable, Codable {
     /// `PlannedStop.began`; nil for a deletion on Kubernetes, which the record does not show.
     package var began: Timestamp?
     @Shared package var lastWrites: LastWrites?
+    /// If set, the job only reads the stores.
+    package var check: StartCheck?
 
     package init(_ state: State, began: Timestamp?, _ lastWrites: LastWrites?) {
         (self.state, self.began) = (state, began)
@@ -89,6 +127,8 @@ package struct StopResult: Hashable, Sendable, Codable {
     package var problem: String?
     /// Another attempt would change nothing.
     package var isFinal: Bool
+    /// What a `StartCheck` has found.
+    package var successor: PromotedStandby?
 
     package init(_ order: StopJobRequest, problem: String?, isFinal: Bool) {
         (self.order, self.problem, self.isFinal) = (order, problem, isFinal)

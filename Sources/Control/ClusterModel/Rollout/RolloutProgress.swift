@@ -111,6 +111,8 @@ extension ClusterStatus {
         else { return nil }
         switch reason {
         case .releaseTooOld: return stall.message
+        // A replaced cluster that runs may still finish its rollout.
+        case .superseded: return plan?.blockedBy == stall.reason ? stall.message : nil
         // A restore brings the quorum back.
         case .quorumLost, .everythingLost: return isRestoring ? nil : stall.message
         default: return nil

@@ -41,7 +41,8 @@ extension Step: CustomStringConvertible {
         case .setDesiredState(.down): ("SetDesiredState", .latched, "mark the cluster as down")
         case .setDesiredState(.deleted):
             ("SetDesiredState", .latched, "mark the cluster for deletion")
-        case .setPlannedStop(let stop?) where stop.stage == .ended && stop.problem == nil:
+        case .setPlannedStop(let stop?)
+        where stop.stage == .ended && stop.problem == nil && stop.startAsked == nil:
             ("SetPlannedStop", .lastWritesSaved, "record that every write is backed up")
         case .setPlannedStop(let stop): ("SetPlannedStop", nil, stop?.summary ?? "end the stop")
         case .readLastWrites: ("ReadLastWrites", nil, "read the stopped members' last writes")

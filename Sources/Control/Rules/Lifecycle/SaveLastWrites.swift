@@ -24,6 +24,8 @@ extension ClusterView {
         guard var stop = record.plannedStop, stop.stage != .withdrawing,
             stop.incarnation == record.incarnation
         else { return newStop(backups).map(set) ?? stopping }
+        // No member has run, so the stop still stands.
+        if stop.startAsked != nil { return set(stop.moved(to: stop.stage)) }
         if stop.isDeletion != (record.desired == .deleted) {
             stop.isDeletion.toggle()
             return set(stop.stage == .ended ? stop.moved(to: .saving) : stop)
@@ -152,7 +154,8 @@ extension ClusterView {
             if case .setPlannedStop = step { true } else { step == .discard }
         }
         guard let stop = record.plannedStop, let backups = seen.backups, !changesStop, !spec.paused,
-            seen.backupsAbsence == nil, isMeantToRun == (stop.stage == .withdrawing)
+            seen.backupsAbsence == nil,
+            isMeantToRun == (stop.stage == .withdrawing || stop.startAsked != nil)
         else { return jobs }
         if let order = stop.order {
             return stopResult?.isFinal == true ? jobs : jobs + [.announce(order)]

@@ -2,6 +2,7 @@ import ArgumentParser
 import Backup
 import BackupJobs
 import ClusterAPI
+import ClusterModel
 import MachineOperator
 import ProcessesAndFiles
 import Verbs
@@ -39,6 +40,16 @@ struct LocalBackupCreator: LocalBackend, BackupCreator {
             memberBinary: memberBinary,
             report: { line.show($0) }
         )
+        if takingOver, let record = try directory.cluster(name).record(), record.isMeantToStop,
+            !record.isExternal
+        {
+            try await job.takeOverWithoutBackup()
+            try await awaitRelease(of: name, in: directory)
+            line.end()
+            let outcome = "has taken over its name; it is stopped, so no backup was taken"
+            Terminal.standardError.write("\(name.argument) \(outcome)\n")
+            return
+        }
         var order = BackupJob.BackupOptions()
         order.cause = scheduled && request == nil ? .scheduled : .manual
         order.isAutomatic = automatic
@@ -58,5 +69,16 @@ struct LocalBackupCreator: LocalBackend, BackupCreator {
             Terminal.standardError.write("\(label) \(warning)\n")
         }
         Terminal.standardOutput.write(output.text(of: [backup], asList: false))
+    }
+
+    /// Gives the operator some time to end a held start, so that `rollout status` can follow.
+    private func awaitRelease(of name: ClusterName, in directory: StateDirectory) async throws {
+        _ = directory.requestReport(afterReconciling: name)
+        for _ in 0..<150 {
+            guard let stop = try directory.cluster(name).record()?.plannedStop,
+                stop.startAsked != nil, stop.successor != nil
+            else { return }
+            try await Task.sleep(for: .milliseconds(100))
+        }
     }
 }
