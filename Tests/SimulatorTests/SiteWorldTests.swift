@@ -44,7 +44,7 @@ import Testing
             ("hidesSuccessor", "known successor"), ("hidesForgotten", "one history"),
             ("dropsLastWrites", "clean stop"), ("dropsLastHeartbeat", "clean stop"),
             ("ignoresDivergence", "convergence"), ("dropsClock", "space returns"),
-            ("writesToExternal", "an external etcd is only read"),
+            ("writesToExternal", "an external etcd is only read"), ("hidesMarker", "held source"),
         ] as [(String, String)]
     )
     func `a bug injected into the multi-site simulation is found by its checker`(

@@ -89,6 +89,24 @@ extension OperatorWorld {
         }
     }
 
+    /// Runs `backup create --take-over` for a stopped cluster. Returns whether it succeeded.
+    func takeOverWhileStopped() async -> Bool {
+        let process = startHelper()
+        defer { endHelper(process) }
+        note(.ask, "`backup create --take-over` is run")
+        return await JobHost.$current.withValue(host(of: process)) { () -> Bool in
+            do throws(OperatorError) {
+                let state = try StateDirectory(existing: "/state", on: SimulatedDisk(self, process))
+                let job = try BackupJob(of: state.cluster(name), memberBinary: nil) { _ in }
+                try await job.takeOverWithoutBackup()
+                return true
+            } catch {
+                note(.answer, "`backup create --take-over` failed: \(error)")
+                return false
+            }
+        }
+    }
+
     /// Simulated clocks, threads, stores and members for the backup jobs.
     func host(of process: OperatorRun) -> JobHost {
         var host = JobHost()

@@ -128,6 +128,7 @@ extension Options {
             Field("isEncrypted", \.sites.isEncrypted),
             Field("stagesAllMembers", \.sites.stagesAllMembers),
             Field("sitesUseDefaultTLS", \.sites.usesDefaultTLS),
+            Field("reappliesSource", \.sites.reappliesSource),
             Field("ages", \.sites.ages),
             Field("minor", \.sites.minor, in: 5...7),
         ]

@@ -24,6 +24,8 @@ package struct SiteOptions: Hashable, Sendable, CustomStringConvertible {
     package var minor = 5
     /// Whether all specs omit `spec.tls.mode`. Otherwise all but a standby's say `Disabled`.
     package var usesDefaultTLS = false
+    /// Whether the source is scaled up again after an undisturbed switchover, as GitOps would do.
+    package var reappliesSource = false
     package var bug: SiteBug?
 
     package var description: String {
@@ -39,6 +41,7 @@ package struct SiteOptions: Hashable, Sendable, CustomStringConvertible {
         if isEncrypted { parts.append("encryption") }
         if ages { parts.append("days that pass") }
         if usesDefaultTLS { parts.append("the default TLS mode") }
+        if reappliesSource { parts.append("sources that are scaled up after a switchover") }
         if let bug { parts.append("injected bug \(bug.rawValue)") }
         return parts.joined(separator: ", ")
     }
@@ -76,11 +79,14 @@ package enum SiteBug: String, Sendable, CaseIterable {
     case writesToExternal
     /// The stores drop the objects that show their time.
     case dropsClock
+    /// Listings hide the markers of promotions from other sites.
+    case hidesMarker
 
     fileprivate var needsExternal: Bool { self == .ignoresDivergence || self == .writesToExternal }
 
     fileprivate var needsStandby: Bool {
-        [.freezesStandby, .hidesSuccessor, .dropsLastWrites, .dropsLastHeartbeat].contains(self)
+        [.freezesStandby, .hidesSuccessor, .dropsLastWrites, .dropsLastHeartbeat, .hidesMarker]
+            .contains(self)
     }
 
     fileprivate var faults: [Fault] {
@@ -93,7 +99,7 @@ package enum SiteBug: String, Sendable, CaseIterable {
         case .ignoresDivergence: [.externalForeignRestore]
         case .hidesSuccessor: [.splitBrain]
         case .hidesForgotten: [.revert, .totalLoss]
-        case .dropsLastWrites, .dropsLastHeartbeat: [.switchover]
+        case .dropsLastWrites, .dropsLastHeartbeat, .hidesMarker: [.switchover]
         }
     }
 }
@@ -137,6 +143,8 @@ extension Options {
         var ageing = seed.generator(for: 13)
         sites.ages = ageing.chance(0.25)
         sites.usesDefaultTLS = ageing.below(3) != 0
+        var gitOps = seed.generator(for: 21)
+        sites.reappliesSource = gitOps.chance(0.7) && sites.hasStandby
         // Whole thousands, such as 5000 to 5999, so that a batch can consist of them.
         if seed.value / 1_000 % 6 == 5 { drawExternal(seed) }
     }
@@ -171,6 +179,7 @@ extension Options {
         sites = SiteOptions(hasAuthentication: !bug.needsExternal, bug: bug)
         sites.isExternal = bug.needsExternal
         sites.ages = bug == .dropsClock
+        sites.reappliesSource = bug == .hidesMarker
         (sites.hasStandby, sites.sharesStore) = (bug.needsStandby, bug.needsStandby)
         // A standby may be minutes behind before its status is untrue.
         if bug.needsStandby { duration = 600_000 }

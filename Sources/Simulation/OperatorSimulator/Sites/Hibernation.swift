@@ -10,7 +10,9 @@ final class Hibernation {
         case settling(until: Int)
         case stopping
         case stopped(until: Int)
-        case promoting
+        case promoting(reappliesSource: Bool)
+        /// The replaced source's spec has its replicas back.
+        case reapplied(at: Int)
     }
 
     fileprivate let site: Site
@@ -80,11 +82,27 @@ extension SiteWorld {
             standby.expectsCleanStop = stop.isUndisturbed
             standby.promote(crashingAfter: nil, losingPowerIn: nil)
             site.isRival = true
+            let reapplies = options.reappliesSource && stop.isUndisturbed
+            stop.phase = .promoting(reappliesSource: reapplies)
+            if reapplies { return }
             let delay = stop.generator.seconds(5...40)
             retire(site, in: delay, &stop.generator)
-            stop.phase = .promoting
-        case .promoting:
-            if stop.standby?.timeline != nil { hibernation = nil }
+        case .promoting(let reapplies):
+            guard stop.standby?.timeline != nil else { return }
+            guard reapplies else {
+                hibernation = nil
+                return
+            }
+            site.machine.note(.fault, "it is scaled up again, after the switchover")
+            (site.spec.isStopped, stop.isUndisturbed) = (false, false)
+            stop.phase = .reapplied(at: stage.now)
+        case .reapplied(let time):
+            // Longer than a start waits for its stores.
+            guard site.checkHeld(since: time), stage.now - time < 90_000_000 else {
+                retire(site, in: 1_000_000, &stop.generator)
+                hibernation = nil
+                return
+            }
         }
     }
 
@@ -125,6 +143,16 @@ extension SiteWorld {
 }
 
 extension Site {
+    /// Checks that a source runs no member after an undisturbed switchover, unless a store has
+    /// failed since its spec was applied again. Returns whether it is still stopped.
+    fileprivate func checkHeld(since time: Int) -> Bool {
+        if machine.processes.compactMap(\.active).isEmpty { return true }
+        if buckets.allSatisfy({ $0.downUntil < time }) {
+            report(SiteChecker.held, "the source started after its standby was promoted")
+        }
+        return false
+    }
+
     /// Checks that a promotion claims "nothing was lost" only when true, and always after an
     /// undisturbed switchover.
     func checkCleanStop(_ data: Replica.AppliedState, of source: Site) {

@@ -195,6 +195,9 @@ struct SimulatedStore: ObjectStore {
         var found: [StoredObject] = []
         for (name, object) in bucket.objects
         where name.utf8.starts(with: prefix.utf8) && !hides(object) {
+            if site.bug == .hidesMarker, name.hasSuffix(".promoted"), object.writer !== site {
+                continue
+            }
             let size = Int64(object.bytes.count)
             found.append(StoredObject(name: name, size: size, stored: object.stamp))
         }

@@ -89,6 +89,7 @@ extension Site {
     /// Takes ownership of the backup location, or after a revert takes a backup and restores it.
     private func repairBackups() {
         if actsAt == Int.max { return }
+        if machine.status?.plan?.blockedBy == Reason.superseded.rawValue { return releaseStart() }
         // The warning says to delete the other cluster first.
         let warnings: [String] = machine.status?.warnings ?? []
         let isContested = world.rival == nil && warnings.contains { $0.contains("--take-over") }
@@ -114,6 +115,23 @@ extension Site {
             guard let backup else { return }
             if takesOver { noteTakeOver(in: stores, askedAt: asked) }
             if restores, !isRival { requestRestore(of: backup) }
+        }
+    }
+
+    /// A drill was promoted while the primary was stopped, and holds up its start.
+    private func releaseStart() {
+        guard !buckets.contains(where: \.isDown) else { return }
+        if !world.sites.contains(where: { $0.isRival && $0.spec.promotes }) {
+            report(SiteChecker.held, "the primary stays stopped, although no drill was promoted")
+        }
+        actsAt = Int.max
+        let asked = stage.now
+        tookOverAt = asked
+        _ = Task(executorPreference: world.taskExecutor) { [self] in
+            let stores = buckets
+            let hasTakenOver = await machine.takeOverWhileStopped()
+            actsAt = nil
+            if hasTakenOver { noteTakeOver(in: stores, askedAt: asked) }
         }
     }
 

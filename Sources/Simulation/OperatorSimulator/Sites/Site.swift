@@ -295,6 +295,7 @@ enum SiteChecker {
     static let source = "chosen source"
     static let superseded = "known successor"
     static let stop = "clean stop"
+    static let held = "held source"
     static let history = "one history"
     static let onlyReads = "an external etcd is only read"
     static let timelines = "no needless timeline"

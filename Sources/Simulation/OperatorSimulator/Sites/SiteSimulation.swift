@@ -11,7 +11,7 @@ package final class SiteSimulation {
             SiteChecker.data, SiteChecker.access, SiteChecker.status, SiteChecker.versions,
             SiteChecker.leases, SiteChecker.lag, SiteChecker.source, SiteChecker.superseded,
             SiteChecker.stop, SiteChecker.history, SiteChecker.points, SiteChecker.onlyReads,
-            SiteChecker.timelines, SiteChecker.retention, SiteChecker.space,
+            SiteChecker.timelines, SiteChecker.retention, SiteChecker.space, SiteChecker.held,
         ]
         + OperatorChecker.allNames.filter { !replacedCheckers.contains($0) }
 
