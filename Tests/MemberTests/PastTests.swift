@@ -160,7 +160,10 @@ import Testing
             let leases = try Self.leases(SnapshotView(of: file))
             let known = try Self.leases(base)
             let everything = RangeRequest.with { ($0.key, $0.rangeEnd) = (Data([0]), Data([0])) }
-            for pair in try keyspace.range(everything).kvs where pair.lease != 0 {
+            let leased = try keyspace.range(everything).kvs.filter { $0.lease != 0 }
+            // Any other lease may have been revoked.
+            #expect(Set(leases.keys) == Set(leased.map(\.lease)))
+            for pair in leased {
                 let term = try #require(leases[pair.lease])
                 // A lease that the base lacks, on a key that was written after the base.
                 let isNew = known[pair.lease] == nil && pair.modRevision > taken

@@ -19,20 +19,15 @@ package final class LeasesRevokedView: BackendView {
         in view: any BackendView,
         before revision: Int64
     ) throws(BackendError) -> [WriteBatch.Record] {
-        var leased: Set<[UInt8]> = []
+        var leased = LeasedKeys()
         var last: Int64 = 0
         var isDamaged = false
         try view.scan(.key, from: []) { key, value in
-            guard let row = RecordKey(key), let record = Record([UInt8](copying: value)) else {
+            guard let row = RecordKey(key), leased.add(row, [UInt8](copying: value)) else {
                 isDamaged = true
                 return false
             }
             last = row.revision.main
-            if record.lease != 0, !row.isTombstone {
-                leased.insert(Array(record.key))
-            } else if !leased.isEmpty {
-                leased.remove(Array(record.key))
-            }
             return true
         }
         guard !isDamaged, last < revision - 1 else {
@@ -45,7 +40,7 @@ package final class LeasesRevokedView: BackendView {
             )
         }
         var rows: [WriteBatch.Record] = []
-        for key in leased.sorted(by: { $0.lexicographicallyPrecedes($1) }) {
+        for key in leased.leases.keys.sorted(by: { $0.lexicographicallyPrecedes($1) }) {
             let position = Revision(main: revision - 1, sub: Int64(rows.count))
             let row = RecordKey(position, isTombstone: true)
             rows.append(WriteBatch.Record(key: row, value: Record.tombstone(of: key)))

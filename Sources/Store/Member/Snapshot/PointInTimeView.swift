@@ -17,8 +17,9 @@ package final class PointInTimeView: BackendView {
     private let base: any BackendView
     private let deltas: Deltas
     private let revision: Int64
-    /// Cached by a scan of the keys, because decoding every delta is slow.
-    private let deltaLeases = Mutex<[LeaseID: Lease]?>(nil)
+    /// The leases that have a key at `revision`, with the TTLs that the deltas give. Cached by a
+    /// complete scan of the keys, because decoding every delta is slow.
+    private let leasesInUse = Mutex<[Lease]?>(nil)
     private let users: [Bucket: AuthStore.Rows]?
 
     /// - Parameter revision: The last revision to include. The base must not have compacted it.
@@ -69,6 +70,7 @@ package final class PointInTimeView: BackendView {
         var last: Int64 = 0
         var continues = true
         var isDamaged = false
+        var leased = LeasedKeys()
         try base.scan(.key, from: []) { key, value in
             guard let row = RecordKey(key) else {
                 isDamaged = true
@@ -76,12 +78,16 @@ package final class PointInTimeView: BackendView {
             }
             last = min(row.revision.main, revision)
             guard row.revision.main <= revision else { return false }
+            guard leased.add(row, [UInt8](copying: value)) else {
+                isDamaged = true
+                return false
+            }
             if let start, row < start { return true }
             continues = body(key, value)
             return continues
         }
         if isDamaged {
-            throw DeltaRows.corruption("snapshot has a record whose key is not a revision")
+            throw DeltaRows.corruption("snapshot has an invalid record")
         }
         // The base covers every revision up to its compaction, even if the rows are gone.
         var rows = DeltaRows(after: max(last, compacted))
@@ -90,19 +96,26 @@ package final class PointInTimeView: BackendView {
             Self.addLeases(of: delta, to: &leases)
             guard continues else { return }
             try rows.add(delta, upTo: revision) { row, value in
+                // `DeltaRows` has validated the record.
+                _ = leased.add(row, value)
                 if let start, row < start { return true }
                 let key = row.bytes
                 continues = body(key.span, value.span)
                 return continues
             }
         }
-        deltaLeases.withLock { [leases] in $0 = leases }
+        guard continues else { return }
         let reached = rows.reached
-        guard !continues || reached >= revision || revision == .max else {
+        guard reached >= revision || revision == .max else {
             throw DeltaRows.corruption(
                 "the data ends at revision \(reached), before the requested revision \(revision)"
             )
         }
+        // A base that is newer than `revision` lacks the leases that were revoked since.
+        let inUse = Set(leased.leases.values).map { id in
+            leases[LeaseID(id)] ?? Lease(id: LeaseID(id), grantedTTL: DeltaRows.shortestTTL)
+        }
+        leasesInUse.withLock { $0 = inUse }
     }
 
     /// The base's highest scheduled or finished compaction revision, at least 1.
@@ -119,34 +132,23 @@ package final class PointInTimeView: BackendView {
         return last
     }
 
-    /// Scans the leases of the base and of the deltas, in ID order. All restart with their full
-    /// TTL; those revoked in the meantime have no keys left.
+    /// Scans the leases that have a key, in ID order. The delta log records no revocations, so a
+    /// lease without keys may have been revoked. Its holder must not be able to renew it, which
+    /// it would take for proof that it still has its lock.
     private func scanLeases(
         _ body: (_ key: Span<UInt8>, _ value: Span<UInt8>) -> Bool
     ) throws(BackendError) {
-        var rows: [(key: [UInt8], value: [UInt8])] = []
+        if leasesInUse.withLock({ $0 == nil }) { try scanKeys(from: nil) { _, _ in true } }
+        var rows: [[UInt8]: [UInt8]] = [:]
+        for lease in leasesInUse.withLock({ $0 }) ?? [] { rows[lease.id.rowKey] = lease.row }
         try base.scan(.lease, from: []) { key, value in
-            rows.append((key: [UInt8](copying: key), value: [UInt8](copying: value)))
+            let id = [UInt8](copying: key)
+            if rows[id] != nil { rows[id] = [UInt8](copying: value) }
             return true
         }
-        var known = Set(rows.map(\.key))
-        for id in try leasesMissingFromBase() {
-            let lease = Lease(id: LeaseID(id), grantedTTL: DeltaRows.shortestTTL)
-            guard known.insert(lease.id.rowKey).inserted else { continue }
-            rows.append((key: lease.id.rowKey, value: lease.row))
+        for (key, value) in rows.sorted(by: { $0.key.lexicographicallyPrecedes($1.key) }) {
+            guard body(key.span, value.span) else { return }
         }
-        for lease in try leasesOfDeltas() where known.insert(lease.id.rowKey).inserted {
-            rows.append((key: lease.id.rowKey, value: lease.row))
-        }
-        rows.sort { $0.key.lexicographicallyPrecedes($1.key) }
-        for row in rows where !body(row.key.span, row.value.span) { return }
-    }
-
-    private func leasesOfDeltas() throws(BackendError) -> [Lease] {
-        if let known = deltaLeases.withLock({ $0 }) { return Array(known.values) }
-        var leases: [LeaseID: Lease] = [:]
-        try deltas { Self.addLeases(of: $0, to: &leases) }
-        return Array(leases.values)
     }
 
     /// Keeps the first definition of each lease.
@@ -154,21 +156,6 @@ package final class PointInTimeView: BackendView {
         for lease in DeltaRows.leases(of: delta) where leases[lease.id] == nil {
             leases[lease.id] = lease
         }
-    }
-
-    /// The leases attached to keys up to `revision`, if the base is newer than that. The base lacks
-    /// those revoked since, and a key with an unknown lease would never expire.
-    private func leasesMissingFromBase() throws(BackendError) -> Set<Int64> {
-        var leases: Set<Int64> = []
-        var isLater = false
-        try base.scan(.key, from: []) { key, value in
-            isLater = (RecordKey(key)?.revision.main ?? 0) > revision
-            if !isLater, let record = Record([UInt8](copying: value)), record.lease != 0 {
-                leases.insert(record.lease)
-            }
-            return !isLater
-        }
-        return isLater ? leases : []
     }
 
     package func close() { base.close() }
