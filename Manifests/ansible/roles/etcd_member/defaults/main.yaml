@@ -24,3 +24,7 @@ etcd_repair: false
 
 # A restore raises the revision by this amount, so that clients never see it decrease.
 etcd_restore_bump_revision: 1000000000
+
+# Whether a restore deletes all leases and their keys, so that clients learn that their locks are
+# gone. It requires the raised revision.
+etcd_restore_revoke_leases: true

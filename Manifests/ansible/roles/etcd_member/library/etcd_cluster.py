@@ -128,6 +128,7 @@ class Host:
     token: str
     via: str
     bump_revision: int
+    revoke_leases: bool
     flags: list[str]
     schedule: str
 
@@ -311,6 +312,7 @@ class Host:
                 f"--initial-cluster-token={self.token}",
                 f"--initial-advertise-peer-urls={self.url(self.name, 2380)}",
                 *(bump if self.bump_revision else []),
+                *(["--revoke-leases"] if self.revoke_leases else []),
                 user="etcd-member",
             )
         finally:
@@ -338,6 +340,7 @@ def main() -> None:
             "token": {"default": "", "no_log": False},
             "via": {"default": ""},
             "bump_revision": {"type": "int", "default": 0},
+            "revoke_leases": {"type": "bool", "default": False},
             "flags": {"type": "list", "elements": "str", "default": []},
             "schedule": {"default": ""},
         },

@@ -29,6 +29,7 @@
     timeout: "{{ etcd_timeout }}"
     token: "{{ etcd_token }}"
     bump_revision: "{{ etcd_restore_bump_revision }}"
+    revoke_leases: "{{ etcd_restore_revoke_leases }}"
 
 - ansible.builtin.import_tasks: configure.yaml
 - ansible.builtin.import_tasks: record.yaml
