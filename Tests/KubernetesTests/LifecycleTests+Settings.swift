@@ -149,6 +149,37 @@ extension LifecycleTests {
         }
     }
 
+    @Test func `PVCs, the record and the keys are marked against pruning, also existing ones`()
+        async throws
+    {
+        let key = "argocd.argoproj.io/sync-options"
+        let record = try record(#""commonAnnotations": {"\#(key)": "Own=true"},"# + Self.store)
+        let records = makeRecords()
+        try await records.save(record)
+        await makeRuntime(records).maintain(record)
+        func isMarked(_ object: Object) -> Bool {
+            object.annotations[key] == "Prune=false,Delete=false,Own=true"
+                && object.annotations["kustomize.toolkit.fluxcd.io/prune"] == "disabled"
+        }
+        func unmarked() -> [String] {
+            let kinds: [APIResource] = [.claims, .secrets, .configMaps]
+            return kinds.flatMap(server.all).filter { !isMarked($0) }.map { $0.name }.sorted()
+        }
+        #expect(unmarked() == ["backups", "db-journal"])
+
+        let pods = server.all(.pods)
+        server.put(.claims, claim(of: "db-7", isTrashed: true))
+        for kind in [APIResource.claims, .secrets] {
+            for var object in server.all(kind) {
+                object["metadata", "annotations", key] = .null
+                server.put(kind, object)
+            }
+        }
+        await makeRuntime(records).maintain(record)
+        #expect(unmarked() == ["backups", "db-journal"])
+        #expect(server.all(.pods) == pods)
+    }
+
     @Test func `only the operator's own NetworkPolicy is deleted when it is turned off`()
         async throws
     {

@@ -1,6 +1,6 @@
 {{- if .Values.backupVolume.enabled }}
 {{- /* Argo CD does not uninstall through Helm, and has its own way to keep an object. */}}
-{{- $keep := dict "helm.sh/resource-policy" "keep" "argocd.argoproj.io/sync-options" "Delete=false,Prune=false" }}
+{{- $keep := dict "helm.sh/resource-policy" "keep" "argocd.argoproj.io/sync-options" "Delete=false,Prune=false" "kustomize.toolkit.fluxcd.io/prune" "disabled" }}
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:

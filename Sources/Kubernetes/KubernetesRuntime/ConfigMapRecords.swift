@@ -227,7 +227,7 @@ package final class ConfigMapRecords: Records {
     private func write(_ new: Contents) async throws(APIError) {
         var object = Object.configMap(objectName, of: name)
         object["metadata", "labels", MetadataKey.uid] = .string(new.record.uid)
-        CommonMetadata(new.record.accepted.spec).apply(to: &object)
+        CommonMetadata.keeping(new.record.accepted.spec).apply(to: &object)
         if new.record.isEphemeral { object["metadata", "ownerReferences"] = [owner] }
         let text = String(decoding: StateFile.encode(new.record), as: UTF8.self)
         object["data", "cluster.json"] = .string(text)

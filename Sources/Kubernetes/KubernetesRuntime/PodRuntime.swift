@@ -154,6 +154,7 @@ package final class PodRuntime: Runtime {
         // A running cluster heals without its Services or PDB, but a new one does not start.
         let blocker = shared.secret != nil && record.activity.hasStarted ? nil : shared.failure
         state.mayCreate = blocker == nil
+        state.claims = reader.cachedClaims(of: record)
         let wanted = record.podNames.sorted()
         var failures: [String: OperatorError] = [:]
         for name in wanted + leftoverNames(of: record).subtracting(wanted).sorted() {

@@ -129,12 +129,6 @@ extension EtcdCluster {
             return "looks like an image of etcd, but must be one of etcd-operator; to run etcd's, "
                 + "set spec.engine.type to etcd and use spec.engine.etcd.image"
         },
-        .warning("spec.commonLabels") { subject in
-            let key = "app.kubernetes.io/instance"
-            guard subject.cluster.spec.commonLabels[key] != nil else { return nil }
-            return "Argo CD may take objects with \(key) for its own, and prune the PVCs; use "
-                + "another label if it tracks resources by this one"
-        },
     ]
 
     private static func needsVolumes(_ path: String) -> SpecRule<EtcdCluster> {

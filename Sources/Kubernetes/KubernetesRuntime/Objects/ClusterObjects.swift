@@ -47,7 +47,7 @@ package struct ClusterObjects: Sendable {
 
     /// - Parameter data: Base64, by key.
     func secret(data: Object) -> Object {
-        var secret = object(secretName)
+        var secret = keptObject(secretName)
         secret["data"] = data
         return secret
     }
@@ -59,7 +59,7 @@ package struct ClusterObjects: Sendable {
         let storage = record.accepted.spec.storage
         let request: String =
             "\(sizes.initial.bytes) \(storage.storageClassName ?? "(default class)")"
-        var claim = object(claimName(of: member))
+        var claim = keptObject(claimName(of: member))
         claim["metadata", "labels", MetadataKey.member] = .string(member)
         claim["metadata", "annotations", MetadataKey.request] = .string(request)
         claim["spec", "accessModes"] = ["ReadWriteOnce"]
@@ -89,6 +89,12 @@ package struct ClusterObjects: Sendable {
         result["metadata", "labels"] = .strings(labels)
         CommonMetadata(record.accepted.spec, under: settings).apply(to: &result)
         if record.isEphemeral { result["metadata", "ownerReferences"] = [owner] }
+        return result
+    }
+
+    func keptObject(_ name: String) -> Object {
+        var result = object(name)
+        CommonMetadata.keeping(record.accepted.spec).apply(to: &result)
         return result
     }
 

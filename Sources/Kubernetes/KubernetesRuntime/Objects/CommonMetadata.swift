@@ -18,6 +18,20 @@ struct CommonMetadata: Sendable {
         self.pod = pod
     }
 
+    /// For the PVCs, the record and the Secrets, which no GitOps tool may delete. A tool takes them
+    /// for its own if they have its tracking label.
+    static func keeping(_ spec: ClusterSpec) -> CommonMetadata {
+        var marked = spec
+        let marks = [
+            "argocd.argoproj.io/sync-options": "Prune=false,Delete=false",
+            "argocd.argoproj.io/compare-options": "IgnoreExtraneous",
+        ]
+        // Argo CD reads these as lists.
+        marked.commonAnnotations.merge(marks) { own, mark in "\(mark),\(own)" }
+        marked.commonAnnotations["kustomize.toolkit.fluxcd.io/prune"] = "disabled"
+        return CommonMetadata(marked)
+    }
+
     func apply(to object: inout Object) {
         let changes = patch(labels: object.labels, annotations: object.annotations)
         for (section, entries) in changes.fields {

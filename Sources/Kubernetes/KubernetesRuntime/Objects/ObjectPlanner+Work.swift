@@ -50,7 +50,7 @@ extension ObjectState {
             actions.append(forWork(.markClaimUsed(claim), "its agent has responded"))
         }
         let metadata = outdatedMetadata(of: pod, with: wanted.settings)
-        return actions + patches(for: pod, metadata, on: claim)
+        return actions + patches(for: pod, metadata)
     }
 
     private func forWork(_ change: ObjectAction.Change, _ reason: String) -> ObjectAction {

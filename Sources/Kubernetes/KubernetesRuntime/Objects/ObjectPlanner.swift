@@ -53,8 +53,8 @@ extension ObjectState {
         let leftovers = members.keys.filter { !wanted.contains($0) }.sorted()
         let (all, count) = (plannedMembers, record.managedMembers.count)
         // Ordered by priority for scarce resources. A restore needs the work Pod before its seeds.
-        return leftovers.flatMap(removeLeftover) + all.prefix(count).flatMap(maintain)
-            + workUpkeep() + all.dropFirst(count).flatMap(maintain)
+        let first = leftovers.flatMap(removeLeftover) + all.prefix(count).flatMap(maintain)
+        return first + workUpkeep() + all.dropFirst(count).flatMap(maintain) + claimPatches
     }
 
     /// The members, followed by seeds and replaced members.
@@ -161,7 +161,7 @@ extension ObjectState {
         if pod.nodeName != nil, pod.labels[MetadataKey.incarnation] == nil {
             metadata["labels", MetadataKey.incarnation] = "\(planned.record.incarnation)"
         }
-        return patches(for: pod, metadata, on: found.claim)
+        return patches(for: pod, metadata)
     }
 
     private func create(_ planned: PlannedMember, on claim: ClaimView?) -> [ObjectAction] {
@@ -273,16 +273,26 @@ extension ObjectState {
         return metadata
     }
 
-    /// Updates the metadata of a Pod and of its PVC, where that is needed.
-    func patches(for pod: PodView, _ metadata: Object, on claim: ClaimView?) -> [ObjectAction] {
-        var changes: [ObjectAction.Change] = []
-        if !metadata.fields.isEmpty { changes.append(.patchPod(pod, metadata: metadata)) }
-        if let claim, !claim.isGoing {
-            let patch = CommonMetadata(record.accepted.spec)
-                .patch(labels: claim.labels, annotations: claim.annotations)
-            if !patch.fields.isEmpty { changes.append(.patchClaim(claim, metadata: patch)) }
+    func patches(for pod: PodView, _ metadata: Object) -> [ObjectAction] {
+        if metadata.fields.isEmpty { return [] }
+        let change = ObjectAction.Change.patchPod(pod, metadata: metadata)
+        return [ObjectAction(change, for: pod.name, because: "its metadata is outdated")]
+    }
+
+    /// Covers PVCs without a Pod too: those of a stopped cluster, and the trash.
+    private var claimPatches: [ObjectAction] {
+        let wanted = CommonMetadata.keeping(record.accepted.spec)
+        return claims.sorted { $0.name < $1.name }.compactMap { claim -> ObjectAction? in
+            // A user may have copied the labels to another PVC.
+            guard claim.name.contains(record.uid), !claim.isGoing else { return nil }
+            let patch = wanted.patch(labels: claim.labels, annotations: claim.annotations)
+            if patch.fields.isEmpty { return nil }
+            return ObjectAction(
+                .patchClaim(claim, metadata: patch),
+                for: claim.member ?? record.workPodName,
+                because: "its metadata is outdated"
+            )
         }
-        return changes.map { ObjectAction($0, for: pod.name, because: "its metadata is outdated") }
     }
 
     private func objects(_ record: ClusterRecord) -> ClusterObjects {

@@ -56,6 +56,8 @@ package struct ObjectState: Sendable {
     package var now: Timestamp
     /// By name. A member whose objects could not be read is left out, and nothing is done to it.
     package var members: [String: Member] = [:]
+    /// All of the cluster's PVCs, from the cache. Only their metadata is planned from this.
+    var claims: [ClaimView] = []
     var defaults = PodDefaults()
     /// Nil if the work Pod's objects could not be read.
     var work: Work?

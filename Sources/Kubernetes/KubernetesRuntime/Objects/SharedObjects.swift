@@ -226,7 +226,7 @@ final class SharedObjects: Sendable {
         let current = try AgentSecret(stored["data"], of: context.name)
         state.withLock { $0.secret = current }
         var labeled = stored
-        CommonMetadata(record.accepted.spec).apply(to: &labeled)
+        CommonMetadata.keeping(record.accepted.spec).apply(to: &labeled)
         guard labeled != stored, !record.accepted.spec.paused else { return }
         try await requesting { try await context.api.update(.secrets, labeled) }
     }

@@ -98,7 +98,7 @@ final class SecretCache: Sendable {
                 known.label(MetadataKey.uid) == record.uid
             else { continue }
             var labeled = known
-            CommonMetadata(record.accepted.spec).apply(to: &labeled)
+            CommonMetadata.keeping(record.accepted.spec).apply(to: &labeled)
             if labeled == known { continue }
             _ = try await write(known["data"], to: name, replacing: labeled, record)
         }
@@ -145,7 +145,7 @@ final class SecretCache: Sendable {
         _ record: ClusterRecord
     ) async throws(OperatorError) -> Object {
         // An existing one keeps its `resourceVersion`, and metadata that others have added.
-        var secret = known ?? ClusterObjects(record, owner: context.owner).object(name)
+        var secret = known ?? ClusterObjects(record, owner: context.owner).keptObject(name)
         secret["data"] = data
         for (key, text) in annotations {
             secret["metadata", "annotations", key] = text.map(Object.string) ?? .null
