@@ -57,6 +57,10 @@ resource "aws_instance" "host" {
     volume_type = "gp3"
     volume_size = var.disk_gib
     encrypted   = true
+    tags        = { Name = "${var.name}-${each.key}" }
+
+    # The disk has the member's data and snapshots, and one edit can replace all hosts.
+    delete_on_termination = false
   }
 
   metadata_options {
