@@ -123,6 +123,25 @@ extension LifecycleTests {
         #expect(planObjects(state, for: .upkeep).map { $0.change } == expected)
     }
 
+    @Test(arguments: [true, false], [true, false])
+    func `a bound PVC is replaced only if it is empty, on NFS and of the wrong class`(
+        isBlankNFS: Bool,
+        hasStarted: Bool
+    ) {
+        var state = ObjectState(launchedRecord(), at: Timestamp(seconds: 0))
+        if !hasStarted { state.record.activity = .planned }
+        let volume = ClaimView(claim(of: "db-0"))
+        let pod = runningPod(in: state.record, isReady: false)
+        state.members["db-0"] = ObjectState.Member(pod: pod, claim: volume)
+        state.members["db-0"]?.isBlankNFS = isBlankNFS
+        func deletesClaim() -> Bool {
+            planObjects(state, for: .upkeep).contains { $0.change == .deleteClaim(volume) }
+        }
+        #expect(!deletesClaim())
+        state.record.accepted.spec.storage.storageClassName = "block"
+        #expect(deletesClaim() == (isBlankNFS && !hasStarted))
+    }
+
     @Test
     func `the backup work Pod is not recreated when a webhook prepends a volume and a sidecar`()
         async throws

@@ -295,6 +295,15 @@ final class Workshop: Sendable {
         #expect(try next.cluster.status()?.condition(.degraded)?.reason == "BootstrapRefused")
     }
 
+    @Test func `a new cluster on NFS starts no member`() async throws {
+        let shop = try Workshop()
+        shop.disk.moveToNFS()
+        shop.declare("replicas: 3")
+        for _ in 0..<3 { _ = await shop.worker.reconcile() }
+        #expect(shop.members.commands.isEmpty)
+        #expect(try shop.cluster.status()?.condition(.degraded)?.reason == "DataOnNFS")
+    }
+
     private func fileNames(on disk: MemoryDisk, in path: String) -> [String] {
         (try? disk.list(path)) ?? []
     }

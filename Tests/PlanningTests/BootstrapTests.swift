@@ -25,6 +25,24 @@ import Testing
         #expect(plan(serving.with { $0.activity = .serving }).steps.isEmpty)
     }
 
+    @Test func `only a new, empty cluster is refused on NFS, until it is annotated`() {
+        let key = "etcd-operator.dev/allow-nfs"
+        let record = Orders.record(.planned, launched: false)
+        let seen = Orders.cluster(record, directory: .gone, running: false)
+            .with(1) { $0.isOnNFS = true }
+        #expect(plan(seen).steps.isEmpty && plan(seen).blockedBy == .dataOnNFS)
+        #expect(plan(seen).reason.contains(key))
+        let allowed = seen.with { $0.accepted.metadata.annotations[key] = "true" }
+        #expect(plan(allowed).steps.first == .begin)
+
+        var (clone, restore) = (seen, ClusterSpec.Restore())
+        (restore.id, restore.backup) = ("clone", "latest")
+        clone.spec.restore = restore
+        #expect(!plan(clone).notes.map(\.reason).contains(.dataOnNFS))
+        let stopped = Orders.cluster(Orders.record(.serving), running: false)
+        #expect(plan(stopped.with(1) { $0.isOnNFS = true }).steps == plan(stopped).steps)
+    }
+
     @Test func `rule 11: the status publishes endpoints only after the bootstrap`() {
         for (phase, count) in [(Activity.bootstrapping, 0), (.serving, 3)] {
             let seen = Orders.cluster(Orders.record(phase))

@@ -7,6 +7,8 @@
 
 #ifdef __linux__
 
+#include <sys/vfs.h>
+
 int cwriteback_start(int fd) {
     return sync_file_range(fd, 0, 0, SYNC_FILE_RANGE_WRITE) < 0 ? -errno : 0;
 }
@@ -23,7 +25,16 @@ long long cwriteback_copy(int source, int target, long long offset, long long co
     return copied < 0 ? -errno : copied;
 }
 
+int cwriteback_is_nfs(const char *path) {
+    const unsigned long nfs_super_magic = 0x6969;
+    struct statfs info;
+    if (statfs(path, &info) != 0) return -errno;
+    return (unsigned long)info.f_type == nfs_super_magic;
+}
+
 #else
+
+int cwriteback_is_nfs(const char *path) { return -ENOSYS; }
 
 long long cwriteback_copy(int source, int target, long long offset, long long count) {
     return -ENOSYS;

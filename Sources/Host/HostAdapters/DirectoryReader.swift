@@ -31,6 +31,7 @@ struct DirectoryReader: VolumeReader, DirectoryPort {
         }
         var volume = VolumeObservation(state: files.state(in: record))
         volume.lockedBy = lockedBy
+        volume.isOnNFS = files.isOnNFS(in: record)
         if !isRunning { volume.diskFault = files.diskFault }
         volume.whereabouts = volumes.witness.observe(files, volume.state)
         // A user may now want to unmount the disk.

@@ -133,6 +133,7 @@ package final class MemberAgent: Sendable {
         let cursor = AgentReport.Cursor(agent: instance, exits: known.exitCount)
         let certificates = volume.certificateFiles
         var report = AgentReport(cursor: cursor, volume: observed, certificates: certificates)
+        report.volume.isOnNFS = volume.files.isOnNFS(in: request.record)
         report.reportedRelease = MemberRelease(Release.current)
         let now = clocks.monotonicNow()
         if case .running(let id, let since) = process.state {

@@ -223,6 +223,8 @@ package final class PodRuntime: Runtime {
         if evidence.pod?.uid == found.pod?.uid {
             found.isIdle = evidence.isIdle
             found.isUnusable = evidence.isAgentUnusable
+            let volume = evidence.report?.volume
+            found.isBlankNFS = volume?.isOnNFS == true && volume?.state.isBlank == true
         }
         return found
     }

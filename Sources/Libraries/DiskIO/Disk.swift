@@ -52,10 +52,15 @@ package protocol Disk: Sendable {
 
     /// The used and the free bytes of that file system together; nil if it has no fixed size.
     func totalSpace(_ path: String) throws(DiskError) -> Int64?
+
+    /// Whether the path is on NFS, or would be if it were created.
+    func isNFS(_ path: String) throws(DiskError) -> Bool
 }
 
 extension Disk {
     package func totalSpace(_ path: String) throws(DiskError) -> Int64? { nil }
+
+    package func isNFS(_ path: String) throws(DiskError) -> Bool { false }
 }
 
 package protocol DiskFile: AnyObject, Sendable {

@@ -1,3 +1,4 @@
+import CWriteback
 import Libc
 
 /// The machine's file system.
@@ -140,6 +141,14 @@ package struct FileDisk: Disk {
 
     package func totalSpace(_ path: String) throws(DiskError) -> Int64? {
         try space(path, includesUsed: true)
+    }
+
+    package func isNFS(_ path: String) throws(DiskError) -> Bool {
+        let result = unsafe cwriteback_is_nfs(path)
+        if result == -ENOENT, path != "/" { return try isNFS(path.parent) }
+        if result == -EINTR { return try isNFS(path) }
+        guard result >= 0 else { throw DiskError(errno: -result, "examine", path) }
+        return result == 1
     }
 
     /// Nil if the file system reports no size, as ramfs and some FUSE mounts do.

@@ -135,6 +135,12 @@ package struct TimeoutDisk: Disk {
             try base.totalSpace(path)
         }
     }
+
+    package func isNFS(_ path: String) throws(DiskError) -> Bool {
+        try run(on: locate(path, true), "examine", path) { () throws(DiskError) -> Bool in
+            try base.isNFS(path)
+        }
+    }
 }
 
 private final class TimeoutTrackedFile: TrackedFile {

@@ -9,6 +9,7 @@ package final class MemoryDisk: Disk {
     let tree: Monitor<MemoryTree>
     /// The disk's state before each change since `recordMoments`; nil if not recording.
     private let before = Monitor<[MemoryTree]?>(nil)
+    private let isOnNFS = Monitor<Bool>(false)
 
     /// - Parameter crashAfterSyncs: The power fails at the next sync after this many. That sync and
     ///   every later operation throw `.crashed`.
@@ -166,6 +167,10 @@ package final class MemoryDisk: Disk {
     package func freeSpace(_ path: String) throws(DiskError) -> Int64 {
         try access("measure", path) { tree throws(DiskError) in tree.freeBytes }
     }
+
+    package func moveToNFS() { isOnNFS.withLock { $0 = true } }
+
+    package func isNFS(_ path: String) throws(DiskError) -> Bool { isOnNFS.withLock { $0 } }
 
     /// Runs `body` on the tree, unless the power has failed.
     func access<Value>(

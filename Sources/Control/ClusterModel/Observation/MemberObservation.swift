@@ -9,6 +9,8 @@ package struct MemberObservation: Hashable, Sendable {
     package var lacksDatabase = false
     /// Why its disk takes no writes. Known only while it is stopped.
     package var diskFault: String?
+    /// Its data would be on NFS. Known only before the cluster's first start.
+    package var isOnNFS = false
     /// Why it cannot listen at its address. Known only while `spec.network` names another.
     package var addressFault: String?
     /// Corruption that is not marked on its volume yet.

@@ -43,6 +43,7 @@ package enum Reason: String, Hashable, Sendable, CaseIterable, CustomStringConve
     case dataDiverged = "DataDiverged"
     case dataLocked = "DataLocked"
     case dataLost = "DataLost"
+    case dataOnNFS = "DataOnNFS"
     case dataUncompared = "DataUncompared"
     case dataVanished = "DataVanished"
     case declared = "Declared"

@@ -176,6 +176,7 @@ final class ClusterObserver {
         )
         observed.whereabouts = volume.whereabouts
         observed.diskFault = volume.diskFault
+        observed.isOnNFS = volume.isOnNFS == true
         observed.isStopping = process.isStopping
         observed.killedAt = process.killedAt
         observed.drainingNode = process.drainingNode

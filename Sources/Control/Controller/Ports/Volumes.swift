@@ -50,6 +50,8 @@ package struct VolumeObservation: Hashable, Sendable, Codable {
     package var lockedBy: String?
     /// Why the disk of a stopped member takes no writes.
     package var diskFault: String?
+    /// Known only before the cluster's first start.
+    package var isOnNFS: Bool?
     /// The member runs and has a WAL, but its database file is gone.
     package var lacksDatabase = false
     /// The size of a running learner's data, in bytes.

@@ -88,6 +88,7 @@ extension ClusterView {
             return [.wait(for: "usable certificates", because: lack, .bootstrapping)]
         }
         guard let wanted = wantedRestore else {
+            if let refusal = refuseNFS(&findings) { return [refusal] }
             let starts = members.map { Step.start(member: $0.name, as: .new) }
             return [.act([.begin] + starts, because: "the cluster is new", .bootstrapping)]
         }
@@ -98,6 +99,18 @@ extension ClusterView {
         let why = seen.prepared.flatMap { $0.answers(wanted) ? $0.failure : nil } ?? source
         return beginRestore(wanted, &findings)
             + [.wait(for: "the cluster's initial data", because: why, .bootstrapping)]
+    }
+
+    /// Only for a cluster that starts empty: for any other, an outage would be the greater harm.
+    private func refuseNFS(_ findings: inout Findings) -> Proposal? {
+        guard !record.allowsNFS, let member = members.first(where: { $0.observed.isOnNFS })
+        else { return nil }
+        let field = record.isOnKubernetes ? "spec.storage.storageClassName" : "spec.storage.paths"
+        let why =
+            "cannot bootstrap: the data of \(member.name) would be on NFS, whose caching and "
+            + "locking can corrupt it; name other storage in \(field), or to accept the risk, set "
+            + "the annotation \(ClusterRecord.nfsAnnotation) to \"true\""
+        return findings.refuse(.dataOnNFS, why)
     }
 
     private func completeBootstrap(_ findings: inout Findings) -> [Proposal] {

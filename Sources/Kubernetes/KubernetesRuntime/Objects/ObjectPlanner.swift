@@ -145,6 +145,13 @@ extension ObjectState {
         if !pod.isServingVoter, let why = reasonToDelete(pod, found, of: planned) {
             return [ObjectAction(.deletePod(pod), for: name, because: why)]
         }
+        // The next plan deletes the Pod, which has shown that the volume is empty.
+        if record.activity == .planned, !record.allowsNFS, found.isBlankNFS,
+            let claim = found.claim, !claim.isGoing, hasOtherRequest(claim, of: name)
+        {
+            let why = "it is on NFS, and spec.storage has changed before the first start"
+            return [ObjectAction(.deleteClaim(claim), for: name, because: why)]
+        }
         let settings = template(of: planned.member, in: planned.record).settings
         var metadata = outdatedMetadata(of: pod, with: settings)
         let voter = String(objects(planned.record).isVoter(name))
@@ -332,9 +339,13 @@ extension ObjectState {
 
     /// The PVC was never bound, and the spec now asks for another size or class.
     func isMisconfigured(_ claim: ClaimView, of name: String) -> Bool {
+        claim.isUnbound && hasOtherRequest(claim, of: name)
+    }
+
+    private func hasOtherRequest(_ claim: ClaimView, of name: String) -> Bool {
         let sizes: VolumeSizes =
             name == record.workPodName ? .work(of: record) : .members(of: record)
         let wanted = objects(record).claim(of: name, sizes)
-        return claim.isUnbound && claim.request != ClaimView(wanted).request
+        return claim.request != ClaimView(wanted).request
     }
 }

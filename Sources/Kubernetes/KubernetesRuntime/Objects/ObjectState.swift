@@ -20,6 +20,8 @@ package struct ObjectState: Sendable {
         package var isIdle = false
         /// The container runs, but the agent does not respond or cannot read the volume.
         package var isUnusable = false
+        /// The agent reports that the volume is on NFS, and has no data.
+        package var isBlankNFS = false
 
         package init(pod: PodView? = nil, claim: ClaimView? = nil) {
             self.pod = pod
