@@ -281,4 +281,17 @@ extension PodRuntimeTests {
         let requests = EtcdBackup.requests(for: ClusterName(name: "db"), in: [own, other])
         #expect(requests.count == 1)
     }
+
+    @Test func `every EtcdBackup keeps its backup, except those of backup create`() {
+        let prefixes: [String: String?] = ["git": nil, "hook-x": "hook-", "db-x": "db-"]
+        var objects: [Object] = []
+        for (name, prefix) in prefixes {
+            var object: Object = ["metadata": ["name": .string(name), "namespace": "default"]]
+            if let prefix { object["metadata", "generateName"] = .string(prefix) }
+            object["spec", "cluster"] = "db"
+            objects.append(object)
+        }
+        let kept = EtcdBackup.keptNames(for: ClusterName(name: "db"), in: objects)
+        #expect(kept == ["git", "hook-x"])
+    }
 }

@@ -168,12 +168,31 @@ extension BackupJobTests {
         }
     }
 
+    @Test func `a requested backup expires only once it is known not to be declared`() async throws
+    {
+        try await withMembers(1) { desk in
+            try desk.keepLast(3)
+            try await take(1, desk, request: "declared")
+            try await take(1, desk, request: "generated")
+            func kept(declaring names: [String]?) async throws -> [String] {
+                try desk.cluster.save(keptRequests: names)
+                try await take(3, desk)
+                return try desk.contents().kept.compactMap(\.request).sorted()
+            }
+            #expect(try await kept(declaring: nil) == ["declared", "generated"])
+            #expect(try await kept(declaring: ["declared"]) == ["declared"])
+            #expect(try await kept(declaring: nil) == ["declared"])
+            #expect(try await kept(declaring: []) == [])
+        }
+    }
+
     @Test
     func `an EtcdBackup stays fulfilled after its backup has expired and its machine is lost`()
         async throws
     {
         try await withMembers(1) { desk in
             try desk.keepLast(3)
+            try desk.cluster.save(keptRequests: [])
             let expired = try await take(1, desk, request: "old")
             try await take(3, desk)
             #expect(try desk.observed().requested["old"]?.isGone == true)

@@ -36,6 +36,15 @@ import Testing
         return catalog
     }
 
+    @Test func `an EtcdBackup in a broken file does not count as removed`() {
+        let name = ClusterName(name: "a")
+        let whole = read(["/s/a.yaml": Self.cluster])
+        #expect(whole.knowsAllDeclarations(of: name))
+        let broken = read(["/s/a.yaml": Self.cluster, "/s/b.yaml": "{kind: ["], after: whole)
+        #expect(!broken.knowsAllDeclarations(of: name))
+        #expect(!read([:], after: whole).knowsAllDeclarations(of: name))
+    }
+
     private static let accepted: [(String, Int)] = [
         ("{apiVersion: v1, kind: List, items: [\(namespace), \(cluster)]}", 1),
         ("{kind: List, items: [{kind: List, items: [\(cluster)]}]}", 0),

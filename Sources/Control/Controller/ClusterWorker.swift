@@ -285,6 +285,7 @@ package actor ClusterWorker {
         seen.specWarnings = specWarnings.map(spec.describe) + userWarnings
         await reporter.updateStatus(seen, plan, failure: failure)
         await reporter.updateBackupRequests(spec.backupRequests, seen)
+        await reporter.updateKeptRequests(of: spec, seen)
     }
 
     private func nextDelay(_ plan: Plan, _ seen: Observation) -> Duration {

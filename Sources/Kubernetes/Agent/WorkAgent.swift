@@ -155,6 +155,9 @@ package final class WorkAgent: Sendable {
             state.mounts = mounts
             state.saveFailure = failure
         }
+        logFailure("cannot save the declared backups") { () throws(OperatorError) in
+            try volume.directory.save(keptRequests: request.keptRequests)
+        }
         logFailure("cannot save the status") { () throws(OperatorError) in
             try volume.save(request.status, requests: request.requests)
         }

@@ -21,12 +21,14 @@ extension AgentClient: WorkConnection {
         _ record: ClusterRecord,
         status: ClusterStatus?,
         requests: [EtcdBackup],
+        keeping kept: [String]?,
         credentials: JobCredentials,
         epoch: UInt64
     ) async throws(OperatorError) -> WorkReport {
         var request = AgentRequest.ObserveWork(to: recipient, record: record, epoch: epoch)
         request.status = status
         request.requests = requests
+        request.keptRequests = kept
         request.site = Self.site
         request.credentials = credentials
         let body = JSON.encode(request, pretty: false)

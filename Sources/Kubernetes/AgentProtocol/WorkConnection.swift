@@ -9,12 +9,14 @@ package protocol WorkConnection: Sendable {
     ///
     /// - Parameters:
     ///   - status: Nil keeps the stored one.
+    ///   - kept: The names of the requests whose backups do not expire; nil if unknown.
     ///   - credentials: Sent each time, since a new Pod has none.
     ///   - epoch: The record's epoch. A request is refused if the agent has seen a higher one.
     func observeWork(
         _ record: ClusterRecord,
         status: ClusterStatus?,
         requests: [EtcdBackup],
+        keeping kept: [String]?,
         credentials: JobCredentials,
         epoch: UInt64
     ) async throws(OperatorError) -> WorkReport
@@ -107,6 +109,7 @@ extension AgentRequest {
         package let epoch: UInt64
         package var status: ClusterStatus?
         package var requests: [EtcdBackup] = []
+        package var keptRequests: [String]?
         /// Identifies the Kubernetes cluster.
         package var site: String?
         package var credentials: JobCredentials?

@@ -38,6 +38,8 @@ package struct ClusterContext: Sendable {
     var zones: @Sendable (ClusterSpec.Pod) -> Zones = { _ in Zones() }
     /// The cached EtcdBackups that name the cluster.
     var backupRequests: @Sendable () -> [EtcdBackup] = { [] }
+    /// The names of those that keep their backups; nil until they have been listed.
+    var keptRequests: @Sendable () -> [String]? = { nil }
     /// The metadata of the cluster's cached Services; nil until they have been listed.
     package var services: @Sendable () -> [Object]? = { nil }
     /// Reads reclaim policies. The simulator replaces this, the next two and `sleep`.

@@ -368,6 +368,9 @@ package final class ConfigMapRecords: Records {
         }
     }
 
+    /// Each observation of the work Pod sends it `ClusterContext.keptRequests` instead.
+    package func saveKeptRequests(_ names: [String]?) async throws(OperatorError) {}
+
     package func appendEvent(_ event: Event) async throws(OperatorError) {
         await publisher.publish(event)
     }

@@ -314,6 +314,10 @@ final class Supervisor: Sendable {
         context.backupRequests = {
             EtcdBackup.requests(for: name, in: scope.backups.objects(in: group))
         }
+        context.keptRequests = {
+            guard scope.backups.hasSynced else { return nil }
+            return EtcdBackup.keptNames(for: name, in: scope.backups.objects(in: group))
+        }
         context.services = { scope.services.hasSynced ? scope.services.objects(in: group) : nil }
         let (agent, work, limit) = (context.connectAgent, context.connectWork, observations)
         context.connectAgent = {

@@ -29,10 +29,12 @@ extension BackupJob {
         } catch {
             memory.pruneFailure = error.description
         }
+        let declared = directory.declaredBackups(among: contents.backups + (all?.backups ?? []))
         let needed = neededBackups(in: contents, record)
         // A pending restore may name any point of an earlier cluster.
         if !pendingRestores(of: record).isEmpty { all = nil }
-        let neededByAny = all.map { neededBackups(in: $0, record) } ?? [:]
+        var neededByAny = all.map { neededBackups(in: $0, record) } ?? [:]
+        neededByAny.merge(declared) { first, _ in first }
         var listings = contents.listings
         for var store in series.reachable(in: contents) where targets.indices.contains(store.index)
         {
@@ -61,7 +63,13 @@ extension BackupJob {
             let expires = mayExpire(record, memory, isFull: isFull, at: store.contents.now)
             attempt { () throws(StoreError) in
                 if expires {
-                    try copy.prune(record, store: index, keeping: needed, &store.contents)
+                    try copy.prune(
+                        record,
+                        store: index,
+                        keeping: needed,
+                        declared: declared,
+                        &store.contents
+                    )
                 } else {
                     try copy.purgeDeleted(of: record, &store.contents)
                 }

@@ -14,15 +14,18 @@ extension BackupSeries {
     /// - Parameters:
     ///   - store: Selects the retention: 0 for the primary store, 1 for the secondary.
     ///   - needed: Backups that stay regardless, and why, by their names.
+    ///   - declared: Like `needed`, but no restore waits for the log after them.
     func prune(
         _ record: ClusterRecord,
         store: Int,
         keeping needed: [String: String],
+        declared: [String: String],
         _ contents: inout Contents
     ) throws(StoreError) {
         let now = contents.now
+        let staying = needed.merging(declared) { first, _ in first }
         func judge(_ listed: Contents) -> [Retention.Verdict] {
-            listed.verdicts(on: listed.kept, for: record, store: store, keeping: needed, at: now)
+            listed.verdicts(on: listed.kept, for: record, store: store, keeping: staying, at: now)
         }
         var verdicts = judge(contents)
         var probed: Set<String> = []
@@ -44,7 +47,7 @@ extension BackupSeries {
         try purgeDeleted(of: record, &contents)
         guard record.isExternal, record.defaults.expiresTimelines else { return }
         for uid in Set(contents.notes.listed.map(\.uid)).sorted() where uid != record.uid {
-            try prune(formerOperator: uid, record, store: store, contents)
+            try prune(formerOperator: uid, record, store: store, keeping: declared, contents)
         }
     }
 
@@ -109,6 +112,7 @@ extension BackupSeries {
         formerOperator uid: String,
         _ record: ClusterRecord,
         store: Int,
+        keeping needed: [String: String],
         _ contents: Contents
     ) throws(StoreError) {
         guard let oldest = contents.kept.first, let number = contents.kept.last?.historyNumber
@@ -119,8 +123,14 @@ extension BackupSeries {
             former.timelines.allSatisfy({ $0.lastWrite < oldest.time })
         else { return }
         let both: [Backup] = former.kept.filter { $0.historyNumber != nil } + contents.kept
-        for verdict in contents.verdicts(on: both, for: record, store: store, at: contents.now)
-        where !verdict.isKept && verdict.backup.uid == uid {
+        let verdicts = contents.verdicts(
+            on: both,
+            for: record,
+            store: store,
+            keeping: needed,
+            at: contents.now
+        )
+        for verdict in verdicts where !verdict.isKept && verdict.backup.uid == uid {
             try delete(verdict.backup)
         }
         try purgeDeleted(in: former, for: record, at: contents.storeTime)

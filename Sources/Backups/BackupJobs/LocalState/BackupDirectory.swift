@@ -11,6 +11,7 @@ import Storage
 ///
 ///     lock          held while backups are taken or removed
 ///     state.json    CachedBackupState; may be lost without harm
+///     kept.json     the declared EtcdBackups, whose backups do not expire
 ///     progress      the current step, as one line
 ///     *.log         the output of the operator's last jobs
 ///     spool/        a backup waiting for upload, with its manifest in backup.json

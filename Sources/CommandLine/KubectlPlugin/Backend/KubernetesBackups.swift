@@ -83,7 +83,7 @@ struct KubernetesBackupCreator: KubectlBackend, BackupCreator {
         var request = Object.null
         request["apiVersion"] = .string(EtcdBackup.apiVersion)
         request["kind"] = .string(EtcdBackup.kind)
-        request["metadata", "generateName"] = .string("\(cluster.name)-")
+        request["metadata", "generateName"] = .string(EtcdBackup.generatedPrefix(for: cluster))
         request["spec", "cluster"] = .string(cluster.name)
         let name = try kubectl.object(["create", "--filename=-"], input: request.json).name
         Terminal.standardError.write("etcdbackup/\(name) created\n")

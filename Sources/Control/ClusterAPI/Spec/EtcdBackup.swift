@@ -51,6 +51,9 @@ package struct EtcdBackup: Resource {
     package var cluster: ClusterName {
         ClusterName(namespace: metadata.namespace, name: spec.cluster)
     }
+
+    /// The `generateName` of the requests of `backup create`, whose backups expire like any other.
+    package static func generatedPrefix(for cluster: ClusterName) -> String { "\(cluster.name)-" }
 }
 
 extension EtcdBackup {

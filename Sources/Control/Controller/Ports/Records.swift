@@ -34,6 +34,9 @@ package protocol Records: Sendable {
     /// Stores the cluster's `EtcdBackup` objects with their statuses.
     func saveBackupRequests(_ requests: [EtcdBackup]) async throws(OperatorError)
 
+    /// Tells the backup jobs which `EtcdBackup`s keep their backups; nil if that is unknown.
+    func saveKeptRequests(_ names: [String]?) async throws(OperatorError)
+
     // MARK: - Events and journal
 
     func appendEvent(_ event: Event) async throws(OperatorError)

@@ -36,6 +36,8 @@ package struct DeclaredSpec: Sendable {
     /// Words a warning for the status.
     package var describe: @Sendable (SpecProblem) -> String = { $0.description }
     package var backupRequests: [EtcdBackup] = []
+    /// `backupRequests` lacks none because of a source that cannot be read.
+    package var knowsAllBackupRequests = false
     /// As `ReplacementStatus.request`; nil where replacements arrive as commands.
     package var replacementRequest: String?
     package var users = DeclaredUsers()

@@ -58,6 +58,16 @@ extension Reporter {
         }
     }
 
+    func updateKeptRequests(of spec: DeclaredSpec, _ seen: Observation) async {
+        guard case .read = seen.record, seen.backups?.requested.isEmpty == false else { return }
+        let names: [String] = spec.backupRequests.map(\.metadata.name)
+        do throws(OperatorError) {
+            try await records.saveKeptRequests(spec.knowsAllBackupRequests ? names : nil)
+        } catch {
+            noteError(error)
+        }
+    }
+
     /// Reports the start and end of an outage. A planned one has a reason other than `NotServing`.
     private func reportAvailability(_ old: ClusterStatus?, _ new: ClusterStatus) async {
         guard let before = old?.condition(.available), let after = new.condition(.available),

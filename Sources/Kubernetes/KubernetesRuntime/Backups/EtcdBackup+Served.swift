@@ -47,6 +47,13 @@ extension EtcdBackup {
         let all: [EtcdBackup] = objects.map { EtcdBackup(served: $0) }
         return all.filter { $0.cluster == cluster }.sorted { $0.metadata.name < $1.metadata.name }
     }
+
+    /// The sorted names of the requests that the plugin's `backup create` has not generated.
+    package static func keptNames(for cluster: ClusterName, in objects: [Object]) -> [String] {
+        let prefix = generatedPrefix(for: cluster)
+        let declared = objects.filter { $0["metadata", "generateName"].stringValue != prefix }
+        return requests(for: cluster, in: declared).map(\.metadata.name)
+    }
 }
 
 /// Gives a status to the EtcdBackups that no worker will see, because their cluster does not exist.

@@ -251,6 +251,7 @@ final class WorkPod: Sendable {
             record,
             status: records.publisher.latest,
             requests: context.backupRequests(),
+            keeping: context.keptRequests(),
             credentials: forJobs,
             epoch: records.epoch
         )

@@ -57,6 +57,7 @@ extension LimitedAgent: WorkConnection where Connection == any WorkConnection {
         _ record: ClusterRecord,
         status: ClusterStatus?,
         requests: [EtcdBackup],
+        keeping kept: [String]?,
         credentials: JobCredentials,
         epoch: UInt64
     ) async throws(OperatorError) -> WorkReport {
@@ -66,6 +67,7 @@ extension LimitedAgent: WorkConnection where Connection == any WorkConnection {
             record,
             status: status,
             requests: requests,
+            keeping: kept,
             credentials: credentials,
             epoch: epoch
         )

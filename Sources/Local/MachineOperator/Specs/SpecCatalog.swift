@@ -143,12 +143,17 @@ package struct SpecCatalog: Sendable {
         }
     }
 
-    /// Incomplete while the cluster's own declaration is missing, as its files may just be lost.
+    /// Whether a user or backup of the cluster that no file declares has really been removed. Not
+    /// while the cluster's own declaration is missing, as its files may just be lost.
+    package func knowsAllDeclarations(of cluster: ClusterName) -> Bool {
+        knowsAllUsers && vanishedAt[cluster] == nil
+    }
+
     package func users(of cluster: ClusterName) -> DeclaredUsers {
         let all = allUsers
         let doubled = SpecFile.doubled(all)
         var own: [String: UserResource] = [:]
-        var isComplete = knowsAllUsers && vanishedAt[cluster] == nil
+        var isComplete = knowsAllDeclarations(of: cluster)
         for user in all where user.cluster == cluster {
             let name = user.metadata.name
             // The etcd user of the copy that is dropped here must not be deleted.

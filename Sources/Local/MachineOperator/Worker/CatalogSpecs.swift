@@ -33,6 +33,7 @@ final class CatalogSpecs: SpecProvider {
         spec.warnings = declared.declaration.warnings
         spec.describe = { [file = declared.file] in $0.described(in: file) }
         spec.backupRequests = specs.backups(of: name)
+        spec.knowsAllBackupRequests = specs.knowsAllDeclarations(of: name)
         spec.users = specs.users(of: name)
         return spec
     }

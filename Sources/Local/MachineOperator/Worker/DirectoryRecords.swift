@@ -48,6 +48,10 @@ package struct DirectoryRecords: Records {
         try directory.save(requests: requests)
     }
 
+    package func saveKeptRequests(_ names: [String]?) async throws(OperatorError) {
+        try directory.save(keptRequests: names)
+    }
+
     package func appendEvent(_ event: Event) async throws(OperatorError) {
         try directory.append(event)
     }

@@ -16,6 +16,7 @@ struct WorkPort: WorkConnection {
         _ record: ClusterRecord,
         status: ClusterStatus?,
         requests: [EtcdBackup],
+        keeping kept: [String]?,
         credentials: JobCredentials,
         epoch: UInt64
     ) async throws(OperatorError) -> WorkReport {
