@@ -210,6 +210,62 @@ extension EndToEndTests {
             try await etcd.kill()
         }
 
+        @Test(arguments: [(1, "no saved key has kept"), (2, "none with keys can be read")])
+        func `an etcd without its saved keys is not backed up because backups are damaged`(
+            damaged: Int,
+            refusal: String
+        ) async throws {
+            let folder = try TemporaryDirectory("etcd-operator-external")
+            defer { folder.remove() }
+            let ports = freePorts(2)[...]
+            let etcd = Machine(.current, number: 0, ports: ports, folder: folder.path, flags: [])
+            try etcd.start("\(etcd.name)=\(etcd.peer)", state: "new")
+            try await etcd.waitUntilServing()
+            func send(_ commands: String...) async throws {
+                for command in commands {
+                    let words = command.components(separatedBy: " ")
+                    try await Kind.current.run("etcdctl", ["--endpoints=\(etcd.client)"] + words)
+                }
+            }
+            try await send("put a 1")
+            let spec = Self.externalSpec(
+                "external: { endpoints: \([etcd.client]) }",
+                in: folder.path
+            )
+            .replacing(
+                "{ enabled: true, flushInterval: 1s }",
+                with: "{ enabled: false }, schedule: '@yearly'"
+            )
+            let site = try RunningCluster(spec: spec)
+            let first = try await site.awaitTimeline(1)
+            try await send("put b 1")
+            let second = try await site.operatorCommand("backup", "create", "outside")
+            try #require(second.status == 0, "\(second.errors)")
+
+            let objects = try FileManager.default.subpathsOfDirectory(atPath: folder.path)
+            for name in objects where name.hasSuffix(".db.zst") {
+                if damaged == 1, name.contains(first.name) { continue }
+                let file = URL(fileURLWithPath: "\(folder.path)/\(name)")
+                var bytes = try Data(contentsOf: file)
+                bytes[bytes.count / 2] ^= 0xff
+                try bytes.write(to: file, options: .atomic)
+            }
+            try await send("del a", "del b", "put c 1", "compact 6")
+            let refused = try await site.operatorCommand("backup", "create", "outside")
+            #expect(refused.status != 0 && refused.errors.contains(refusal), "\(refused.errors)")
+            if damaged == 2 {
+                let taken = try await site.operatorCommand(
+                    "backup",
+                    "create",
+                    "outside",
+                    "--take-over"
+                )
+                #expect(taken.status == 0, "\(taken.errors)")
+            }
+            await site.stop()
+            try await etcd.kill()
+        }
+
         /// The printed command deletes only unchanged keys, and none while a later volume exists.
         private static func checkWayBack(
             at site: RunningCluster,

@@ -29,6 +29,8 @@ struct CreationCheck {
     /// Remembers a key that has matched, which spares later checks the download.
     private var witnessPath: String { "\(directory.path)/\(backup.timelineName).witness" }
 
+    private var savedPath: String { scratch + "/saved.db" }
+
     /// Never `.same`: an etcd that was restored from a snapshot has these keys too.
     func run(
         for record: ClusterRecord,
@@ -42,25 +44,76 @@ struct CreationCheck {
             return .unknown
         }
         let spec = record.accepted.spec.backup
-        if let key = backup.keyID, try !spec.keyRing().has(key) { return .unknown }
-        try onDisk { () throws(DiskError) in
-            try disk.removeAll(scratch)
-            try disk.createDirectory(scratch)
-        }
         // If this fails, the next check removes the directory.
         defer { try? disk.removeAll(scratch) }
-        let path = scratch + "/saved.db"
-        do throws(OperatorError) {
-            var newest = PointInTime(backup: "latest")
-            newest.wanted.timeline = backup.timelineName
-            try await PastSnapshot(at: newest, of: record.cluster, spec, uid: nil, nil)
-                .write(to: path, with: tools) { _ in }
-        } catch {
-            // Data that is lost must not keep a new backup from being taken.
-            if error.code == .damaged || error.code == .notFound { return .unknown }
-            throw error
+        var failure: OperatorError?
+        if try hasKey(of: backup, spec) {
+            do throws(OperatorError) {
+                var newest = PointInTime(backup: "latest")
+                newest.wanted.timeline = backup.timelineName
+                try await fetch(PastSnapshot(at: newest, of: record.cluster, spec, uid: nil, nil))
+            } catch {
+                guard error.isLoss || error.code == .store else { throw error }
+                failure = error
+            }
+            if failure == nil { return try await compareFetched(on: client) ?? .unknown }
         }
-        let file = try await tools.creations(in: path)
+        return try await compareOlder(after: failure, for: record, on: client)
+    }
+
+    /// Compares the newest full backup that can be read, without the delta log.
+    ///
+    /// - Parameter failure: Why the timeline's last data could not be fetched.
+    private func compareOlder(
+        after failure: OperatorError?,
+        for record: ClusterRecord,
+        on client: any JobClient
+    ) async throws(OperatorError) -> HistoryVerdict {
+        let spec = record.accepted.spec.backup
+        let series = try BackupSeries(of: record.cluster, spec)
+        let contents = try storing { () throws(StoreError) in try series.recentContents() }
+        func isServed(_ candidate: Backup) throws(OperatorError) -> Bool {
+            try storing { () throws(StoreError) -> Bool in try series.probe(candidate) == nil }
+        }
+        // An outage is no reason to compare with older data, whose keys may all be deleted.
+        if let failure, !failure.isLoss, contents.unreadableBackup("latest", of: backup.uid) == nil,
+            try isServed(backup)
+        {
+            throw failure
+        }
+        for older in contents.present.reversed() where older.timeline == backup.timeline {
+            guard try hasKey(of: older, spec), try isServed(older) else { continue }
+            do throws(OperatorError) {
+                try await fetch(PastSnapshot(older, nil, in: contents, series, spec))
+            } catch {
+                if error.isLoss { continue }
+                throw error
+            }
+            // A backup without keys says nothing about the later data.
+            if let verdict = try await compareFetched(on: client) { return verdict }
+        }
+        return .unreadable
+    }
+
+    private func hasKey(of backup: Backup, _ spec: ClusterSpec.Backup) throws(OperatorError) -> Bool
+    {
+        guard let key = backup.keyID else { return true }
+        return try spec.keyRing().has(key)
+    }
+
+    private func fetch(_ past: PastSnapshot) async throws(OperatorError) {
+        try onDisk { () throws(DiskError) in
+            try directory.disk.removeAll(scratch)
+            try directory.disk.createDirectory(scratch)
+        }
+        try await past.write(to: savedPath, with: tools) { _ in }
+    }
+
+    /// Nil if the data has no key without a lease.
+    private func compareFetched(on client: any JobClient) async throws(OperatorError)
+        -> HistoryVerdict?
+    {
+        let file = try await tools.creations(in: savedPath)
         defer { file.close() }
         return try await compare(FileLines(file), on: client)
     }
@@ -69,7 +122,7 @@ struct CreationCheck {
     private func compare(
         _ lines: FileLines,
         on client: any JobClient
-    ) async throws(OperatorError) -> HistoryVerdict {
+    ) async throws(OperatorError) -> HistoryVerdict? {
         var (lines, count) = (lines, 0)
         var page: (found: [Data: Int64], last: Data?) = ([:], Data())
         while let saved = try lines.next(Creation.self) {
@@ -84,7 +137,7 @@ struct CreationCheck {
             }
             return .unknown
         }
-        if count == 0 { return .unknown }
+        if count == 0 { return nil }
         return .reverted("no saved key has kept its creation revision (\(count) compared)")
     }
 
@@ -107,5 +160,20 @@ struct CreationCheck {
         } catch {
             throw OperatorError(.member, "cannot compare the etcd with its saved keys: \(error)")
         }
+    }
+}
+
+extension OperatorError {
+    fileprivate var isLoss: Bool { code == .damaged || code == .notFound }
+
+    /// For `HistoryVerdict.unreadable`.
+    init(uncompared record: ClusterRecord) {
+        self.init(
+            .refused,
+            "the etcd cannot be compared with its backups, because none with keys can be read; "
+                + "it may have lost its data, so it is not backed up",
+            remedy: "make a backup readable, or if the etcd has the right data, run "
+                + "`etcd-operator backup create \(record.cluster.argument) --take-over`"
+        )
     }
 }

@@ -8,6 +8,8 @@ package enum HistoryVerdict: Hashable, Sendable {
     case same
     /// The cluster has compacted the changes, or the saved ones cannot be read.
     case unknown
+    /// Like `unknown`, for an external etcd whose backups cannot be compared with it either.
+    case unreadable
     /// The cluster's disks were reverted to an earlier state. The value describes the evidence.
     case reverted(String)
 }

@@ -95,6 +95,7 @@ struct SavedHistory: Sendable {
             if let evidence = record.divergence(shownBy: probes) { .reverted(evidence) } else {
                 try await compare(record, on: source, members)
             }
+        if verdict == .unreadable { throw OperatorError(uncompared: record) }
         if case .reverted(let evidence) = verdict {
             try onDisk { () throws(DiskError) in
                 try directory.note(.init(from: record.timeline, evidence: evidence))
@@ -202,7 +203,7 @@ extension DeltaWriter {
         history.workspace = tools.map { (directory.path + "/saved", $0) }
         switch try await history.check(record, on: source, members) {
         case .same: return
-        case .unknown:
+        case .unknown, .unreadable:
             // The log continues meanwhile. An unmet request for a full backup would keep the next
             // job from starting for as long as the store is unreachable.
             guard tools != nil, history.isListed else { return }

@@ -23,6 +23,13 @@ extension BackupJob {
         let timelines = all.timelines.filter { $0.isExternal && $0.isRestorable }
         let known: [Backup] = memory.known + contents.backups + contents.damaged
         let taken = known.filter { $0.timeline == record.timeline }
+        let usable = all.present.filter { taken.isEmpty || $0.timeline == record.timeline }
+        if !takesOver, usable.isEmpty, all.hasUnusableBackup {
+            // Only the delta log is left to compare with.
+            let saved = savedHistory(of: record.timeline, in: all, takesOver: false)
+            let verdict = try await compare(record, with: saved, series)
+            if verdict != .same { throw OperatorError(uncompared: record) }
+        }
         let own: Int? = taken.compactMap(\.historyNumber).max()
         let highest: Int = timelines.map(\.historyNumber).max() ?? 0
         if let own, own >= highest { return own }
@@ -38,6 +45,9 @@ extension BackupJob {
                 switch try await compare(record, with: saved, series) {
                 case .same: continue
                 case .reverted(let found): evidence = found
+                case .unreadable:
+                    guard taken.isEmpty else { return own }
+                    throw OperatorError(uncompared: record)
                 case .unknown:
                     // This operator may have seen that history end.
                     guard let previous, taken.isEmpty,
@@ -86,6 +96,15 @@ extension BackupJob {
         } catch {
             await members.close()
             throw error
+        }
+    }
+}
+
+extension BackupSeries.Contents {
+    /// Whether the store holds a backup that is damaged or unreadable, and not deleted.
+    fileprivate var hasUnusableBackup: Bool {
+        problems.keys.contains { name in
+            name.hasPrefix("full-") && deleted[name] == nil && !lost.contains { $0.name == name }
         }
     }
 }
