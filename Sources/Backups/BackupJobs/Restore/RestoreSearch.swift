@@ -208,7 +208,7 @@ struct RestoreSearch {
             let why = "they were taken \(Phrase.fromElsewhere)"
             throw unclear(why, series, wanted)
         }
-        guard isAsked || mayRestoreUnasked(found, of: last.id) else {
+        guard isAsked || policy == .acceptLoss || mayRestoreUnasked(found, of: last.id) else {
             throw absentWrites(of: last.id, series, record)
         }
         return (.backup(found), InheritedMetadata(from: last.id, in: contents))
