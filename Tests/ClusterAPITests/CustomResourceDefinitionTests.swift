@@ -61,7 +61,7 @@ import YAML
         for field in schema.fields where field.path.names[0] == "spec" {
             let node = try node(field.path)
             #expect(node["description"] == .text(field.summary), "\(field.path)")
-            #expect(node["default"] == field.defaultValue, "\(field.path)")
+            #expect(node["default"] == field.crdDefault, "\(field.path)")
         }
         for group in schema.groups where group.path.names[0] == "spec" {
             #expect(try node(group.path)["description"] == .text(group.summary), "\(group.path)")
@@ -69,6 +69,14 @@ import YAML
         for field in schema.status {
             #expect(try node(field.path)["description"] == .text(field.summary), "\(field.path)")
         }
+    }
+
+    /// The operator's default depends on the store and on the cluster's past.
+    @Test(arguments: [EtcdCluster.schedulePath, EtcdCluster.continuousPath])
+    func `the API server does not decide which backups are taken`(path: String) throws {
+        let field = FieldPath(parsing: path)
+        #expect(try node(field)["default"] == nil)
+        #expect(try node(field.parent)["default"]?.fields.isEmpty == true)
     }
 
     @Test func `every CEL rule is well formed and attached to the field that it validates`() throws

@@ -90,14 +90,6 @@ import YAML
         #expect(found.count == 1 && found[0].contains(says), "\(found)")
     }
 
-    @Test(arguments: ["", ", schedule: '@daily'", ", continuous: {enabled: true}"])
-    func `an external etcd's spec without automatic backups gets a warning`(fields: String) throws {
-        let spec = "\(Self.plain), backup: {store: {file: {path: /backups}}\(fields)}"
-        let warnings = EtcdCluster.decode(try tree(spec)).warnings
-        let warns = warnings.contains { $0.message.contains("only on request") }
-        #expect(warns == fields.isEmpty, "\(warnings)")
-    }
-
     @Test func `endpoints can be edited, but spec.external cannot be added or removed`() throws {
         let external = try cluster(Self.plain).spec
         var (moved, managed) = (external, external)

@@ -84,20 +84,25 @@ import YAML
             given: [store, "backup.retention.policy=KeepLast"],
             fix: "backup.retention.policy=Window"
         ),
-        Pair(field: "backup.timeZone=Asia/Tokyo", given: [store], fix: "backup.schedule='@daily'"),
+        Pair(field: "backup.continuous.window=7d", fix: store),
         Pair(
             field: "backup.timeZone=Asia/Tokyo",
-            given: [store],
+            given: [store, "backup.schedule=''"],
+            fix: "backup.schedule='@daily'"
+        ),
+        Pair(
+            field: "backup.timeZone=Asia/Tokyo",
+            given: [store, "backup.schedule=''"],
             fix: "backup.verify.schedule='@daily'"
         ),
         Pair(
             field: "backup.continuous.flushInterval=5s",
-            given: [store],
+            given: [store, "backup.continuous.enabled=false"],
             fix: "backup.continuous.enabled=true"
         ),
         Pair(
             field: "backup.continuous.flushSize=1Mi",
-            given: [store],
+            given: [store, "backup.continuous.enabled=false"],
             fix: "backup.continuous.enabled=true"
         ),
         Pair(

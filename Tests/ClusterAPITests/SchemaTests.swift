@@ -42,7 +42,7 @@ import Testing
                 "spec.deletionPolicy=Retain", "spec.backup.timeZone=UTC",
                 "spec.backup.retention.policy=Exponential", "spec.backup.retention.keepLast=7",
                 "spec.backup.retention.window=30d", "spec.backup.objectives.rpo=0s",
-                "spec.backup.objectives.rto=0s", "spec.backup.continuous.enabled=false",
+                "spec.backup.objectives.rto=0s",
                 "spec.backup.continuous.flushInterval=10s",
                 "spec.backup.continuous.flushSize=8Mi",
             ]

@@ -124,6 +124,19 @@ extension BackupJobTests {
         }
     }
 
+    @Test func `a cluster that continues manual backups of 0.5.0 gets no schedule`() async throws {
+        try await withMembers(1) { desk in
+            try await take(1, desk)
+            var contents = try desk.contents()
+            let timeline = try #require(contents.backups.last).timeline
+            let new = InheritedMetadata(from: timeline, in: contents).defaults
+            #expect(new?.spec.backup == ClusterDefaults.current.spec.backup)
+            contents.backups[0].defaults = nil
+            let old = InheritedMetadata(from: timeline, in: contents).defaults
+            #expect(old?.spec.backup == ClusterSpec.Backup())
+        }
+    }
+
     @Test func `a store that a lost machine has filled frees itself, and keeps the restored data`()
         async throws
     {

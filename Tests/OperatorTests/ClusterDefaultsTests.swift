@@ -37,7 +37,10 @@ import Testing
         #expect(!record.defaults.movesVolumes)
         #expect(record.revokesLeases)
         // These values are what an absent field means in everything that is stored.
-        #expect(record.defaults.spec == ClusterSpec())
+        var expected = ClusterSpec()
+        expected.backup.schedule = record.accepted.spec.backup.schedule
+        expected.backup.continuous.isEnabled = record.accepted.spec.backup.continuous.isEnabled
+        #expect(record.defaults.spec == expected)
         #expect(
             try JSON.decode(ClusterRecord.self, from: JSON.encode(record, pretty: false)) == record
         )

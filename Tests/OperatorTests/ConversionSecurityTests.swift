@@ -21,7 +21,7 @@ import YAML
         let tree = FieldTree(try Node.parse(Array(text.utf8))[0])
         let conversion = try #require(Conversion(tree))
         let cluster = try #require(conversion.cluster, "\(conversion.problems)")
-        let manifest = cluster.briefWithTLSMode
+        let manifest = cluster.briefWithChoices
         let mode: FieldTree.Value? = manifest["spec"]?["tls"]?["mode"]?.value
         #expect(mode == FieldTree.Value.string(cluster.spec.tls.mode.rawValue))
         let applied = try #require(EtcdCluster.decode(manifest).resource).spec

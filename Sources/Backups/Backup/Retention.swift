@@ -103,7 +103,7 @@ package enum Retention {
     }
 
     /// The backups of a period and the last one before it, which covers its start.
-    private static func needed(
+    static func needed(
         of backups: [Backup],
         toCover period: Duration,
         at now: Timestamp
@@ -135,9 +135,9 @@ package enum Retention {
                 reasons[backup.name] = "one of the last \(policy.keepLast) backups"
             }
         }
-        if policy.policy == .window || policy.window != defaults.window {
-            for backup in needed(of: counted, toCover: policy.window, at: now) {
-                reasons[backup.name] = "needed to cover the last \(policy.window.text)"
+        if let window = policy.chosenWindow {
+            for backup in needed(of: counted, toCover: window, at: now) {
+                reasons[backup.name] = "needed to cover the last \(window.text)"
             }
         }
         if policy.policy == .exponential {

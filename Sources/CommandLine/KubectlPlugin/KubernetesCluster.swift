@@ -46,6 +46,11 @@ struct KubernetesCluster: ClusterHandle {
 
     var hasStore: Bool { !object["spec", "backup", "store"].fields.isEmpty }
 
+    /// An omitted field counts as the default of a new cluster.
+    var mayHaveContinuousBackup: Bool {
+        object["spec", "backup", "continuous", "enabled"].boolValue ?? hasStore
+    }
+
     var isExternal: Bool { !object["spec", "external"].isNull }
 
     func approveRecovery(of clusterID: String) throws {
@@ -106,8 +111,9 @@ struct KubernetesCluster: ClusterHandle {
         if decoded.resource == nil {
             Terminal.standardError.write("warning: \(invalid); showing the last accepted spec\n")
         }
-        // Only the record has the TLS settings of a cluster whose spec omits the mode.
-        if decoded.resource != nil, !decoded.states("spec.tls.mode"), let record = try record() {
+        // Only the record has the cluster's defaults for TLS and backups.
+        let needsRecord = !decoded.states("spec.tls.mode") || hasStore
+        if decoded.resource != nil, needsRecord, let record = try record() {
             let resolved = try? record.resolve(cluster) {
                 EtcdCluster.decode(served: object.tree, defaults: $0)
             }

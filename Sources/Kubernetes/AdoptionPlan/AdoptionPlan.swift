@@ -59,7 +59,7 @@ package struct AdoptionPlan: Sendable {
             labeled["metadata", "labels", "etcd-operator.dev/cluster"] = .string(cluster.name.name)
             return labeled.tree
         }
-        return others + [cluster.briefWithTLSMode]
+        return others + [cluster.briefWithChoices]
     }
 }
 

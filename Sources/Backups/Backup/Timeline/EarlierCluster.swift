@@ -97,7 +97,7 @@ extension BackupSeries.Contents {
 
 extension Backup {
     /// `spec.backup.schedule` of its cluster; nil if there is none.
-    fileprivate var schedule: Schedule? {
+    package var schedule: Schedule? {
         guard case .string(let text)? = resource?["spec"]?["backup"]?["schedule"]?.value else {
             return nil
         }

@@ -304,7 +304,7 @@ extension BackupSeries.Contents {
 
 extension InheritedMetadata {
     /// For a standby that follows this timeline. It changes only with the source's timeline,
-    /// restores, users and TLS, because it is kept in the record.
+    /// restores, users and defaults, because it is kept in the record.
     fileprivate init(of timeline: Timeline, among all: [Timeline]) {
         let own = all.filter { $0.id.uid == timeline.id.uid }
         self.init(
@@ -315,7 +315,7 @@ extension InheritedMetadata {
         replaces = ((timeline.origin?.replaces ?? []) + [timeline.id]).lastOfEach
         replacedAt = timeline.origin?.replacedAt
         ancestors = timeline.origin?.ancestors
-        defaults = own.compactMap(\.backups.last).last?.admittingClients(.current)
+        defaults = own.compactMap(\.backups.last).last?.continuedDefaults
     }
 
     /// A promotion replaces every cluster that the store has by then, and those elsewhere whose

@@ -91,17 +91,19 @@ extension InheritedMetadata {
         guard isNew else { return }
         replacedAt = contents.ends.inheriting(contents.origins[timeline]?.replacedAt)
         let last = all.filter { $0.uid == timeline.uid }.max { $0.time < $1.time }
-        defaults = last?.admittingClients(last?.defaults ?? .current)
+        defaults = last?.continuedDefaults
     }
 }
 
 extension Backup {
-    /// These defaults, with which the clients of the backup's cluster can still connect.
-    func admittingClients(_ defaults: ClusterDefaults) -> ClusterDefaults {
-        var result = defaults
+    /// The defaults of a cluster that continues the backup's. Its clients can still connect, and
+    /// its backups expire no sooner.
+    var continuedDefaults: ClusterDefaults {
+        var result: ClusterDefaults = defaults ?? .current
         result.spec.tls = ClusterDefaults.current.spec.tls
         if let source = resource.flatMap({ EtcdCluster.decode(stored: $0).resource }) {
             result.admitClients(of: source.spec)
+            if defaults == nil { result.keepBackups(of: source.spec.backup) }
         }
         return result
     }

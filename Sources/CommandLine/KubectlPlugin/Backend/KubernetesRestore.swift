@@ -70,8 +70,7 @@ private struct RestoreRun {
             Terminal.standardError.write("note: \(ClusterRecord.stoppedRestoreAdvice)\n")
         }
         // For a plan, the work Pod warns.
-        if !options.plan, served.object["spec", "backup", "continuous", "enabled"].boolValue == true
-        {
+        if !options.plan, served.mayHaveContinuousBackup {
             try options.confirmUnlessPointIsNamed(isPreview: dryRun)
         }
         if let url, !options.plan { return try schedule(fromURL: url, of: served) }

@@ -11,7 +11,7 @@ extension Converter {
             take(store: store, at: path.appending("store"))
         }
         let hasStore = cluster.spec.backup.store.isThere
-        // Omitted fields get druid's defaults, which enable backups where ours do not.
+        // Omitted fields get druid's defaults, which differ from ours.
         let period = Converter.text(of: tree["deltaSnapshotPeriod"]) ?? "20s"
         // A period below one second disables delta snapshots.
         let hasDeltas = (Converter.duration(period) ?? Duration.seconds(1)) >= Duration.seconds(1)

@@ -102,7 +102,7 @@ struct Converter {
         // kubectl's copy of the original resource does not describe the converted one.
         cluster.metadata.annotations["kubectl.kubernetes.io/last-applied-configuration"] = nil
         guard !hasErrors else { return }
-        for problem in EtcdCluster.decode(cluster.briefWithTLSMode).problems {
+        for problem in EtcdCluster.decode(cluster.briefWithChoices).problems {
             report(problem.severity, problem.path, problem.message, mark)
         }
     }
@@ -272,7 +272,7 @@ struct Converter {
     /// Records the loss, and returns its consequence for a warning.
     mutating func loseBackups() -> String {
         losesBackups = true
-        return "NO BACKUPS WILL BE TAKEN until you set spec.backup.store and spec.backup.schedule"
+        return "NO BACKUPS WILL BE TAKEN until you set spec.backup.store"
     }
 
     mutating func drop(_ path: FieldPath, _ reason: String?, _ mark: SourceMark?) {

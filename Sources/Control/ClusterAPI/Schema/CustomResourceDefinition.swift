@@ -110,13 +110,13 @@ package struct CustomResourceDefinition<Kind: Resource> {
                 && rules.contains { $0.expression.contains("self.\(field.name)") }
         }
         return FieldTree(
-            .map(fields.compactMap { field in field.defaultValue.map { .init(field.name, $0) } })
+            .map(fields.compactMap { field in field.crdDefault.map { .init(field.name, $0) } })
         )
     }
 
     private func field(_ field: SchemaField<Kind>) -> FieldTree {
         var tree = field.type.openAPI.adding(["description": .text(field.summary)])
-        if let value = field.defaultValue { tree = tree.adding(["default": value]) }
+        if let value = field.crdDefault { tree = tree.adding(["default": value]) }
         return tree.adding(rules(at: field.path))
     }
 

@@ -11,17 +11,17 @@ extension Resource {
         field.isRequired || field.defaultValue?.value != value
     }
 
-    /// - Parameter stated: A value to write in place of a field's own, which may be absent.
+    /// - Parameter stated: Values to write in place of these fields' own, which may be absent.
     fileprivate func tree(
-        stating stated: (path: FieldPath, value: FieldTree.Value)? = nil,
+        stating stated: [String: FieldTree.Value] = [:],
         where isWritten: (SchemaField<Self>, FieldTree.Value) -> Bool
     ) -> FieldTree {
         var root = TreeBuilder()
         root.set(["apiVersion"], .string(Self.apiVersion))
         root.set(["kind"], .string(Self.kind))
         for field in Self.schema.fields {
-            if let stated, stated.path == field.path {
-                root.set(field.path.names, stated.value)
+            if !stated.isEmpty, let value = stated[field.path.description] {
+                root.set(field.path.names, value)
             } else if let value = field.read(self), isWritten(field, value) {
                 root.set(field.path.names, value)
             }
@@ -38,12 +38,15 @@ extension Resource {
 }
 
 extension EtcdCluster {
-    /// Like `brief`, but always with `spec.tls.mode`, so that no default decides who can connect.
-    package var briefWithTLSMode: FieldTree {
-        let mode = (
-            FieldPath(["spec", "tls", "mode"]), FieldTree.Value.string(spec.tls.mode.rawValue)
-        )
-        return tree(stating: mode, where: Self.isWorthWriting)
+    /// Like `brief`, but no default decides who can connect, or which backups are taken.
+    package var briefWithChoices: FieldTree {
+        var stated: [String: FieldTree.Value] = ["spec.tls.mode": .string(spec.tls.mode.rawValue)]
+        if spec.backup.store.isThere {
+            let all = tree["spec"]?["backup"]
+            stated[Self.schedulePath] = all?["schedule"]?.value
+            stated[Self.continuousPath] = all?["continuous"]?["enabled"]?.value
+        }
+        return tree(stating: stated, where: Self.isWorthWriting)
     }
 }
 

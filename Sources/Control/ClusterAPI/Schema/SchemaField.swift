@@ -27,6 +27,7 @@ package struct SchemaField<Kind: Resource>: Sendable {
     package let read: @Sendable (Kind) -> FieldTree.Value?
     /// Stores the value, or returns its faults and stores nothing.
     let write: @Sendable (inout Kind, FieldTree) -> [Fault]
+    private var isDefaultFixed = true
 
     package var name: String { path.names.last ?? "" }
 
@@ -36,9 +37,12 @@ package struct SchemaField<Kind: Resource>: Sendable {
         return value.map { FieldTree($0) }
     }
 
-    /// The default as a user would write it; nil if it is absent or empty.
+    /// What the API server fills in; nil if only the operator knows the default.
+    package var crdDefault: FieldTree? { isDefaultFixed ? defaultValue : nil }
+
+    /// `crdDefault` as a user would write it; nil if it is absent or empty.
     package var defaultText: String? {
-        switch defaultValue?.value {
+        switch crdDefault?.value {
         case .bool(let value): "\(value)"
         case .integer(let value): "\(value)"
         case .number(let text), .string(let text): text.isEmpty ? nil : text
@@ -79,6 +83,14 @@ package struct SchemaField<Kind: Resource>: Sendable {
             },
             write: write
         )
+    }
+
+    /// A copy without a default in the CRD. Unlike with `absentByDefault`, trees still have its
+    /// initial value, which a new resource may not get without stating it.
+    var defaultedByOperator: SchemaField {
+        var copy = self
+        copy.isDefaultFixed = false
+        return copy
     }
 
     /// A field that holds one value, stored at a key path.

@@ -7,7 +7,8 @@
 /// everything that is stored.
 package struct ClusterDefaults: Hashable, Sendable {
     /// The values of the fields that the spec omits. `tls` applies only to a spec without the mode,
-    /// and follows each spec that has one, so that no omission opens a cluster or closes it.
+    /// and follows each spec that has one, so that no omission opens a cluster or closes it. `backup`
+    /// applies only to a spec with a store.
     @Shared package var spec = ClusterSpec()
     /// Retention may remove all backups of an earlier timeline.
     package var expiresTimelines = true
@@ -25,12 +26,18 @@ package struct ClusterDefaults: Hashable, Sendable {
     package var honorsEmptySecurityContext = true
     /// A new member may get the others' image although its agent does not report a release.
     package var trustsUnreportedImages = true
+    /// An empty `spec.backup.schedule`, or continuous backup that is off, is a user's choice. The
+    /// CRD of 0.5.0 has filled both into its objects.
+    package var trustsStatedBackups = true
 
     /// The defaults of a cluster that is created now.
     package static let current: ClusterDefaults = {
         var defaults = ClusterDefaults()
         defaults.spec.tls.mode = .auto
         defaults.spec.settings.separateMetricsPort = true
+        defaults.spec.backup.schedule = .hourly
+        defaults.spec.backup.continuous.isEnabled = true
+        defaults.spec.backup.continuous.window = .seconds(48 * 3600)
         return defaults
     }()
 
@@ -42,6 +49,21 @@ package struct ClusterDefaults: Hashable, Sendable {
         spec.tls = ClusterSpec.TLS()
         guard hasTLS else { return }
         (spec.tls.mode, spec.tls.client) = (.auto, source.tls.client)
+    }
+
+    /// Makes the default backups those that `source` takes.
+    package mutating func keepBackups(of source: ClusterSpec.Backup) {
+        spec.backup.schedule = source.schedule
+        spec.backup.continuous.isEnabled = source.continuous.isEnabled
+        spec.backup.continuous.window = source.continuous.window
+    }
+
+    /// `resource` for an external etcd, which has no members.
+    package var externalResource: EtcdCluster {
+        var external = resource
+        external.spec = ClusterSpec()
+        external.spec.backup = spec.backup
+        return external
     }
 
     /// `spec`, in the form that decoding takes.

@@ -173,6 +173,11 @@ extension ClusterSpec.Backup {
         /// Buffered changes are flushed after this interval, or on reaching `flushSize`.
         package var flushInterval = Duration.seconds(10)
         package var flushSize = Quantity(bytes: 8 << 20)
+        /// How long the log is kept; zero for as long as a backup precedes it.
+        package var window = Duration.zero
+
+        /// Retention keeps every point of the last day restorable.
+        static let shortestWindow = Duration.seconds(86_400)
     }
 
     package struct Retention: Hashable, Sendable {

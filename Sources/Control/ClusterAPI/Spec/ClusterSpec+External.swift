@@ -97,15 +97,6 @@ extension EtcdCluster {
             guard subject.has("spec.external"), !subject.hasStore(.primary) else { return nil }
             return "requires spec.backup.store, because the operator only backs up an external etcd"
         },
-        .warning("spec.external", and: "spec.backup.schedule", "spec.backup.continuous.enabled") {
-            subject in
-            let backup = subject.cluster.spec.backup
-            guard subject.has("spec.external"), subject.hasStore(.primary),
-                backup.schedule == nil, !backup.continuous.isEnabled
-            else { return nil }
-            return "is backed up only on request; set spec.backup.continuous.enabled to true, or "
-                + "set spec.backup.schedule"
-        },
     ]
 
     static let externalTransition = TransitionRule(

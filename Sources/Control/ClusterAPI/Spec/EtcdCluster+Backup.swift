@@ -1,11 +1,15 @@
 extension EtcdCluster {
     package static let restoreSecretPath = "spec.restore.from.urlSecretRef"
+    package static let schedulePath = "spec.backup.schedule"
+    package static let continuousPath = "spec.backup.continuous.enabled"
+    static let logWindowPath = "spec.backup.continuous.window"
 
     static let backupGroups = [
         FieldGroup("spec.backup", "Backup schedule, store and retention."),
         FieldGroup(
             "spec.backup.store",
-            "Where backups are stored. Set one of file, s3, pvc, azure and gcs."
+            "Where backups are stored. Set one of file, s3, pvc, azure and gcs. A first store "
+                + "turns on hourly and continuous backups."
         ),
         FieldGroup(
             "spec.backup.retention",
@@ -54,13 +58,15 @@ extension EtcdCluster {
 
     private static let scheduleFields: [SchemaField<EtcdCluster>] = [
         .schedule(
-            "spec.backup.schedule",
+            schedulePath,
             \.spec.backup.schedule,
             "When to take full backups, as a cron expression (minute, hour, day of month, month, "
                 + "day of week). The first backup is taken as soon as the cluster is available. "
                 + "After missed runs, one backup is taken as soon as possible. If empty, take "
-                + "backups with `etcd-operator backup create`."
-        ),
+                + "backups with `etcd-operator backup create`. If unset, a cluster with a store "
+                + "gets @hourly, except that a clone gets none, and one that had a store before "
+                + "0.6.0 keeps what it had."
+        ).defaultedByOperator,
         .text(
             "spec.backup.timeZone",
             \.spec.backup.timeZone,
@@ -105,12 +111,22 @@ extension EtcdCluster {
 
     static let continuousFields: [SchemaField<EtcdCluster>] = [
         .boolean(
-            "spec.backup.continuous.enabled",
+            continuousPath,
             \.spec.backup.continuous.isEnabled,
             "If true, every change between full backups is saved to the delta log. Requires a "
                 + "backup store. The delta log starts from a full backup, which is taken "
-                + "immediately."
-        ),
+                + "immediately. If unset, it is true with a store, except that a clone gets false, "
+                + "and a cluster that had a store before 0.6.0 keeps what it had."
+        ).defaultedByOperator,
+        .duration(
+            logWindowPath,
+            \.spec.backup.continuous.window,
+            in: ClusterSpec.Backup.Continuous.shortestWindow...(.seconds(3650 * 86_400)),
+            "How long to keep the delta log. It is cut at a full backup, and never after the "
+                + "second newest. It also ends with the oldest backup that spec.backup.retention "
+                + "keeps. If unset, it is the retention's window if that is set, or else 2d. A "
+                + "cluster that had a store before 0.6.0 has no limit but its oldest backup."
+        ).absentByDefault,
         .duration(
             "spec.backup.continuous.flushInterval",
             \.spec.backup.continuous.flushInterval,
@@ -333,7 +349,8 @@ extension EtcdCluster {
         },
         requiresStore(
             "continuous.enabled",
-            unless: "!has(self.continuous) || !self.continuous.enabled"
+            unless: "!has(self.continuous) || !has(self.continuous.enabled) "
+                + "|| !self.continuous.enabled"
         ) { $0.continuous.isEnabled },
     ]
 
@@ -365,7 +382,9 @@ extension EtcdCluster {
             "verify.schedule",
             unless: "!has(self.verify) || self.verify.schedule == ''"
         ) { $0.drillSchedule != nil },
-        requiresStore("schedule", unless: "self.schedule == ''") { $0.schedule != nil },
+        requiresStore("schedule", unless: "!has(self.schedule) || self.schedule == ''") {
+            $0.schedule != nil
+        },
         .warning("spec.backup.timeZone", and: "spec.backup.schedule", "spec.backup.verify.schedule")
         { subject in
             let backup = subject.cluster.spec.backup

@@ -92,6 +92,7 @@ extension EtcdCluster {
         needsStore(retentionPolicy),
         needsStore("spec.backup.retention.keepLast"),
         needsStore("spec.backup.retention.window"),
+        needsStore(logWindowPath),
         keysNeedStore("spec.backup.encryption.keyFile"),
         keysNeedStore("spec.backup.encryption.keySecretRef"),
         needsStore("spec.backup.serviceAccountName") { $0.standby == nil },

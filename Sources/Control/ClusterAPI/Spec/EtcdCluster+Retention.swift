@@ -61,8 +61,30 @@ extension EtcdCluster {
         }
     }
 
+    /// The default backups need a store, and the default log covers a window that the user chose.
+    mutating func inferBackups(isSet: (_ path: String) -> Bool) {
+        let backup = spec.backup
+        guard backup.store.isThere else {
+            if !isSet(Self.schedulePath) { spec.backup.schedule = nil }
+            if !isSet(Self.continuousPath) { spec.backup.continuous.isEnabled = false }
+            if !isSet(Self.logWindowPath) { spec.backup.continuous.window = .zero }
+            return
+        }
+        guard !isSet(Self.logWindowPath), backup.continuous.window > .zero else { return }
+        var window: Duration = backup.retention.chosenWindow ?? backup.continuous.window
+        if let second = backup.secondary.retention.chosenWindow { window = max(window, second) }
+        spec.backup.continuous.window = max(window, ClusterSpec.Backup.Continuous.shortestWindow)
+    }
+
     private static func retentionPath(isSecondary: Bool) -> String {
         isSecondary ? "spec.backup.secondary.retention" : "spec.backup.retention"
+    }
+}
+
+extension ClusterSpec.Backup.Retention {
+    /// Nil if `window` has its default value and no effect.
+    package var chosenWindow: Duration? {
+        policy == .window || window != Self().window ? window : nil
     }
 }
 

@@ -14,6 +14,7 @@ extension EtcdCluster {
 
     package mutating func inferDefaults(isSet: (_ path: String) -> Bool) {
         inferRetentionPolicy(isSet: isSet)
+        inferBackups(isSet: isSet)
         // Only a backup store can provide a point in time.
         if ["time", "revision"].contains(where: { isSet("spec.restore.to.\($0)") }),
             !["backup", "file", "url"].contains(where: { isSet("spec.restore.from.\($0)") }),

@@ -42,8 +42,8 @@ extension EtcdCluster {
         return FieldTree(.map(fields))
     }
 
-    /// Drops what the API server may have filled in, which would trigger "has no effect" warnings.
-    /// A value stays if the cluster would get another one without it.
+    /// Drops what any release's CRD may have filled in, which would trigger "has no effect"
+    /// warnings. A value stays if the cluster would get another one without it.
     private static func withoutCRDDefaults(
         _ tree: FieldTree,
         at path: FieldPath,

@@ -15,8 +15,8 @@ package struct EtcdCluster: Resource {
     }
 
     package static func currentDefaults(isSet: (_ path: String) -> Bool) -> EtcdCluster? {
+        if isSet("spec.external") { return ClusterDefaults.current.externalResource }
         var defaults = ClusterDefaults.current.resource
-        if isSet("spec.external") { defaults.spec = ClusterSpec() }
         // An adopted cluster keeps its mode. One with TLS needs certificates, and so states it.
         if isSet("spec.adopt") { defaults.spec.tls.mode = .disabled }
         return defaults

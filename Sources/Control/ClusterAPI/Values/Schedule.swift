@@ -173,6 +173,26 @@ struct CronFields: Hashable, Sendable {
     }
 }
 
+extension Schedule {
+    static let hourly: Schedule = {
+        guard let schedule = try? Schedule(parsing: "@hourly") else {
+            fatalError("@hourly is not a schedule")
+        }
+        return schedule
+    }()
+}
+
+extension Schedule: Codable {
+    package init(from decoder: any Decoder) throws {
+        try self.init(parsing: try decoder.singleValueContainer().decode(String.self))
+    }
+
+    package func encode(to encoder: any Encoder) throws {
+        var value = encoder.singleValueContainer()
+        try value.encode(text)
+    }
+}
+
 extension Schedule: CustomStringConvertible {
     package var description: String { text }
 }

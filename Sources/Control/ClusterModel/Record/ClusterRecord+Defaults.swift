@@ -30,9 +30,11 @@ extension ClusterRecord {
             let isCurrent = own.spec == ClusterDefaults.current.spec
             let isAsNew = isCurrent && (!keepsTLS || declared.spec.tls.mode == tls.mode)
             if isReplaced { own.spec.tls.mode = declared.spec.tls.mode }
-            let decoded = isAsNew || declared.spec.isExternal ? new : decode(own.resource) ?? new
+            let pinned = declared.spec.isExternal ? own.externalResource : own.resource
+            let decoded = isAsNew ? new : decode(pinned) ?? new
             guard let resource = decoded.resource else { throw decoded.errors[0] }
             (wanted.spec, warnings) = (resource.spec, decoded.warnings)
+            if let lack = advice(on: wanted.spec.backup, in: new) { warnings.append(lack) }
             if !keepsTLS { tls = wanted.spec.tls }
         }
         if ignoresSecurityContext(of: wanted.spec) { wanted.spec.pod.securityContext = nil }
@@ -40,14 +42,41 @@ extension ClusterRecord {
         return ResolvedSpec(cluster: cluster, defaultTLS: tls, warnings: warnings)
     }
 
-    /// A standby takes only its source's TLS, and only once.
+    /// Names the lines that a cluster lacks to save every write, unless its user has chosen that.
+    private func advice(on backup: ClusterSpec.Backup, in source: Decoded<EtcdCluster>)
+        -> SpecProblem?
+    {
+        guard backup.store.isThere, !backup.continuous.isEnabled, backup.objectives.rpo == .zero
+        else { return nil }
+        func isChosen(_ path: String) -> Bool {
+            defaults.trustsStatedBackups && source.states(path)
+        }
+        var lines: [String] = []
+        if backup.schedule == nil, !isChosen(EtcdCluster.schedulePath) {
+            lines.append("`schedule: \"@hourly\"`")
+        }
+        if !isChosen(EtcdCluster.continuousPath) { lines.append("`continuous: {enabled: true}`") }
+        if lines.isEmpty { return nil }
+        var message = "writes since the last full backup are not saved; add "
+        if backup.schedule == nil { message = "no backups are taken automatically; add " }
+        message += lines.joined(separator: " and ")
+        if backup.schedule == nil { message += ", after which earlier backups can expire" }
+        message += ", or set spec.backup.objectives.rpo to the loss that you accept"
+        return SpecProblem(severity: .warning, path: "spec.backup", message: message, mark: nil)
+    }
+
+    /// A standby takes only its source's TLS, and its backups if it has the same name. It does so
+    /// once, and only in place of the current defaults.
     mutating func takeOver(_ found: InheritedMetadata) {
         if !activity.isStandby {
             defaults = found.defaults ?? .current
-        } else if inheritance?.defaults == nil, defaults.spec.tls.isEnabled,
-            let source = found.defaults
-        {
-            defaults.spec.tls = source.spec.tls
+        } else if inheritance?.defaults == nil, let source = found.defaults {
+            if defaults.spec.tls.isEnabled { defaults.spec.tls = source.spec.tls }
+            if accepted.spec.standby?.source(in: namespace) == cluster,
+                defaults.spec.backup == ClusterDefaults.current.spec.backup
+            {
+                defaults.keepBackups(of: source.spec.backup)
+            }
         }
         inheritance = found
     }
@@ -66,7 +95,22 @@ extension Observation {
         if let wanted = ClusterView(record, self).wantedRestore {
             guard let prepared = fetched(for: wanted), prepared.failure == nil else { return nil }
             found.defaults = prepared.past?.defaults
+            // A cluster that has run this restore before continues its own backups instead.
+            if record.isCloned(by: wanted), prepared.past?.restores.contains(wanted.id) != true {
+                var own: ClusterDefaults = found.defaults ?? .current
+                own.spec.backup.schedule = nil
+                own.spec.backup.continuous.isEnabled = false
+                found.defaults = own
+            }
         }
         return found.defaults == record.inheritance?.defaults ? nil : found
+    }
+}
+
+extension ClusterRecord {
+    /// Whether the restore reads another cluster, for which the spec may name its store.
+    fileprivate func isCloned(by restore: ClusterSpec.Restore) -> Bool {
+        guard let source = restore.cluster, accepted.spec.backup.store.isThere else { return false }
+        return source != name && source != cluster.description
     }
 }

@@ -4,18 +4,39 @@ import ClusterAPI
 /// are older than its default, and that means the behavior from before.
 ///
 /// An agent of 0.5.0 drops the keys that it does not know from its copy of the record. It knows all
-/// of these but `defaultTLS`, so a record that is rebuilt from such copies has its defaults.
+/// of these but `defaultTLS` and `defaultBackups`, whose absence keeps what the cluster does.
 struct StoredDefaults: Codable {
+    private struct Backups: Equatable, Codable {
+        let schedule: Schedule?
+        let continuous: Bool
+        let windowSeconds: Int64
+
+        init(_ backup: ClusterSpec.Backup) {
+            (schedule, continuous) = (backup.schedule, backup.continuous.isEnabled)
+            windowSeconds = backup.continuous.window.components.seconds
+        }
+
+        /// A cluster with a store keeps what it does. Any other gets the current defaults.
+        init(impliedBy record: ClusterRecord) {
+            let accepted = record.accepted.spec.backup
+            self.init(accepted.store.isThere ? accepted : ClusterDefaults.current.spec.backup)
+        }
+    }
+
     private let defaults: EtcdCluster?
     /// Absent if they are the accepted settings. `defaults` has only their mode, because 0.5.0
     /// would also apply the rest to a spec that states the mode.
     private let defaultTLS: ClusterSpec.TLS?
+    /// Absent if the accepted spec implies them. `defaults` lacks them, because 0.5.0 would also
+    /// apply them to a spec without a store.
+    private let defaultBackups: Backups?
     private let expiresTimelines: Bool?
     private let expiresAncestors: Bool?
     private let movesVolumes: Bool?
     /// Absent if the cluster owns all users.
     private let ownUsers: [String]?
-    /// Absent outside Kubernetes. There, each of 1 and 2 adds defaults for Pods and PVCs.
+    /// Absent outside Kubernetes. There, each of 1 and 2 adds defaults for Pods and PVCs, and 3
+    /// means that no CRD has filled in the default backups.
     private let objectDefaults: Int?
     /// Read only by 0.5.0, which keeps the history without it.
     private let compactsHistory: Bool?
@@ -29,13 +50,17 @@ struct StoredDefaults: Codable {
         resource.spec = own.spec
         resource.spec.tls = ClusterSpec.TLS()
         resource.spec.tls.mode = own.spec.tls.mode
+        resource.spec.backup = ClusterSpec.Backup()
         defaults = resource
+        let backups = Backups(own.spec.backup)
+        defaultBackups = backups == Backups(impliedBy: record) ? nil : backups
         defaultTLS = own.spec.tls == record.accepted.spec.tls ? nil : own.spec.tls
         expiresTimelines = own.expiresTimelines ? true : nil
         expiresAncestors = own.expiresAncestors ? true : nil
         movesVolumes = own.movesVolumes ? true : nil
         ownUsers = own.ownsAllUsers ? nil : record.ownUsers
-        let version: Int? = own.leavesAmbientMesh ? 2 : own.growsVolumes ? 1 : nil
+        var version: Int? = own.leavesAmbientMesh ? 2 : own.growsVolumes ? 1 : nil
+        if version == 2, own.trustsStatedBackups { version = 3 }
         objectDefaults = record.isOnKubernetes ? version : nil
         (compactsHistory, defaultLeases) = (true, own.spec.healing.leases)
     }
@@ -48,6 +73,10 @@ struct StoredDefaults: Codable {
         // The first records pinned a compatibility, to which an upgraded cluster must not return.
         own.spec.engine = ClusterSpec().engine
         own.spec.tls = defaultTLS ?? record.accepted.spec.tls
+        let backups = defaultBackups ?? Backups(impliedBy: record)
+        own.spec.backup.schedule = backups.schedule
+        own.spec.backup.continuous.isEnabled = backups.continuous
+        own.spec.backup.continuous.window = .seconds(backups.windowSeconds)
         own.expiresTimelines = expiresTimelines == true
         own.expiresAncestors = expiresAncestors == true
         own.movesVolumes = movesVolumes == true
@@ -56,6 +85,7 @@ struct StoredDefaults: Codable {
             own.growsVolumes = objectDefaults != nil
             own.honorsEmptySecurityContext = objectDefaults != nil
             own.leavesAmbientMesh = objectDefaults ?? 0 >= 2
+            own.trustsStatedBackups = objectDefaults ?? 0 >= 3
             // Agents of 0.3.0 to 0.5.0 report alike. This key, from 0.4.0, rules the first out.
             own.trustsUnreportedImages = expiresTimelines == true
         }

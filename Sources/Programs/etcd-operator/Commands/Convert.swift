@@ -90,7 +90,7 @@ struct Convert: ParsableCommand {
                     )
                     hasErrors = true
                 }
-                documents.append(cluster.briefWithTLSMode)
+                documents.append(cluster.briefWithChoices)
                 if conversion.losesBackups {
                     alerts.append("warning: \(cluster.name) WILL RUN WITHOUT BACKUPS\n")
                 }
