@@ -49,9 +49,14 @@ extension BackupSeries {
     /// Removes backups whose grace period has expired, and the remains of old interrupted uploads.
     /// The manifest is removed first, because without it the rest does not count as a backup.
     ///
+    /// - Parameter cuts: See `LogWindow.cuts`.
     /// - Returns: The names of the removed backups.
     /// - Throws: The first error, after trying the other objects too.
-    package func purge(_ contents: Contents, at now: Timestamp) throws(StoreError) -> [String] {
+    package func purge(
+        _ contents: Contents,
+        cuts: [String: Int64] = [:],
+        at now: Timestamp
+    ) throws(StoreError) -> [String] {
         let limit = now.advanced(by: .zero - BackupSeries.grace)
         var gone: [String] = []
         var marks = contents.leftoverMarks
@@ -98,7 +103,7 @@ extension BackupSeries {
         }
         if contents.problems.isEmpty {
             do throws(StoreError) {
-                try purgeLogs(contents, without: gone, before: limit)
+                try purgeLogs(contents, without: gone, cuts: cuts, before: limit)
             } catch {
                 failures.append(error)
             }
@@ -110,15 +115,19 @@ extension BackupSeries {
         return gone
     }
 
-    /// Removes the segments that no remaining backup precedes.
-    private func purgeLogs(_ contents: Contents, without gone: [String], before limit: Timestamp)
-        throws(StoreError)
-    {
+    /// Removes the segments that no remaining backup precedes, and those before a cut.
+    private func purgeLogs(
+        _ contents: Contents,
+        without gone: [String],
+        cuts: [String: Int64],
+        before limit: Timestamp
+    ) throws(StoreError) {
         let left = contents.backups.filter { !gone.contains($0.name) }
         let oldest = Dictionary(left.map { ($0.timelineName, $0.revision) }, uniquingKeysWith: min)
+        let starts: [String: Int64] = oldest.merging(cuts) { max($0, $1) }
         let unbacked = Set(contents.originsInUse.map(\.timeline.description))
         func isUseless(_ part: DeltaObject) -> Bool {
-            part.last <= oldest[part.timelineName] ?? .max && !unbacked.contains(part.timelineName)
+            part.last <= starts[part.timelineName] ?? .max && !unbacked.contains(part.timelineName)
         }
         func isSpent(_ part: DeltaObject) -> Bool { part.time < limit && isUseless(part) }
         for (timelineName, omitted) in contents.omitted.sorted(by: { $0.key < $1.key })

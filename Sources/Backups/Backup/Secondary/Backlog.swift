@@ -23,10 +23,13 @@ package struct Backlog: Hashable, Sendable {
 
     private static let maxItems = 20_000
 
-    /// - Parameter retention: Applies the retention of `target` to a list of backups.
+    /// - Parameters:
+    ///   - window: Nil to copy the log of every backup.
+    ///   - retention: Applies the retention of `target` to a list of backups.
     package init(
         of target: BackupSeries.Contents,
         from source: BackupSeries.Contents,
+        window: LogWindow? = nil,
         retention: ([Backup]) -> [Retention.Verdict]
     ) {
         let untouched = target.unreadable.filter { $0.isArchived || $0.isTooNew }.map(\.name)
@@ -39,11 +42,15 @@ package struct Backlog: Hashable, Sendable {
             !expired.contains($0.name) || target.problems[$0.name] != nil
         }
         let (stored, candidates) = (target.deltas.inOrder, source.deltas.inOrder)
+        var filled = target
+        filled.backups = (target.backups + missing).inOrder()
+        let cuts: [String: Int64] = window?.cuts(among: filled.present) ?? [:]
         func isMissing(_ segment: DeltaObject) -> Bool {
             // A crash can leave a truncated segment in a directory store.
             segment.size > (stored.counterpart(of: segment)?.size ?? -1)
                 && target.archivedDeltas.counterpart(of: segment) == nil
                 && segment.first >= (target.omitted[segment.timelineName]?.before ?? 0)
+                && segment.last > (cuts[segment.timelineName] ?? 0)
         }
         var covered: [String: Int64] = [:]
         let missingNames = Set(missing.map(\.name))

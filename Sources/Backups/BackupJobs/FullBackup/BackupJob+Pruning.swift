@@ -36,6 +36,7 @@ extension BackupJob {
         var neededByAny = all.map { neededBackups(in: $0, record) } ?? [:]
         neededByAny.merge(declared) { first, _ in first }
         var listings = contents.listings
+        var cuts: [Int64] = []
         for var store in series.reachable(in: contents) where targets.indices.contains(store.index)
         {
             // The second store's retention must never apply to the first.
@@ -82,6 +83,8 @@ extension BackupJob {
                     store.contents
                 )
             }
+            let own = store.contents.logCuts(of: record, keeping: needed)
+            if expires, let cut = own[record.timelineName] { cuts.append(cut) }
             if listings.isEmpty {
                 contents = store.contents
             } else {
@@ -90,6 +93,8 @@ extension BackupJob {
         }
         if !listings.isEmpty { contents = series.merge(listings, lost: contents.lost) }
         memory.take(contents, end, of: record)
+        // The listing still has the segments that were cut.
+        if let cut = cuts.max() { memory.firstLost = max(memory.firstLost ?? 0, cut) }
         memory.survey(contents, of: record)
         noteRoom(of: record, series, contents, &memory)
     }

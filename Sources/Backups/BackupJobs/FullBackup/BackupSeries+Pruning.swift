@@ -9,7 +9,8 @@ extension BackupSeries {
     private static let maxProbes = 100
 
     /// Marks the backups that retention no longer needs as deleted, and removes those that were
-    /// marked a day ago. `contents` reflects the progress even if this throws.
+    /// marked a day ago, and the log before its window. `contents` reflects the progress with the
+    /// backups even if this throws.
     ///
     /// - Parameters:
     ///   - store: Selects the retention: 0 for the primary store, 1 for the secondary.
@@ -44,7 +45,7 @@ extension BackupSeries {
             try delete(verdict.backup)
             contents.deleted[verdict.backup.name] = contents.storeTime
         }
-        try purgeDeleted(of: record, &contents)
+        try purgeDeleted(of: record, cuts: contents.logCuts(of: record, keeping: needed), &contents)
         guard record.isExternal, record.defaults.expiresTimelines else { return }
         for uid in Set(contents.notes.listed.map(\.uid)).sorted() where uid != record.uid {
             try prune(formerOperator: uid, record, store: store, keeping: declared, contents)
@@ -122,6 +123,8 @@ extension BackupSeries {
             let theirs = last.historyNumber, theirs <= number,
             former.timelines.allSatisfy({ $0.lastWrite < oldest.time })
         else { return }
+        // A schedule, which may only be the default, must not displace backups from before it.
+        if last.schedule == nil, record.accepted.spec.backup.schedule != nil { return }
         let both: [Backup] = former.kept.filter { $0.historyNumber != nil } + contents.kept
         let verdicts = contents.verdicts(
             on: both,
@@ -137,9 +140,13 @@ extension BackupSeries {
     }
 
     /// Removes the cluster's backups that were marked as deleted a day ago.
-    func purgeDeleted(of record: ClusterRecord, _ contents: inout Contents) throws(StoreError) {
+    func purgeDeleted(
+        of record: ClusterRecord,
+        cuts: [String: Int64] = [:],
+        _ contents: inout Contents
+    ) throws(StoreError) {
         try keepRestored(by: record, in: &contents)
-        let gone = try purge(contents.upTo(record.timeline), at: contents.storeTime)
+        let gone = try purge(contents.upTo(record.timeline), cuts: cuts, at: contents.storeTime)
         contents.backups.removeAll { gone.contains($0.name) }
         contents.unreadable.removeAll { gone.contains($0.name) }
         for name in gone { contents.problems[name] = nil }
@@ -213,6 +220,22 @@ extension BackupSeries.Contents {
         return all.map { EarlierCluster(uid: $0.uid, fate: fate) }
     }
 
+    func logWindow(of record: ClusterRecord) -> LogWindow {
+        LogWindow(record.accepted.spec.backup.continuous.window, of: record.uid, at: now)
+    }
+
+    /// See `LogWindow.cuts`.
+    ///
+    /// - Parameter needed: The backups whose log must stay, and why, by their names.
+    func logCuts(of record: ClusterRecord, keeping needed: [String: String]) -> [String: Int64] {
+        let bases: [Backup] = backups.filter { needed[$0.name] != nil }
+        let cuts = logWindow(of: record).cuts(among: present, keeping: bases)
+        guard let rebuilt = record.undoableSince, now.since(rebuilt) < Retention.recoveryWindow
+        else { return cuts }
+        // The restore may have gone to the wrong point in time.
+        return cuts.filter { $0.key == record.timelineName }
+    }
+
     func verdicts(
         on backups: [Backup],
         for record: ClusterRecord,
@@ -221,11 +244,6 @@ extension BackupSeries.Contents {
         at now: Timestamp
     ) -> [Retention.Verdict] {
         let spec = record.accepted.spec.backup
-        let restore = record.restores?.last
-        let expiresTimelines = record.defaults.expiresTimelines
-        var times: [Timestamp?] = [restore?.served ?? restore?.begun]
-        // A recovery, or the replacement of an external etcd, may have to be undone too.
-        if expiresTimelines { times.append(record.origin?.began) }
         return Retention.verdicts(
             on: backups.filter { $0.uid != record.uid || $0.incarnation <= record.incarnation },
             store == 0 ? spec.retention : spec.secondary.retention,
@@ -233,9 +251,20 @@ extension BackupSeries.Contents {
             upTo: limit,
             restored: record.lastRestoredBackup(at: now),
             needed: needed,
-            restoreTime: times.compactMap(\.self).max(),
+            restoreTime: record.undoableSince,
             isContinuous: spec.continuous.isEnabled,
-            expiresTimelines: expiresTimelines
+            expiresTimelines: record.defaults.expiresTimelines
         )
+    }
+}
+
+extension ClusterRecord {
+    /// When the data was last replaced, by something that a user may want to undo.
+    fileprivate var undoableSince: Timestamp? {
+        let restore = restores?.last
+        var times: [Timestamp?] = [restore?.served ?? restore?.begun]
+        // A recovery, or the replacement of an external etcd, may have to be undone too.
+        if defaults.expiresTimelines { times.append(origin?.began) }
+        return times.compactMap(\.self).max()
     }
 }

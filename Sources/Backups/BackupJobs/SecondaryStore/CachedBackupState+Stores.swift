@@ -101,7 +101,7 @@ extension BackupSeries.Contents {
         guard listings.count == 2, case .success(let target) = listings[index],
             case .success(let source) = listings[1 - index]
         else { return nil }
-        return Backlog(of: target, from: source) { backups in
+        return Backlog(of: target, from: source, window: logWindow(of: record)) { backups in
             verdicts(on: backups, for: record, store: index, at: now)
         }
     }
