@@ -129,6 +129,7 @@ extension Options {
             Field("stagesAllMembers", \.sites.stagesAllMembers),
             Field("sitesUseDefaultTLS", \.sites.usesDefaultTLS),
             Field("reappliesSource", \.sites.reappliesSource),
+            Field("usesDefaultLog", \.sites.usesDefaultLog),
             Field("ages", \.sites.ages),
             Field("minor", \.sites.minor, in: 5...7),
         ]

@@ -26,6 +26,9 @@ package struct SiteOptions: Hashable, Sendable, CustomStringConvertible {
     package var usesDefaultTLS = false
     /// Whether the source is scaled up again after an undisturbed switchover, as GitOps would do.
     package var reappliesSource = false
+    /// Whether specs leave continuous backup on by omission, and keep more backups than the
+    /// default window of the log needs.
+    package var usesDefaultLog = false
     package var bug: SiteBug?
 
     package var description: String {
@@ -42,6 +45,7 @@ package struct SiteOptions: Hashable, Sendable, CustomStringConvertible {
         if ages { parts.append("days that pass") }
         if usesDefaultTLS { parts.append("the default TLS mode") }
         if reappliesSource { parts.append("sources that are scaled up after a switchover") }
+        if usesDefaultLog { parts.append("the default log") }
         if let bug { parts.append("injected bug \(bug.rawValue)") }
         return parts.joined(separator: ", ")
     }
@@ -145,6 +149,7 @@ extension Options {
         sites.usesDefaultTLS = ageing.below(3) != 0
         var gitOps = seed.generator(for: 21)
         sites.reappliesSource = gitOps.chance(0.7) && sites.hasStandby
+        sites.usesDefaultLog = ageing.below(3) != 0
         // Whole thousands, such as 5000 to 5999, so that a batch can consist of them.
         if seed.value / 1_000 % 6 == 5 { drawExternal(seed) }
     }
@@ -155,7 +160,8 @@ extension Options {
             isExternal: true,
             isContinuous: sites.isContinuous,
             hasStandby: generator.chance(0.7),
-            sharesStore: sites.sharesStore
+            sharesStore: sites.sharesStore,
+            usesDefaultLog: sites.usesDefaultLog
         )
         faults = FaultRates()
         let shared: [Fault] = [

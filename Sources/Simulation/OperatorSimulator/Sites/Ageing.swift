@@ -85,6 +85,7 @@ struct Ageing {
     }
 
     private func passWeek() {
+        if world.options.usesDefaultLog { site.spec.keepLast = 7 }
         for _ in 0..<12 where !stage.isViolated {
             world.passDay()
             world.run(for: 60)
@@ -94,7 +95,10 @@ struct Ageing {
         let (bucket, warnings) = (site.buckets[0], site.machine.status?.warnings ?? [])
         let all = bucket.manifests.filter { $0.key.hasPrefix("\(site.machine.name)/") }.values
         let own = all.count { $0.uid == site.uid }
-        if own > 10 { site.report(SiteChecker.space, "the store still has \(own) of its backups") }
+        if own > site.spec.keepLast + 7 {
+            site.report(SiteChecker.space, "the store still has \(own) of its backups")
+        }
+        if world.options.usesDefaultLog, world.rival == nil { checkWindow(in: bucket) }
         // A conflict between two living clusters has a warning of its own.
         for earlier in world.sites where earlier.isDestroyed && world.rival == nil {
             let wrote = bucket.decisions.contains { $0.site === earlier }
@@ -108,6 +112,15 @@ struct Ageing {
             }
         }
         site.checkPoints { seconds, condition in world.run(for: seconds, until: condition) }
+    }
+
+    /// With a backup a day, the retention alone would keep the log of a week.
+    private func checkWindow(in bucket: Bucket) {
+        guard let timelineName = site.machine.record?.timelineName else { return }
+        let folder = "\(site.machine.name)/\(timelineName)/delta-"
+        let days: [Int] = bucket.objects.filter { $0.key.hasPrefix(folder) }.map { $0.value.day }
+        guard let oldest = days.min(), world.day - oldest > 5 else { return }
+        site.report(SiteChecker.space, "the log reaches back \(world.day - oldest) days")
     }
 
     private func settle() {

@@ -28,9 +28,24 @@ extension Site {
 
     /// A backup is removed only a day after it was marked.
     func checkRemoval(of name: String, from bucket: Bucket) {
+        checkCut(of: name, from: bucket)
         guard let backup = bucket.manifests[name] else { return }
         if let mark = bucket.objects[name.dropLast(4) + "deleted"], mark.day < world.day { return }
         report(SiteChecker.retention, "it removes \(backup.name) without a day of grace")
+    }
+
+    /// A segment that continues a backup goes only once two later backups have its revisions.
+    private func checkCut(of name: String, from bucket: Bucket) {
+        // A writer replaces its own segments, and an abandoned branch still has backups.
+        guard let segment = DeltaObject(name: name, size: 0), world.abandonedObjects.isEmpty,
+            let object = bucket.objects[name], object.day < world.day
+        else { return }
+        let own: [Backup] = bucket.manifests.values.filter {
+            $0.timelineName == segment.timelineName && $0.cause != .safety
+        }
+        let later = own.count { $0.revision >= segment.last }
+        guard later < own.count, later < 2 else { return }
+        report(SiteChecker.retention, "it removes \(name), which a newest backup needs")
     }
 
     /// Whether a safety backup was stored with every write that this cluster acknowledged.

@@ -49,6 +49,7 @@ package final class SiteSimulation {
         spec.stagesAllMembers = options.sites.stagesAllMembers
         spec.isEncrypted = options.sites.isEncrypted
         spec.statesPlaintext = !options.sites.usesDefaultTLS
+        spec.omitsContinuous = options.sites.usesDefaultLog
         spec.users["ann"] = SiteSpec.User()
         world.addSite(spec)
         write()

@@ -61,6 +61,9 @@ struct SiteSpec {
     var isEncrypted = false
     /// Whether the spec says `Disabled`, instead of omitting the TLS mode.
     var statesPlaintext = false
+    /// Whether the spec omits `continuous.enabled` instead of saying true.
+    var omitsContinuous = false
+    var keepLast = 3
     /// Whether the cluster may bootstrap empty although the store has backups under its name.
     var startsEmpty = false
     /// The name of a standby's source.
@@ -99,13 +102,14 @@ struct SiteSpec {
             metadata: { name: \(name) }
             spec:
             """
+        let enabled: String = isContinuous && omitsContinuous ? "" : "enabled: \(isContinuous), "
         let backup = """
               backup:
                 schedule: "*/4 * * * *"
                 \(store(stores[0]))
                 \(stores.count > 1 ? "secondary: { \(store(stores[1])) }" : "# one store")
-                continuous: { enabled: \(isContinuous), flushInterval: 10s }
-                retention: { policy: KeepLast, keepLast: 3 }
+                continuous: { \(enabled)flushInterval: 10s }
+                retention: { policy: KeepLast, keepLast: \(keepLast) }
                 \(isEncrypted ? "encryption: { keyFile: \(Self.keyFile) }" : "# no encryption")
             """
         if let endpoints { return "\(head)\n  external: { endpoints: \(endpoints) }\n\(backup)\n" }
