@@ -101,6 +101,7 @@ extension EndToEndTests {
             let backup = """
                 backup:
                     store: { \(store) }
+                    schedule: ''
                     continuous: { enabled: true, flushInterval: 1s }
                 """
             let network = "{ basePort: \(RunningCluster.nextPort()) }"

@@ -8,7 +8,7 @@ extension EndToEndTests {
         private static let fields = """
             tls: { mode: Auto }
               auth: { enabled: true }
-              backup: { store: { file: { path: ../backups } } }
+              backup: { \(RunningCluster.onDemand), store: { file: { path: ../backups } } }
             """
 
         @Test

@@ -82,7 +82,9 @@ extension EndToEndTests {
         private static func losePlaintextCluster(_ name: String, store: String) async throws
             -> [String]
         {
-            let fields = ["replicas: 1", "backup: { store: { file: { path: \(store) } } }"]
+            let backup =
+                "backup: { \(RunningCluster.onDemand), store: { file: { path: \(store) } } }"
+            let fields = ["replicas: 1", backup]
             let text = spec(fields + [RunningCluster.plaintext], name: name)
             let cluster = try await RunningCluster.start(spec: text)
             try await cluster.asRoot("put", "key", "value")

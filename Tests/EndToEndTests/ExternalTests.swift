@@ -366,7 +366,7 @@ extension EndToEndTests {
             kind: EtcdCluster
             metadata: { name: outside }
             spec:
-              backup: { \(store(in: folder)), continuous: { enabled: true, flushInterval: 1s } }
+              backup: { \(store(in: folder)), \(RunningCluster.logOnly) }
               \(fields)
             """
         }

@@ -13,7 +13,7 @@ extension EndToEndTests {
         {
             let network = "{ basePort: \(RunningCluster.nextPort()) }"
             let log = "continuous: { enabled: \(isContinuous), flushInterval: 1s }"
-            let backup = "backup: { \(log), store: { file: { path: \(store) } } }"
+            let backup = "backup: { schedule: '', \(log), store: { file: { path: \(store) } } }"
             let cluster = try await RunningCluster.start(
                 spec: try LoadedCluster.spec(.ours, 1, network, backup)
             )

@@ -11,11 +11,13 @@ import Testing
         *--context=down*) echo 'connection refused' >&2; exit 1 ;;
         *" get etcdclusters.etcd-operator.dev/db "*)
             echo '{"metadata": {"name": "db", "namespace": "shop", "generation": 2},
-                "spec": {"backup": {"store": {"pvc": {"claimName": "backups"}}},
+                "spec": {"backup": {"store": {"pvc": {"claimName": "backups"}},
+                "continuous": {"enabled": false}},
                 "restore": {"id": "old", "from": {"backup": "latest"}, "to": {"revision": 5}}}}' ;;
         *" get etcdclusters.etcd-operator.dev/stopped "*)
             echo '{"metadata": {"name": "stopped", "namespace": "shop"},
-                "spec": {"replicas": 0, "backup": {"store": {"pvc": {"claimName": "b"}}}}}' ;;
+                "spec": {"replicas": 0, "backup": {"store": {"pvc": {"claimName": "b"}},
+                "continuous": {"enabled": false}}}}' ;;
         *" get etcdclusters.etcd-operator.dev/rejected "*)
             echo '{"metadata": {"name": "rejected", "namespace": "shop", "generation": 1},
                 "status": {"conditions": [{"type": "Ready", "reason": "SpecRejected",

@@ -104,7 +104,7 @@ extension EndToEndTests {
             func start(store: String) async throws -> RunningCluster {
                 let backup = """
                     backup: { store: { file: { path: \(folder.path)/\(store) } }, \
-                    encryption: { keyFile: \(folder.path)/keys } }
+                    encryption: { keyFile: \(folder.path)/keys }, \(RunningCluster.onDemand) }
                     """
                 let network = "{ basePort: \(RunningCluster.nextPort()) }"
                 return try await .start(spec: try LoadedCluster.spec(.ours, 1, network, backup))

@@ -9,6 +9,10 @@ final class RunningCluster {
     static let name = "quickstart"
     /// The field of every cluster that is not about TLS, since most clients here have none.
     static let plaintext = "tls: { mode: Disabled }"
+    /// The fields of `spec.backup` for a test that takes its own backups.
+    static let onDemand = "schedule: '', continuous: { enabled: false }"
+    /// Those for a test of the delta log, which an hourly backup could disturb.
+    static let logOnly = "schedule: '', continuous: { enabled: true, flushInterval: 1s }"
 
     let folder: TemporaryDirectory
     let spec: String

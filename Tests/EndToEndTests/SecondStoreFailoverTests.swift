@@ -19,7 +19,7 @@ extension EndToEndTests {
             let fields = """
                 backup: { store: { file: { path: \(one)/store } },
                     secondary: { store: { file: { path: \(two)/store } } },
-                    continuous: { enabled: true, flushInterval: 1s } }
+                    \(RunningCluster.logOnly) }
                 """
             let cluster = try await start(fields)
             try await eventually("the second store has the first backup", within: .seconds(60)) {

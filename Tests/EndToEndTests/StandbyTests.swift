@@ -20,7 +20,7 @@ extension EndToEndTests {
                 // The same name and store, as on a second site.
                 let backup = """
                     backup: { store: { file: { path: \(store.path) } },
-                        continuous: { enabled: true, flushInterval: 1s } }
+                        \(RunningCluster.logOnly) }
                     """
                 let source = try await RunningCluster.start(spec: try Self.spec(kind, backup))
                 let text = try Self.spec(kind, "\(backup)\n  standby: { cluster: quickstart }")
@@ -83,7 +83,7 @@ extension EndToEndTests {
                 defer { store.remove() }
                 let backup = """
                     backup: { store: { file: { path: \(store.path) } },
-                        continuous: { enabled: true, flushInterval: 1s } }
+                        \(RunningCluster.logOnly) }
                     """
                 let source = try await RunningCluster.start(spec: try Self.spec(kind, backup))
                 let fields = "\(backup)\n  standby: { cluster: quickstart, allMembers: true }"
@@ -158,7 +158,7 @@ extension EndToEndTests {
                 defer { store.remove() }
                 let backup = """
                     backup: { store: { file: { path: \(store.path) } },
-                        continuous: { enabled: true, flushInterval: 1s } }
+                        \(RunningCluster.logOnly) }
                     """
                 let source = try await RunningCluster.start(spec: try Self.spec(kind, backup))
                 let text = try Self.spec(kind, "\(backup)\n  standby: { cluster: quickstart }")
@@ -246,7 +246,7 @@ extension EndToEndTests {
             let stores =
                 "store: { file: { path: \(root.path)/one } }, "
                 + "secondary: { store: { file: { path: \(root.path)/two } } }"
-            let backup = "backup: { \(stores), continuous: { enabled: true, flushInterval: 1s } }"
+            let backup = "backup: { \(stores), \(RunningCluster.logOnly) }"
             let source = try await RunningCluster.start(spec: try Self.spec(.ours, backup))
             try await source.putAndAwaitLog("a")
             let text = try Self.spec(.ours, "standby: { cluster: quickstart, \(stores) }")
@@ -299,7 +299,7 @@ extension EndToEndTests {
                 defer { store.remove() }
                 let fields = """
                     backup: { store: { file: { path: \(store.path) } },
-                        continuous: { enabled: true, flushInterval: 1s } }
+                        \(RunningCluster.logOnly) }
                     """
                 let ports = "{ basePort: \(RunningCluster.nextPort()) }"
                 // The operator does not watch the files of a cluster that is down.

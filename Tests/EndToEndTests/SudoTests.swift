@@ -34,7 +34,8 @@ extension EndToEndTests {
                       replicas: 1
                       network: {basePort: \(RunningCluster.nextPort())}
                       tls: {mode: Auto}
-                      backup: {encryption: {keyFile: ../key}, store: {file: {path: ../store}}}
+                      backup: {encryption: {keyFile: ../key}, store: {file: {path: ../store}},
+                        schedule: "", continuous: {enabled: false}}
                     END
                     """,
                     in: "."

@@ -153,6 +153,7 @@ extension FieldSamples {
         "azure.endpoint": ["https://azure.example.com"],
         "gcs.endpoint": ["https://gcs.example.com"],
         "retention.window": ["30d"],
+        "continuous.window": ["2d"],
         "restore.from.backup": ["latest"],
         "restore.from.url": ["https://example.com/snapshot.db"],
         // The scale subresource takes only 32 bits.

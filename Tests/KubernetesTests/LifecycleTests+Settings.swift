@@ -8,7 +8,10 @@ import Synchronization
 import Testing
 
 extension LifecycleTests {
-    private static let store = #""backup": {"store": {"pvc": {"claimName": "backups"}}}"#
+    private static let store = """
+        "backup": {"schedule": "", "continuous": {"enabled": false},
+          "store": {"pvc": {"claimName": "backups"}}}
+        """
 
     private func served(_ fields: String) throws -> Object {
         let text = #"{"metadata": {"name": "db", "namespace": "default"}, "spec": {\#(fields)}}"#

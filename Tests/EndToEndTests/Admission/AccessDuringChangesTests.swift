@@ -12,7 +12,7 @@ extension EndToEndTests {
     struct AccessDuringChangesTests {
         private static let fields = """
             auth: { enabled: true }
-              backup: { store: { file: { path: ../backups } } }
+              backup: { \(RunningCluster.onDemand), store: { file: { path: ../backups } } }
             """
 
         @Test func `no client exceeds its permissions during scale-up, replacement and restore`()

@@ -9,7 +9,7 @@ extension EndToEndTests {
         private static let engines: [Kind] = [.ours, .current]
         private static let base = """
             tls: { mode: Auto }
-              backup: { store: { file: { path: ../backups } } }
+              backup: { \(RunningCluster.onDemand), store: { file: { path: ../backups } } }
             """
 
         @Test(.nightly)

@@ -8,7 +8,7 @@ extension EndToEndTests {
     struct DrillTests {
         private static let store = """
             backup: { store: { file: { path: ../backups } }, verify: { schedule: '@yearly' },
-                continuous: { enabled: true, flushInterval: 1s } }
+                \(RunningCluster.logOnly) }
             """
 
         @Test func `a test restore detects a damaged backup, and the operator takes a new one`()

@@ -7,7 +7,7 @@ extension EndToEndTests {
     struct KeyHistoryTests {
         private static let store = """
             backup: { store: { file: { path: ../backups } },
-                continuous: { enabled: true, flushInterval: 1s } }
+                \(RunningCluster.logOnly) }
             """
 
         @Test

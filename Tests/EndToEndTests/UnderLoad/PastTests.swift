@@ -12,7 +12,7 @@ extension EndToEndTests {
         private static let engines: [Kind] = count > 25 ? [.ours, .v3_5] : [.ours]
         private static let store = """
             backup: { store: { file: { path: ../backups } },
-                continuous: { enabled: true, flushInterval: 1s } }
+                \(RunningCluster.logOnly) }
             """
 
         @Test(.nightly, arguments: engines, Seed.batch(1))

@@ -11,7 +11,8 @@ extension EndToEndTests {
     @Suite(.enabled(if: Etcdctl.isThere, Etcdctl.missing), .timeLimit(.minutes(10)))
     struct RestoreUnderLoadTests {
         private static let life: Int64 = 1_000_000_000
-        private static let store = "backup: { store: { file: { path: ../backups } } }"
+        private static let store =
+            "backup: { \(RunningCluster.onDemand), store: { file: { path: ../backups } } }"
 
         @Test
         func `a restore rolls the data back to a backup, and --undo brings back every later write`()
@@ -120,7 +121,7 @@ extension EndToEndTests {
         func `the newest backup is restored automatically when all data is lost`(kind: Kind)
             async throws
         {
-            let fields = Self.store.replacing("backup: {", with: "backup: { schedule: '@yearly',")
+            let fields = Self.store.replacing("schedule: ''", with: "schedule: '@yearly'")
             try await LoadedCluster.with(kind, fields) { loaded in
                 _ = try await loaded.cluster.etcdctl("put", "answer", "before")
                 _ = try await loaded.backUp()
@@ -191,6 +192,8 @@ extension EndToEndTests {
                         store: { s3: { bucket: \(S3Server.bucket), region: \(S3Server.region),
                             endpoint: "\(server.endpoint)", credentialsFile: \(keys.path)/who } }
                         encryption: { keyFile: \(keys.path)/key }
+                        schedule: ''
+                        continuous: { enabled: false }
                     """
                 try await LoadedCluster.with(.ours, backup, specInFolder: true) { loaded in
                     _ = try await loaded.cluster.etcdctl("put", "answer", "before")

@@ -9,7 +9,8 @@ extension EndToEndTests {
     struct TLSUnderLoadTests {
         private static let engines: [Kind] = [.ours, .current]
         private static let auto = "tls: { mode: Auto }"
-        private static let store = "backup: { store: { file: { path: ../backups } } }"
+        private static let store =
+            "backup: { \(RunningCluster.onDemand), store: { file: { path: ../backups } } }"
 
         @Test func `after TLS and auth are turned on, member replacement and restore still work`()
             async throws

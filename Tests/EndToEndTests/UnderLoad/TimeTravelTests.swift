@@ -12,7 +12,7 @@ extension EndToEndTests {
         private static let life: Int64 = 1_000_000_000
         private static let store = """
             backup: { store: { file: { path: ../backups } },
-                continuous: { enabled: true, flushInterval: 1s } }
+                \(RunningCluster.logOnly) }
             """
 
         @Test

@@ -9,7 +9,7 @@ extension EndToEndTests {
         private static let fields = """
             auth: { credentialsFile: ../root }
               backup: { store: { file: { path: ../backups } },
-                continuous: { enabled: true, flushInterval: 1s } }
+                \(RunningCluster.logOnly) }
             """
 
         /// etcd takes the name in the operator's certificate as a user, until the operator logs in.

@@ -61,7 +61,7 @@ extension ScenarioTests {
             try await cluster.step("report the missing PVC") {
                 try await cluster.patch(
                     """
-                    {"backup":{"schedule":"@hourly","verify":{"schedule":"@daily"},\
+                    {"backup":{"verify":{"schedule":"@daily"},\
                     "store":{"pvc":{"claimName":"backups"}}}}
                     """
                 )
@@ -107,7 +107,7 @@ extension ScenarioCluster {
         try await patch(
             """
             {"healing":{"dataLoss":{"policy":"Automatic","after":"5s"}},\
-            "backup":{"continuous":{"enabled":true,"flushInterval":"1s"},\
+            "backup":{"schedule":"","continuous":{"enabled":true,"flushInterval":"1s"},\
             "store":{"s3":{"bucket":"\(S3Server.bucket)","region":"\(S3Server.region)",\
             "endpoint":"\(server.endpoint)","credentialsSecretRef":{"name":"s3"}}}}}
             """

@@ -119,7 +119,7 @@ private final class FailoverDrill {
     private func declare(in site: ScenarioNamespace, with fields: String) async throws {
         let spec = """
             {\(fields), tls: {mode: Disabled}, auth: {enabled: true}, backup: {store: \(store), \
-            continuous: {enabled: true, flushInterval: \(Self.flushSeconds)s}}}
+            schedule: '', continuous: {enabled: true, flushInterval: \(Self.flushSeconds)s}}}
             """
         let secret = ScenarioTests.secret(server.accessKey, server.secretKey)
         try await site.apply(

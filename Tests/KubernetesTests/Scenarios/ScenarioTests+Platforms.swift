@@ -117,6 +117,7 @@ extension ScenarioTests {
                     "env":[{"name":"AWS_EC2_METADATA_DISABLED","value":"true"},\
                     {"name":"no_proxy","value":"*"}]},\
                     "backup":{"serviceAccountName":"default","schedule":"@daily",\
+                    "continuous":{"enabled":false},\
                     "store":{"s3":{"bucket":"\(S3Server.bucket)","region":"\(S3Server.region)",\
                     "endpoint":"\(server.endpoint)"}}}}
                     """

@@ -116,7 +116,12 @@ extension ScenarioCluster {
                 spec: {cluster: quickstart}
                 """
             )
-            try await patch(#"{"backup":{"store":{"pvc":{"claimName":"backups"}}}}"#)
+            try await patch(
+                """
+                {"backup":{"schedule":"","continuous":{"enabled":false},\
+                "store":{"pvc":{"claimName":"backups"}}}}
+                """
+            )
             try await pollKubernetes("the EtcdBackup is taken") {
                 try await namespace.get("etcdbackup/first", "{.status.phase}") == "Taken"
             }

@@ -27,7 +27,7 @@ extension ScenarioTests {
                 try await source.namespace.apply(
                     Self.secret(server.accessKey, server.secretKey)
                         + ScenarioCluster.manifest(
-                            "{\(secure), backup: {store: \(store), continuous: {enabled: true}}}"
+                            "{\(secure), backup: {store: \(store), schedule: ''}}"
                         )
                 )
                 try await pollKubernetes("the delta log runs", within: .seconds(600)) {

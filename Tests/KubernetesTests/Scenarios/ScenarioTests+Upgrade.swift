@@ -93,6 +93,9 @@ extension ScenarioTests {
             try await pollKubernetes("a warning names the line to add") {
                 try await cluster.get("{.status.warnings}").contains("mode: Disabled")
             }
+            try await pollKubernetes("a warning says how to save every write") {
+                try await cluster.get("{.status.warnings}").contains("continuous: {enabled: true}")
+            }
             try await cluster.step("delete a PVC and its Pod") {
                 let victims = Array(try await cluster.followers().prefix(1))
                 try await replaceVolumes(of: victims, in: cluster)

@@ -3,7 +3,7 @@
 import shutil
 import subprocess
 import time
-from datetime import datetime
+from datetime import UTC, datetime
 from pathlib import Path
 
 from benchmarking import MIB, Failed, Json
@@ -43,7 +43,7 @@ class Machine(Operator):
             # These two intervals pass in real time.
             "maintenance": {"hashCheck": "10s"},
             "backup": {
-                "continuous": {"enabled": True, "flushInterval": "1s"},
+                "continuous": {"flushInterval": "1s"},
                 "schedule": "@daily",
                 "store": self.store(),
             },
@@ -82,6 +82,12 @@ class Machine(Operator):
 
     def backup(self) -> Json:
         return dict(self.status().get("backup", {}))
+
+    def log_start(self) -> datetime | None:
+        """The time in the name of the current timeline's oldest stored segment."""
+        segments = self.backups.rglob(f"{self.backup().get('timeline')}/delta-*")
+        times = [int(path.name.split("-")[3]) for path in segments]
+        return datetime.fromtimestamp(min(times) / 1000, UTC) if times else None
 
     def has_logged(self, revision: int, since: datetime) -> bool:
         """Whether the delta log has reached both. Its own file is ahead of the status."""

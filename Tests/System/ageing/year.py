@@ -19,6 +19,8 @@ REPLACEMENT_STEP, LOSS_STEP = 3, 1
 POINTS = (("from", "revision"), ("to", "time"), ("from", "time"), ("to", "revision"))
 # The operator compacts from 80% of the quota.
 COMPACTION_DUE = QUOTA * 0.82
+# The default window is shorter than a step, so only the two newest backups keep their log.
+LONGEST_LOG = timedelta(days=2 * DAYS_PER_STEP + 1)
 # The retention needs this many months to pass over the backups of a lost machine.
 MONTHS_TO_EXPIRE = 2
 # In a shorter run, the disk and the store are still filling up for the first time at half time.
@@ -62,6 +64,10 @@ class Year:
                 operations.recover(self.machine, self.writer, TIMEOUT)
         with self.checks.check("every acknowledged write is kept"):
             self.writer.verify()
+        with self.checks.check("the log keeps to its window"):
+            start = self.machine.log_start()
+            if not start or self.clock.now() - start > LONGEST_LOG:
+                raise Failed(f"at {self.clock.now()}, it starts at {start}")
         end, unit = POINTS[(number - 1) % len(POINTS)]
         age = "oldest" if end == "from" else "newest"
         with self.checks.check(f"the {age} advertised point restores") as limit:

@@ -28,7 +28,7 @@ class Cluster(Site):
             "tls": {"caGracePeriod": "20s"},
             "auth": {"enabled": True},
             "healing": {"quorumLoss": {"after": "5s"}},
-            "backup": {"store": self.store(), "continuous": {"enabled": True}},
+            "backup": {"store": self.store(), "schedule": ""},
         }
         if self.etcd:
             spec["engine"] = {"type": "etcd", "etcd": {"binary": str(self.etcd)}}

@@ -31,7 +31,8 @@ def expect(state: str, *wanted: Alert, seconds: int = 60) -> None:
 
 def declare_clusters(lab: Lab) -> None:
     def backup(name: str) -> dict[str, object]:
-        return {"schedule": "@every 1m", "store": {"file": {"path": str(lab.work / name)}}}
+        store = {"file": {"path": str(lab.work / name)}}
+        return {"schedule": "@every 1m", "continuous": {"enabled": False}, "store": store}
 
     lab.declare(
         "secure",
@@ -91,7 +92,11 @@ def back_up_from_outside(lab: Lab, cluster: str) -> None:
     lab.declare(
         "outside",
         external={"endpoints": [member["clientURL"] for member in lab.members(cluster)]},
-        backup={"schedule": "@hourly", "store": {"file": {"path": str(lab.work / "outside")}}},
+        backup={
+            "schedule": "@hourly",
+            "continuous": {"enabled": False},
+            "store": {"file": {"path": str(lab.work / "outside")}},
+        },
     )
     eventually("the external etcd is backed up", lambda: lab.lacks("BackupHealthy", "outside"))
 

@@ -236,7 +236,7 @@ PARTS = (
     Part(
         "upgrade", "Tests/System/test-upgrade\n.ci/kubernetes upgrade", 180,
         f"{SCENARIOS} Tests/System/test-upgrade Tests/System/previous-release "
-        f"{MANUAL}/Changelog.md",
+        f"{MANUAL}/Changelog.md {BENCHMARKING} Tests/System/test-ageing Tests/System/ageing",
         lab=True,
     ),
     Part(

@@ -88,7 +88,7 @@ def with_operator(options: Namespace) -> list[Figures]:
             "replicas": 3,
             "network": {"basePort": free_ports(20)},
             "settings": {"snapshotCount": 10000},
-            "backup": {"store": operator.store()},
+            "backup": {"store": operator.store(), "schedule": "", "continuous": {"enabled": False}},
         }
         operator.bring_up({CLUSTER: spec})
         fill_with_noise(operator.leader(), options.size)

@@ -74,7 +74,7 @@ def following(options: Namespace, etcd: Cluster) -> Iterator[Operator]:
     with new_operator(options) as operator:
         external = {"endpoints": [etcd.setup.url(port) for port in etcd.ports]}
         continuous = {"enabled": True, "flushInterval": "1s"}
-        backup = {"store": operator.store(), "continuous": continuous}
+        backup = {"store": operator.store(), "schedule": "", "continuous": continuous}
         operator.declare({CLUSTER: {"external": external, "backup": backup}})
         operator.start()
         operator.wait("the first backup", lambda: operator.status().get("backup", {}).get("count"))

@@ -240,7 +240,7 @@ def run_operator(options: Namespace, quota: int) -> Cases:
 
     def scheduled() -> None:
         # A cluster without a backup gets its first one at once.
-        backup = {"schedule": "@daily", "store": operator.store()}
+        backup = {"schedule": "@daily", "continuous": {"enabled": False}, "store": operator.store()}
         operator.declare({CLUSTER: spec | {"backup": backup}})
         operator.wait("the scheduled backup is stored", has_backup, LIMIT)
 

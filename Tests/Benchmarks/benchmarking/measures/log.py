@@ -38,7 +38,7 @@ class Subject:
             "replicas": 3,
             "network": {"basePort": free_ports(20)},
             "settings": {"snapshotCount": 10000},
-            "backup": {"store": operator.store(), "continuous": self.continuous},
+            "backup": {"store": operator.store(), "schedule": "", "continuous": self.continuous},
         }
         operator.bring_up({CLUSTER: self.spec})
 

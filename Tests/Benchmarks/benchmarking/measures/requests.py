@@ -135,7 +135,7 @@ def steady(binary: Path, seconds: int) -> None:
             for load in ("idle", "busy"):
                 store = stack.enter_context(mock_store(cloud))
                 source, standby = (stack.enter_context(local_operator(binary)) for _ in range(2))
-                backup = {"store": store.spec, "continuous": {"enabled": True}}
+                backup = {"store": store.spec, "schedule": "", "continuous": {"enabled": True}}
                 start(source, [store], next(ports), {"backup": backup})
                 pairs.append(Sites(cloud, load, store, source, standby))
         for each in pairs:
@@ -202,6 +202,7 @@ def long_log(binary: Path, setup: str, segments: int) -> None:
         stores = [stack.enter_context(mock_store(cloud)) for cloud in clouds]
         operator = stack.enter_context(local_operator(binary))
         backup: Json = {"store": stores[0].spec if stores else operator.store()}
+        backup["continuous"] = {"enabled": False}
         if len(stores) == 2:
             backup["secondary"] = {"store": stores[1].spec}
         start(operator, stores, free_ports(PORTS), {"backup": {**backup, "schedule": "@yearly"}})

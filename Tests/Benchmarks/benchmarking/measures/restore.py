@@ -90,7 +90,7 @@ def measure(options: Namespace) -> None:
         endpoint = operator.endpoints()[0]
         wait("a write is acknowledged", lambda: acknowledges(endpoint))
         fill_with_noise(endpoint, options.size, batch=32)
-        spec["backup"] = {"schedule": "@yearly", "store": store}
+        spec["backup"] = {"schedule": "@yearly", "continuous": {"enabled": False}, "store": store}
         operator.declare({CLUSTER: spec})
         runs = [restore(operator, spec, number + 1) for number in range(options.runs)]
     show(f"{options.size} MiB", runs)

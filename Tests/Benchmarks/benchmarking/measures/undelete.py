@@ -91,7 +91,8 @@ def measure(options: Namespace) -> None:
             add_secrets(member, b"other", range(others, others + 2048))
             others += 2048
         external = {"endpoints": [cluster.setup.url(member.port)]}
-        backup = {"store": operator.store(), "continuous": {"enabled": True, "flushInterval": "1s"}}
+        continuous = {"enabled": True, "flushInterval": "1s"}
+        backup = {"store": operator.store(), "schedule": "", "continuous": continuous}
         operator.declare({CLUSTER: {"external": external, "backup": backup}})
         operator.start()
         operator.wait("the first backup is taken", lambda: is_ready(operator.status()))
