@@ -31,7 +31,8 @@ private final class HeldJobs: BackupWork {
         func declare(store: String) {
             shop.declare(
                 "external: { endpoints: ['http://127.0.0.1:1'] }, "
-                    + "backup: { store: { file: { path: \(store) } } }"
+                    + "backup: { store: { file: { path: \(store) } }, "
+                    + "schedule: '', continuous: { enabled: false } }"
             )
         }
         func reconcile(untilJobs count: Int) async throws {

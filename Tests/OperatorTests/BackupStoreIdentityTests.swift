@@ -6,7 +6,8 @@ import Testing
 @Suite struct BackupStoreIdentityTests {
     private static func spec(host: String) -> String {
         let s3 = "{ bucket: backups, region: us-east-1, endpoint: 'https://\(host).invalid' }"
-        return "replicas: 3, backup: { store: { s3: \(s3) } }"
+        let onDemand = "schedule: '', continuous: { enabled: false }"
+        return "replicas: 3, backup: { \(onDemand), store: { s3: \(s3) } }"
     }
 
     /// Otherwise the backups at the old endpoint would count as lost from the new one.

@@ -297,7 +297,7 @@ import Testing
         let stage = try WorkerStage()
         try await stage.bringUp()
         try stage.remember(backupAt: try #require(Timestamp(last)), in: "/backups")
-        let place = "store: { file: { path: /backups } }"
+        let place = "continuous: { enabled: false }, store: { file: { path: /backups } }"
         stage.declare(
             "replicas: 3, backup: { schedule: '30 2 * * *', timeZone: \(zone), \(place) }"
         )

@@ -7,8 +7,8 @@
 /// everything that is stored.
 package struct ClusterDefaults: Hashable, Sendable {
     /// The values of the fields that the spec omits. `tls` applies only to a spec without the mode,
-    /// and follows each spec that has one, so that no omission opens a cluster or closes it. `backup`
-    /// applies only to a spec with a store.
+    /// and follows each spec that has one, so that no omission opens a cluster or closes it.
+    /// `backup` applies only to a spec with a store.
     @Shared package var spec = ClusterSpec()
     /// Retention may remove all backups of an earlier timeline.
     package var expiresTimelines = true

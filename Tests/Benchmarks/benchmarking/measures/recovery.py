@@ -52,7 +52,11 @@ def cluster_spec(options: Namespace, operator: Operator, replicas: int) -> Json:
         "replicas": replicas,
         "network": {"basePort": free_ports(20)},
         "storage": {"quota": quota(options)},
-        "backup": {"schedule": "@yearly", "continuous": {"enabled": False}, "store": operator.store()},
+        "backup": {
+            "schedule": "@yearly",
+            "continuous": {"enabled": False},
+            "store": operator.store(),
+        },
     }
 
 
