@@ -2,7 +2,7 @@
 #
 # tls.mode is required, except with `external`: Auto, Provided, or Disabled for plaintext.
 #
-# Every field of the EtcdCluster's spec is a value of the same name, with the CRD's default.
+# Every field of the EtcdCluster's spec is a value of the same name, with the same default.
 # `kubectl explain etcdcluster.spec --recursive` lists them. For example:
 #
 #   replicas: 3
@@ -11,8 +11,10 @@
 #   auth: {enabled: true}
 #   pod:
 #     resources: {requests: {cpu: 500m, memory: 1Gi}}
-#   backup: {schedule: "@hourly"}
-#   backupVolume: {enabled: true}
+#   backup:
+#     store: {s3: {bucket: etcd-backups, region: us-east-1}}
+#
+# A first store turns on hourly and continuous backups.
 #
 # To back up an etcd that something else runs, set `external` and a backup store, and no field that
 # is about members:
@@ -20,7 +22,6 @@
 #   external:
 #     endpoints: [https://etcd.example.com:2379]
 #     tls: {secretName: etcd-client}
-#   backup: {schedule: "@hourly", continuous: {enabled: true}}
 #   backupVolume: {enabled: true}
 #
 # A parent chart gets the names that clients need from these templates. Pass them this chart's
@@ -46,8 +47,8 @@ commonLabels: {}
 commonAnnotations: {}
 
 # Creates the PersistentVolumeClaim NAME-backups and makes it the backup store. Uninstalling keeps
-# it. Set backup.schedule too. For S3, Azure, Google Cloud Storage or a claim of your own, set
-# backup.store instead. For a copy in one of those, set backup.secondary.store.
+# it, but deleting the namespace does not. For S3, Azure, Google Cloud Storage or a claim of your
+# own, set backup.store instead. For a copy in one of those, set backup.secondary.store.
 backupVolume:
   enabled: false
   size: 10Gi

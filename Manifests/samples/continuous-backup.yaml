@@ -17,10 +17,9 @@ spec:
       file:
         path: /var/tmp/etcd-backups # clusters can share a backup store
     continuous:
-      enabled: true
       flushInterval: 10s # changes made since the last flush can be lost
     retention:
       policy: Window
-      window: 7d
+      window: 7d # the delta log is kept as long; by default it is kept for 2d
     objectives:
       rpo: 1m # BackupHealthy is False if the saved data is older than this

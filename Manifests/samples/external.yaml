@@ -12,9 +12,6 @@ spec:
       certFile: /run/credentials/etcd-operator.service/tls.crt
       keyFile: /run/credentials/etcd-operator.service/tls.key
   backup:
-    schedule: "@hourly"
     store:
       file:
         path: /var/backups/etcd # for the loss of this node, add a secondary store elsewhere
-    continuous:
-      enabled: true

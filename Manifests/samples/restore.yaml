@@ -10,6 +10,9 @@ spec:
   network:
     basePort: 24060
   backup:
+    # A clone takes no backups unless it asks. Stating that ends the warning in its status.
+    schedule: ""
+    continuous: {enabled: false}
     store:
       file:
         path: /var/tmp/etcd-backups # the store that holds the backup

@@ -1,4 +1,4 @@
-# Hourly encrypted backups to an S3-compatible service. Set your own bucket, endpoint and
+# Encrypted, continuous backups to an S3-compatible service. Set your own bucket, endpoint and
 # credentials, and create the encryption key first:
 #
 #   (set -C; umask 077; openssl rand -base64 32 >/etc/etcd-operator/backup.key)
@@ -14,7 +14,6 @@ spec:
   network:
     basePort: 24040
   backup:
-    schedule: "@hourly"
     store:
       s3:
         bucket: etcd-backups

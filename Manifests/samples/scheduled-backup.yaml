@@ -13,6 +13,7 @@ spec:
   backup:
     schedule: "0 2 * * *" # every day at 02:00
     timeZone: Europe/Paris # defaults to UTC
+    continuous: {enabled: false} # a disaster loses the writes since the last full backup
     store:
       file:
         path: /var/tmp/etcd-backups # in production, use another disk or a network file system

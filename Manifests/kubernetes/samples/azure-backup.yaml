@@ -14,7 +14,6 @@ spec:
   replicas: 3
   tls: {mode: Auto}
   backup:
-    schedule: "@hourly"
     store:
       azure:
         account: youraccount
@@ -27,5 +26,3 @@ spec:
           container: etcd-backups
           credentialsSecretRef: {name: catalog-azure-copy}
       retention: {policy: Window, window: 90d}
-    continuous:
-      enabled: true

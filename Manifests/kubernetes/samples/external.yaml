@@ -23,12 +23,9 @@ spec:
   # auth:
   #   credentialsSecretRef: {name: legacy-etcd-login, key: user}
   backup:
-    schedule: "@hourly"
     store:
       s3:
         bucket: etcd-backups
         region: us-east-1
         endpoint: https://minio.example.com:9000 # omit for AWS
         credentialsSecretRef: {name: legacy-s3}
-    continuous:
-      enabled: true

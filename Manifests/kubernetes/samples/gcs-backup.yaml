@@ -13,10 +13,7 @@ spec:
   replicas: 3
   tls: {mode: Auto}
   backup:
-    schedule: "@hourly"
     store:
       gcs:
         bucket: your-etcd-backups
         credentialsSecretRef: {name: ledger-gcs, key: serviceaccount.json}
-    continuous:
-      enabled: true

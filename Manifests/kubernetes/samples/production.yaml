@@ -17,8 +17,6 @@ spec:
   maintenance:
     defragment: {schedule: "30 4 * * SUN"}
   backup:
-    schedule: "@hourly"
-    continuous: {enabled: true}
     verify: {schedule: "@daily"}
     store:
       s3:

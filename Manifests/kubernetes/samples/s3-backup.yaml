@@ -15,7 +15,6 @@ spec:
   replicas: 3
   tls: {mode: Auto}
   backup:
-    schedule: "@hourly"
     store:
       s3:
         bucket: etcd-backups
@@ -24,8 +23,6 @@ spec:
         credentialsSecretRef: {name: billing-s3}
     encryption:
       keySecretRef: {name: billing-backup-key, key: backup.key}
-    continuous:
-      enabled: true
 ---
 # One backup, as soon as the cluster serves. `kubectl get etcdbackups` shows the result.
 apiVersion: etcd-operator.dev/v1alpha1

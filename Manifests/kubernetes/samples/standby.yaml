@@ -24,7 +24,6 @@ spec:
         credentialsSecretRef: {name: billing-s3-reader}
   # Its own backups, after promotion. The key also decrypts the source's.
   backup:
-    schedule: "@hourly"
     store:
       s3:
         bucket: etcd-backups-standby
@@ -33,5 +32,3 @@ spec:
         credentialsSecretRef: {name: billing-standby-s3}
     encryption:
       keySecretRef: {name: billing-backup-key, key: backup.key}
-    continuous:
-      enabled: true
