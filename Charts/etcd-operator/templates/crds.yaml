@@ -585,9 +585,10 @@ spec:
                         type: string
                         enum:
                         - Automatic
+                        - AcceptLoss
                         - Manual
                         - Never
-                        description: Recovery policy. Automatic rebuilds the cluster from the most up-to-date surviving member. Manual does so only when you set the annotation etcd-operator.dev/recover-cluster to the cluster ID. Never disables recovery.
+                        description: Recovery policy. Automatic rebuilds the cluster from the most up-to-date surviving member, but waits for you if the lost data may still exist, as on a retained volume or in a moved directory. AcceptLoss does not wait for such data. Manual always waits until you run `recover`, or set the annotation etcd-operator.dev/recover-cluster to the cluster ID. Never disables recovery.
                         default: Automatic
                       after:
                         type: string
@@ -608,9 +609,10 @@ spec:
                         type: string
                         enum:
                         - Automatic
+                        - AcceptLoss
                         - Manual
                         - Never
-                        description: Restore policy. Automatic restores the latest backup, even if the cluster record was lost along with the data. Manual restores only when you set spec.restore. Never does not restore, and a new cluster starts empty.
+                        description: Restore policy. Automatic restores the latest backup, but waits for you if the data may still exist, as that of an earlier cluster that did not stop cleanly. AcceptLoss does not wait for such data. Manual restores only when you set spec.restore. Never does not restore, and a new cluster starts empty.
                         default: Automatic
                       after:
                         type: string
@@ -1275,8 +1277,7 @@ spec:
                     type: string
                     pattern: ^(|\s*((CRON_)?TZ=[A-Za-z0-9][A-Za-z0-9/_+-]{0,63}\s+)?(@(?i:hourly|daily|midnight|weekly|monthly|yearly|annually)|@every\s+([0-9]+(\.[0-9]{1,3})?(d|h|ms|m|s))+|([*?]|[0-5]?[0-9](-[0-5]?[0-9])?)(/[1-9][0-9]{0,3})?(,([*?]|[0-5]?[0-9](-[0-5]?[0-9])?)(/[1-9][0-9]{0,3})?)*\s+([*?]|([01]?[0-9]|2[0-3])(-([01]?[0-9]|2[0-3]))?)(/[1-9][0-9]{0,3})?(,([*?]|([01]?[0-9]|2[0-3])(-([01]?[0-9]|2[0-3]))?)(/[1-9][0-9]{0,3})?)*\s+([*?]|(0?[1-9]|[12][0-9]|3[01])(-(0?[1-9]|[12][0-9]|3[01]))?)(/[1-9][0-9]{0,3})?(,([*?]|(0?[1-9]|[12][0-9]|3[01])(-(0?[1-9]|[12][0-9]|3[01]))?)(/[1-9][0-9]{0,3})?)*\s+([*?]|(0?[1-9]|1[0-2]|(?i:JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC))(-(0?[1-9]|1[0-2]|(?i:JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC)))?)(/[1-9][0-9]{0,3})?(,([*?]|(0?[1-9]|1[0-2]|(?i:JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC))(-(0?[1-9]|1[0-2]|(?i:JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC)))?)(/[1-9][0-9]{0,3})?)*\s+([*?]|(0?[0-7]|(?i:SUN|MON|TUE|WED|THU|FRI|SAT))(-(0?[0-7]|(?i:SUN|MON|TUE|WED|THU|FRI|SAT)))?)(/[1-9][0-9]{0,3})?(,([*?]|(0?[0-7]|(?i:SUN|MON|TUE|WED|THU|FRI|SAT))(-(0?[0-7]|(?i:SUN|MON|TUE|WED|THU|FRI|SAT)))?)(/[1-9][0-9]{0,3})?)*)\s*)$
                     maxLength: 256
-                    description: When to take full backups, as a cron expression (minute, hour, day of month, month, day of week). The first backup is taken as soon as the cluster is available. After missed runs, one backup is taken as soon as possible. If empty, take backups with `etcd-operator backup create`.
-                    default: ""
+                    description: When to take full backups, as a cron expression (minute, hour, day of month, month, day of week). The first backup is taken as soon as the cluster is available. After missed runs, one backup is taken as soon as possible. If empty, take backups with `etcd-operator backup create`. If unset, a cluster with a store gets @hourly, except that a clone gets none, and one that had a store before 0.6.0 keeps what it had.
                   timeZone:
                     type: string
                     pattern: ^[A-Za-z0-9][A-Za-z0-9/_+-]{0,63}$
@@ -1285,7 +1286,7 @@ spec:
                     default: UTC
                   store:
                     type: object
-                    description: Where backups are stored. Set one of file, s3, pvc, azure and gcs.
+                    description: Where backups are stored. Set one of file, s3, pvc, azure and gcs. A first store turns on hourly and continuous backups.
                     properties:
                       file:
                         type: object
@@ -1661,8 +1662,16 @@ spec:
                     properties:
                       enabled:
                         type: boolean
-                        description: If true, every change between full backups is saved to the delta log. Requires a backup store. The delta log starts from a full backup, which is taken immediately.
-                        default: false
+                        description: If true, every change between full backups is saved to the delta log. Requires a backup store. The delta log starts from a full backup, which is taken immediately. If unset, it is true with a store, except that a clone gets false, and a cluster that had a store before 0.6.0 keeps what it had.
+                      window:
+                        type: string
+                        pattern: ^(0|([0-9]+(\.[0-9]{1,2})?d)?([0-9]+(\.[0-9]{1,2})?h|[0-9]+(\.[0-9])?m|[0-9]+s)*)$
+                        minLength: 1
+                        maxLength: 32
+                        description: How long to keep the delta log. It is cut at a full backup, and never after the second newest. It also ends with the oldest backup that spec.backup.retention keeps. If unset, it is the retention's window if that is set, or else 2d. A cluster that had a store before 0.6.0 has no limit but its oldest backup.
+                        x-kubernetes-validations:
+                        - rule: '[(self.contains(''d'') ? timestamp(int(double(self.substring(0, self.indexOf(''d''))) * 86400.0)) - timestamp(0) + (self.endsWith(''d'') ? duration(''0s'') : duration(self.substring(self.indexOf(''d'') + 1))) : duration(self))].all(time, (time >= duration(''24h'') && time <= duration(''87600h'')))'
+                          message: must be a duration from 1d to 3650d in whole seconds, such as 7d
                       flushInterval:
                         type: string
                         pattern: ^(0|([0-9]+(\.[0-9]{1,2})?d)?([0-9]+(\.[0-9]{1,2})?h|[0-9]+(\.[0-9])?m|[0-9]+s)*)$
@@ -2018,12 +2027,11 @@ spec:
                     x-kubernetes-validations:
                     - rule: (has(self.store) && (has(self.store.file) || has(self.store.s3) || has(self.store.pvc) || has(self.store.azure) || has(self.store.gcs)))
                       message: store is required
-                default:
-                  schedule: ""
+                default: {}
                 x-kubernetes-validations:
                 - rule: '!has(self.verify) || self.verify.schedule == '''' || (has(self.store) && (has(self.store.file) || has(self.store.s3) || has(self.store.pvc) || has(self.store.azure) || has(self.store.gcs)))'
                   message: verify.schedule requires a store
-                - rule: self.schedule == '' || (has(self.store) && (has(self.store.file) || has(self.store.s3) || has(self.store.pvc) || has(self.store.azure) || has(self.store.gcs)))
+                - rule: '!has(self.schedule) || self.schedule == '''' || (has(self.store) && (has(self.store.file) || has(self.store.s3) || has(self.store.pvc) || has(self.store.azure) || has(self.store.gcs)))'
                   message: schedule requires a store
                 - rule: '!has(self.secondary) || (has(self.store) && (has(self.store.file) || has(self.store.s3) || has(self.store.pvc) || has(self.store.azure) || has(self.store.gcs)))'
                   message: secondary requires store
@@ -2037,7 +2045,7 @@ spec:
                   message: secondary.store.azure must not be the same place as store.azure
                 - rule: '!has(self.store) || !has(self.store.gcs) || !has(self.secondary) || !has(self.secondary.store) || !has(self.secondary.store.gcs) || (has(self.store.gcs.endpoint) ? !has(self.secondary.store.gcs.endpoint) || self.store.gcs.endpoint != self.secondary.store.gcs.endpoint : has(self.secondary.store.gcs.endpoint)) || (has(self.store.gcs.bucket) ? !has(self.secondary.store.gcs.bucket) || self.store.gcs.bucket != self.secondary.store.gcs.bucket : has(self.secondary.store.gcs.bucket)) || (has(self.store.gcs.prefix) ? !has(self.secondary.store.gcs.prefix) || self.store.gcs.prefix != self.secondary.store.gcs.prefix : has(self.secondary.store.gcs.prefix))'
                   message: secondary.store.gcs must not be the same place as store.gcs
-                - rule: '!has(self.continuous) || !self.continuous.enabled || (has(self.store) && (has(self.store.file) || has(self.store.s3) || has(self.store.pvc) || has(self.store.azure) || has(self.store.gcs)))'
+                - rule: '!has(self.continuous) || !has(self.continuous.enabled) || !self.continuous.enabled || (has(self.store) && (has(self.store.file) || has(self.store.s3) || has(self.store.pvc) || has(self.store.azure) || has(self.store.gcs)))'
                   message: continuous.enabled requires a store
               restore:
                 type: object
