@@ -75,6 +75,8 @@ import YAML
         #expect(decoded.problems.isEmpty)
         var expected = EtcdCluster(metadata: Metadata(name: "orders"))
         expected.spec = ClusterDefaults.current.spec
+        // The default backups need a store.
+        expected.spec.backup = ClusterSpec.Backup()
         #expect(decoded.resource == expected)
     }
 

@@ -43,6 +43,12 @@ enum RandomObservation {
         for index in seen.members.indices where generator.chance(0.6) {
             seen.members[index] = member(seen.members[index], &generator)
         }
+        if record.activity.recovery?.phase == .stopping, generator.chance(0.1) {
+            for index in seen.members.indices.dropFirst() {
+                seen.members[index].directory = .damaged("x")
+                seen.members[index].process = .none
+            }
+        }
         for index in seen.members.indices { seen.members[index].whereabouts = .destroyed }
         seen.spec.replicas = generator.pick([0, 1, 2, 3, 3, 3, 5])
         seen.spec.settings = record.accepted.spec.settings

@@ -87,7 +87,7 @@ import Testing
         // These are too rare to be certain in eighty seeds.
         let rare = [
             "stepMemberKept", "stepRecoveryCancelled", "stepLatched", "stepTrashPurged",
-            "writeForgiven", "stoppedAsAdvised", "stoppedForDeletedDatabase",
+            "writeForgiven", "stoppedAsAdvised", "stoppedForDeletedDatabase", "passUncompacted",
         ]
         for (kind, count) in run.summary.occasions where count == 0 && !rare.contains(kind) {
             Issue.record("\(kind) never came about")

@@ -338,10 +338,10 @@ extension EtcdCluster {
         .choice(
             "spec.healing.dataLoss.policy",
             \.spec.healing.dataLoss.policy,
-            "Restore policy. Automatic restores the latest backup, but waits for you if the data may "
-                + "still exist, as that of an earlier cluster that did not stop cleanly. AcceptLoss "
-                + "does not wait for such data. Manual restores only when you set spec.restore. "
-                + "Never does not restore, and a new cluster starts empty."
+            "Restore policy. Automatic restores the latest backup, but waits for you if the data "
+                + "may still exist, as that of an earlier cluster that did not stop cleanly. "
+                + "AcceptLoss does not wait for such data. Manual restores only when you set "
+                + "spec.restore. Never does not restore, and a new cluster starts empty."
         ),
         .duration(
             "spec.healing.dataLoss.after",

@@ -74,6 +74,7 @@ struct StoredDefaults: Codable {
         own.spec.engine = ClusterSpec().engine
         own.spec.tls = defaultTLS ?? record.accepted.spec.tls
         let backups = defaultBackups ?? Backups(impliedBy: record)
+        own.spec.backup = ClusterSpec.Backup()
         own.spec.backup.schedule = backups.schedule
         own.spec.backup.continuous.isEnabled = backups.continuous
         own.spec.backup.continuous.window = .seconds(backups.windowSeconds)
