@@ -25,6 +25,8 @@ package struct ObjectReference: Hashable, Sendable, CustomStringConvertible {
 
     package var isCluster: Bool { singular == EtcdCluster.singular }
 
+    package var isUser: Bool { singular == UserResource.singular }
+
     /// The name of a file for this object, without its extension.
     var fileStem: String {
         isCluster ? name.name : "\(name.name).\(singular.trimmingPrefix("etcd"))"

@@ -21,7 +21,8 @@ struct Delete: AsyncParsableCommand {
             With -f, removes the manifests' objects from the operator's spec files, then deletes \
             the clusters. A file with no other documents is removed, even the one given to -f. \
             Its previous version is saved in replaced-specs/ in the state directory. Backups stay \
-            in their store, and a cluster that is declared again does not start empty beside them.
+            in their store, and a cluster that is declared again does not start empty beside them. \
+            For an EtcdUser, it waits up to 30 seconds until the credentials are revoked.
 
             If the deletion is recorded but cannot be carried out yet, the command says so and \
             exits with 4; the operator completes it later.
@@ -78,6 +79,7 @@ struct Delete: AsyncParsableCommand {
     private func deleteManifests() async throws {
         let objects = try Manifest.read(files.paths, namespace: namespace).map { $0.reference }
         let directory = try state.open()
+        let users = try declaredUsers(objects, in: directory)
         let existing = try removeDeclarations(of: objects, in: directory)
         var failures = ObjectFailures()
         for object in objects where existing.contains(object) || !ignoreNotFound {
@@ -91,7 +93,37 @@ struct Delete: AsyncParsableCommand {
                 failures.add(error, about: object.name)
             }
         }
+        try await awaitRevocation(of: users, in: directory)
         try failures.check("objects")
+    }
+
+    private func declaredUsers(_ objects: [ObjectReference], in directory: StateDirectory) throws
+        -> [UserResource]
+    {
+        let names = Set(objects.filter(\.isUser).map(\.name))
+        if names.isEmpty { return [] }
+        return try directory.clusters().flatMap { try directory.cluster($0).users.resources() }
+            .filter { names.contains($0.metadata.clusterName) }
+    }
+
+    /// Until then, a user that is declared again would be the same one, with the same credentials.
+    private func awaitRevocation(of users: [UserResource], in directory: StateDirectory)
+        async throws
+    {
+        let deadline = ContinuousClock.now + .seconds(30)
+        for user in users {
+            while try directory.cluster(user.cluster).users.credentials(of: user) != nil {
+                guard ContinuousClock.now < deadline else {
+                    Terminal.standardError.write(
+                        "warning: the credentials of \(user.name) stay valid until its cluster "
+                            + "serves and the operator deletes the account; do not declare that "
+                            + "name again before `etcd-operator events` shows it\n"
+                    )
+                    break
+                }
+                try await Task.sleep(for: .milliseconds(100))
+            }
+        }
     }
 
     /// Returns the objects that existed. Edits no file if one of them cannot be deleted.
