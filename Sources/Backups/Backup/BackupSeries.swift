@@ -31,6 +31,8 @@ package struct BackupSeries {
     /// Whether an encryption key is configured. If so, objects that should be encrypted and are not
     /// are distrusted.
     package var hasKey = false
+    /// Another cluster is restored from these backups, so advice must not restore `cluster`.
+    package var isReadForClone = false
 
     private(set) var preferred = PreferredStore()
 

@@ -301,6 +301,7 @@ struct RestoreSearch {
             }
         }
         var series = try BackupSeries(of: owner, spec)
+        series.isReadForClone = owner != cluster.name
         let isMoment = name == "latest" || wanted.time != nil || wanted.revision != nil
         if other == nil, isMoment {
             var isStored = false
@@ -339,8 +340,9 @@ struct RestoreSearch {
             throw OperatorError(
                 .notFound,
                 what + "the same name",
-                remedy:
-                    "choose one with `etcd-operator restore \(series.cluster.argument) --to BACKUP`"
+                remedy: series.isReadForClone
+                    ? "name one in spec.restore.from.backup"
+                    : "choose one with `etcd-operator restore \(owner.argument) --to BACKUP`"
             )
         }
         if isAutomatic, let timeline {

@@ -43,9 +43,10 @@ extension BackupSeries {
     /// Throws if only a user can choose.
     func timeline(of choice: TimelineChoice) throws(OperatorError) -> Timeline? {
         guard let conflict = choice.conflict else { return choice.timeline }
-        var ways = choice.candidates.map { candidate in
-            "to restore \(candidate.id), run `etcd-operator restore \(cluster.argument) --to "
-                + "\(candidate.id)` or name it in spec.restore.from.timeline"
+        var ways = choice.candidates.map { candidate -> String in
+            let command = "run `etcd-operator restore \(cluster.argument) --to \(candidate.id)` or "
+            return "to restore \(candidate.id), \(isReadForClone ? "" : command)name it in "
+                + "spec.restore.from.timeline"
         }
         for promoted in choice.candidates.flatMap(\.successors) {
             ways.append(
