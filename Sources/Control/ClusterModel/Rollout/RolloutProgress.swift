@@ -69,7 +69,9 @@ package enum RolloutProgress: Hashable, Sendable {
             self = .stalled(stall.message)
         } else if isUpgrading, reason == .releaseTooOld {
             self = .waiting("waiting for the members to be upgraded")
-        } else if let stall = status.stallForUser(isRestoring: restore != nil) {
+        } else if let stall = status.stallForUser(
+            isRecovering: restore != nil || record.isRecoveryApproved
+        ) {
             self = .stalled(stall)
         } else {
             self = .waiting(message)
@@ -105,7 +107,7 @@ extension ClusterRecord {
 
 extension ClusterStatus {
     /// The message of a stall that only a user can end, even if no rollout is in progress.
-    fileprivate func stallForUser(isRestoring: Bool) -> String? {
+    fileprivate func stallForUser(isRecovering: Bool) -> String? {
         guard let stall = condition(.stalled), stall.status == .true,
             let reason = Reason(rawValue: stall.reason)
         else { return nil }
@@ -113,8 +115,8 @@ extension ClusterStatus {
         case .releaseTooOld: return stall.message
         // A replaced cluster that runs may still finish its rollout.
         case .superseded: return plan?.blockedBy == stall.reason ? stall.message : nil
-        // A restore brings the quorum back.
-        case .quorumLost, .everythingLost: return isRestoring ? nil : stall.message
+        // A restore or an approved recovery brings the quorum back.
+        case .quorumLost, .everythingLost: return isRecovering ? nil : stall.message
         default: return nil
         }
     }
