@@ -233,8 +233,8 @@ extension EndToEndTests {
                 in: folder.path
             )
             .replacing(
-                "{ enabled: true, flushInterval: 1s }",
-                with: "{ enabled: false }, schedule: '@yearly'"
+                RunningCluster.logOnly,
+                with: "schedule: '@yearly', continuous: { enabled: false }"
             )
             let site = try RunningCluster(spec: spec)
             let first = try await site.awaitTimeline(1)

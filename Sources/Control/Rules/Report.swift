@@ -10,8 +10,8 @@ extension ClusterView {
                 member.directory == .intact
                 ? "its database file was deleted: stop whatever is deleting files; its WAL may not "
                     + "be enough to restart it"
-                : "its data files were deleted: stop whatever is deleting them; it cannot be "
-                    + "restarted without them"
+                : "its data files were deleted or moved: put them back, or stop whatever is "
+                    + "deleting them; it cannot be restarted without them"
             let message = "\(member.name) is running, but \(what)"
             findings.note(.degraded, .dataVanished, message, member: member.name)
             awaitFiles(of: member, &findings)

@@ -144,8 +144,8 @@ extension Remedy {
         case .deleteBackupsOfEarlierCluster(let uid):
             "if that cluster is gone and you do not need them, run \(backup("delete", uid))"
         case .takeOverOrDeleteCluster:
-            "if it is the right data, run \(backup("create", "--take-over")), and otherwise delete "
-                + "this cluster"
+            "if this cluster has the right data, stop any other and run "
+                + "\(backup("create", "--take-over")); otherwise delete this one"
         case .takeOverFromOtherCluster:
             "if this cluster has the right data, delete the other one if it still exists, and run "
                 + backup("create", "--take-over")

@@ -88,7 +88,7 @@ private struct CertificateSecrets: CertificateStore {
             throw OperatorError(
                 .notFound,
                 "Secret \(name), which holds the CAs in use, does not exist",
-                remedy: "restore it; to replace the CAs at once, create it empty with the label "
+                remedy: "restore it; to replace the CAs, create it empty with the label "
                     + "\(MetadataKey.uid)=\(record.uid)"
             )
         }
