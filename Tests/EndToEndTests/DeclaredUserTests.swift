@@ -100,10 +100,8 @@ extension EndToEndTests {
                 let first = Tenant("shop", cluster, directory: "first")
                 try await first.declare()
                 #expect(try await first.succeeds("put", "/shop/a", "first"))
-                try FileManager.default.removeItem(atPath: first.manifest)
-                try await eventually("shop is deleted", within: .seconds(60)) {
-                    try await !cluster.asRoot("user", "list").contains("shop")
-                }
+                try await cluster.succeed("delete", "-f", first.manifest)
+                #expect(try await !cluster.asRoot("user", "list").contains("shop"))
 
                 let second = Tenant("shop", cluster, directory: "second")
                 try await second.declare()

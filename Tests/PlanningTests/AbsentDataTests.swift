@@ -40,6 +40,16 @@ import Testing
         #expect(plan(seen).steps == [.rebuild(.beginRecovery)])
     }
 
+    @Test func `rollout status reports the wait, but not once it is approved`() throws {
+        let seen = missing(1, 2)
+        var report = status(of: seen, plan: plan(seen), failure: nil, previous: nil)
+        report.observedGeneration = seen.known.accepted.metadata.generation
+        let stall = try #require(report.condition(.stalled)).message
+        #expect(RolloutProgress(seen.known, report, isCurrent: true) == .stalled(stall))
+        let ready = try #require(report.condition(.ready)).message
+        #expect(RolloutProgress(approved(seen).known, report, isCurrent: true) == .waiting(ready))
+    }
+
     @Test func `rule 5: a restore of the latest backup waits for absent data`() {
         var seen = missing(0, 1, 2)
         #expect(seen.view.restoreToFetch == nil && plan(seen).blockedBy == .everythingLost)
