@@ -18,7 +18,8 @@ MANUAL_BACKUPS = 5
 
 
 def has_checked_store(machine: Machine, before: object) -> bool:
-    return machine.read("backup/state.json").get("body", {}).get("looked") != before
+    looked: object = machine.read("backup/state.json").get("body", {}).get("looked")
+    return looked != before
 
 
 def run_month(machine: Machine, clock: Clock, new: Path) -> None:
