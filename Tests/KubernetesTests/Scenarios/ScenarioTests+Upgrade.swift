@@ -44,6 +44,9 @@ extension ScenarioTests {
                 try await pollKubernetes("the record has its defaults again") {
                     (try? await cluster.recordedDefaults()) == defaults
                 }
+                try await pollKubernetes("the status has a leader again") {
+                    try await !cluster.get("{.status.leader}").isEmpty
+                }
                 let after = try await cluster.pods()
                 try #require(after == before)
             }
