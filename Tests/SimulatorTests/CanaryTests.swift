@@ -12,6 +12,8 @@ import Testing
         var first = 1
         /// Checkers that would notice at once, disabled to see the bug's later effects.
         var ignoring: [String] = []
+        /// In place of those that the seeds draw, if few of those would show the bug.
+        var options: String?
         let checkers: [String]
 
         var testDescription: String {
@@ -216,12 +218,24 @@ import Testing
             in: 100,
             from: 18
         ),
-        find("no write that still exists is given up unasked (5)", "dropsAbsentData", in: 100),
+        find(
+            "no write that still exists is given up unasked (5)",
+            "dropsAbsentData",
+            in: 20,
+            options: "duration=400000 quorumLossAfter=1 absentData=60000"
+        ),
         find("a paused cluster is left alone (13)", "ignoresPause", in: 40, from: 5),
         find("a cluster of no replicas does not run (14)", "wakesHibernated", in: 40, from: 11),
         find("one operator for one directory", "sharesDirectory", in: 40, from: 3),
         find("no acknowledged write is lost", "dropsUndecided", in: 400, from: 10),
-        find("no acknowledged write is lost", "ignoresDamagedData", in: 400),
+        find(
+            "no acknowledged write is lost",
+            "ignoresDamagedData",
+            in: 100,
+            from: 21,
+            options: "duration=120000 quorumLossAfter=1 lag=0.4 damagesMany=true damage=40000 "
+                + "memberCutOff=20000"
+        ),
         find("members end with all that was acknowledged", "losesLastWrite", in: 100, from: 2),
         find("no step is repeated with effect (17)", "addsTwice", in: 100, from: 6),
         find(
@@ -270,7 +284,8 @@ import Testing
         _ bug: String,
         in seeds: Int,
         from first: Int = 1,
-        ignoring: [String] = []
+        ignoring: [String] = [],
+        options: String? = nil
     ) -> Canary {
         Canary(
             bug: bug,
@@ -278,6 +293,7 @@ import Testing
             seeds: seeds,
             first: first,
             ignoring: ignoring + ["convergence"].filter { $0 != checker },
+            options: options,
             checkers: [checker]
         )
     }
@@ -288,8 +304,9 @@ import Testing
     )
         async throws
     {
+        let options: [String] = canary.options.map { ["--options", $0] } ?? []
         let run = try await SimulateProgram.run(
-            ["--bug", canary.bug, "--world", canary.world, "--seeds", "\(canary.seeds)"]
+            options + ["--bug", canary.bug, "--world", canary.world, "--seeds", "\(canary.seeds)"]
                 + ["--first", "\(canary.first)", "--jobs", "1"]
                 + ["--no-shrink"] + canary.ignoring.flatMap { ["--ignore", $0] }
         )
