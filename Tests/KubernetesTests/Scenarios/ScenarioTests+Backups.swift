@@ -141,7 +141,8 @@ extension ScenarioCluster {
 
     /// Waits until a restore has rebuilt the cluster with exactly these markers, in key order.
     func awaitIncarnation(_ number: Int, markers: [String]) async throws {
-        try await pollKubernetes("the cluster is in incarnation \(number)") {
+        // Several Pods start one after another, and each may take as long as a single step.
+        try await pollKubernetes("the cluster is in incarnation \(number)", within: .seconds(300)) {
             try await get("{.status.incarnation}") == String(number)
         }
         try await waitUntilReady()
