@@ -85,7 +85,9 @@ extension RunningMembers {
             let value = String(repeating: "x", count: 1_000_000)
             for _ in 0..<70 { _ = try await early.put(PutRequest("a", value)) }
             for channel in idle { channel.close(promise: nil) }
-            _ = try await late.put(PutRequest("b", "2"))
+            try await eventually("a new client gets in") {
+                (try? await late.put(PutRequest("b", "2"))) != nil
+            }
             member.signal(SIGTERM)
             #expect(member.wait() == ExitCode.stopped.rawValue)
             await early.close()

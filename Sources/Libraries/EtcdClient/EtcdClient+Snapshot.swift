@@ -6,7 +6,8 @@ import SwiftProtobuf
 package import TLS
 
 extension EtcdClient {
-    /// A client whose keepalive pings detect a member that stalls during a long response.
+    /// A client for backups. Its keepalive pings detect a member that stalls during a long
+    /// response, and a member at its connection limit admits it.
     package static func forSnapshots(
         endpoint: String,
         group: any EventLoopGroup,
@@ -18,6 +19,7 @@ extension EtcdClient {
         configuration.keepaliveTime = .seconds(10)
         // Bounds a job's memory: a watch that is behind gets a thousand revisions at once.
         configuration.maxReceiveMessageSize = 64 << 20
+        configuration.claimsReserve = true
         return EtcdClient(
             endpoint: endpoint,
             group: group,

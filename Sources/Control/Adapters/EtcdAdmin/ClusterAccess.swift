@@ -32,6 +32,7 @@ package struct ClusterAccess: Sendable {
     package func client(of url: String, group: any EventLoopGroup) -> EtcdClient {
         var configuration = GRPCClientConfiguration()
         configuration.knownAddress = knownAddress
+        configuration.claimsReserve = true
         return EtcdClient(
             endpoint: url,
             group: group,

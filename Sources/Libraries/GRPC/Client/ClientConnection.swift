@@ -38,7 +38,8 @@ final class ClientConnection: HTTP2Connection {
                 streamWindow: configuration.streamWindow,
                 connectionWindow: configuration.connectionWindow,
                 resetBurst: 100_000,
-                resetsPerSecond: 10_000
+                resetsPerSecond: 10_000,
+                claimsReserve: configuration.claimsReserve
             )
         )
     }

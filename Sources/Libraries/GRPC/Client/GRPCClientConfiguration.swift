@@ -17,6 +17,8 @@ package struct GRPCClientConfiguration: Sendable {
     /// How long the server may take to answer a ping.
     package var keepaliveTimeout = TimeAmount.seconds(20)
     package var userAgent = "etcd-operator"
+    /// See `ReserveClaim`.
+    package var claimsReserve = false
     /// The IP address of a host, if it is known without DNS. TLS still verifies the host's name.
     package var knownAddress: @Sendable (_ host: String) -> String? = { _ in nil }
     /// Nil for plaintext.

@@ -18,6 +18,7 @@ import NIOCore
         /// The burst size and rate of stream resets allowed before the peer is disconnected.
         var resetBurst: UInt64
         var resetsPerSecond: UInt64
+        var claimsReserve = false
     }
 
     struct Outgoing {
@@ -71,6 +72,10 @@ import NIOCore
             }
         } else {
             entries.append(entry(NGHTTP2_SETTINGS_ENABLE_PUSH, 0))
+            if settings.claimsReserve {
+                let id = Int32(ReserveClaim.setting)
+                entries.append(nghttp2_settings_entry(settings_id: id, value: 1))
+            }
         }
         let none = UInt8(NGHTTP2_FLAG_NONE.rawValue)
         must(unsafe nghttp2_submit_settings(session, none, entries, entries.count))

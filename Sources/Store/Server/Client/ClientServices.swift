@@ -17,14 +17,23 @@ struct ClientServices {
 
 extension ClientServices {
     /// Creates the real services, on the member's loop.
-    init(_ calls: ServiceCalls, _ watches: WatchService, _ settings: Settings) {
+    init(
+        _ calls: ServiceCalls,
+        _ watches: WatchService,
+        _ limit: ConnectionLimit,
+        _ settings: Settings
+    ) {
         let loop = calls.loop
         let accounting = ClientAccounting(calls, watches)
         let base = EtcdRouter(
             kv: KVService(calls, maxOperations: settings.maxTransactionOperations),
             watch: watches,
             cluster: ClusterService(calls: calls),
-            maintenance: MaintenanceService(calls: calls, announced: settings.announced),
+            maintenance: MaintenanceService(
+                calls: calls,
+                announced: settings.announced,
+                limit: limit
+            ),
             auth: AuthService(calls, bcryptCost: settings.auth.bcryptCost),
             lease: LeaseService(calls, accounting)
         )

@@ -24,6 +24,7 @@ struct MemberPorts: Sendable {
 
     /// Peers, clients, then the additional ones.
     private let listeners: [Listener]
+    let clientLimit: ConnectionLimit
 
     var peerAddresses: [SocketAddress] { listeners[0].addresses }
     var clientAddresses: [SocketAddress] { listeners[1].addresses }
@@ -36,17 +37,16 @@ struct MemberPorts: Sendable {
         _ threads: ClientThreads?,
         on eventLoop: any EventLoop
     ) async throws(Fatal) -> MemberPorts {
-        let shares = ConnectionLimit.shares()
-        let clients = await limit(shares.clients, security.rejections, on: eventLoop)
-        let metrics = await limit(shares.metrics, security.rejections, on: eventLoop)
+        let (clients, metrics) = ConnectionLimit.shares(security.rejections)
         var listeners: [Listener] = []
         for group in groups(settings, security, threads) {
+            let limit: ConnectionLimit? = group.role.map { $0 == .metrics ? metrics : clients }
             do throws(Fatal) {
                 let listener = try await Listener.bind(
                     group.urls,
                     flag: group.flag,
                     reusesPort: settings.ports.reusesPort,
-                    limit: group.role.flatMap { $0 == .metrics ? metrics : clients },
+                    limit: limit,
                     on: eventLoop,
                     connectionLoops: group.threads?.group ?? eventLoop
                 ) { channel, urls in
@@ -57,6 +57,7 @@ struct MemberPorts: Sendable {
                         rejections: security.rejections
                     )
                     try channel.pipeline.syncOperations.addHandler(detector)
+                    try limit?.screen(channel)
                     guard let role = group.role else { return try gate.value.acceptPeer(channel) }
                     if let threads = group.threads {
                         return try threads.accept(channel, role: role)
@@ -65,24 +66,11 @@ struct MemberPorts: Sendable {
                 }
                 listeners.append(listener)
             } catch {
-                await MemberPorts(listeners: listeners).close()
+                await MemberPorts(listeners: listeners, clientLimit: clients).close()
                 throw error
             }
         }
-        return MemberPorts(listeners: listeners)
-    }
-
-    private static func limit(
-        _ count: Int,
-        _ log: RejectionLog,
-        on eventLoop: any EventLoop
-    ) async -> NIOLoopBound<ConnectionLimit> {
-        await withCheckedContinuation { continuation in
-            eventLoop.execute {
-                let limit = ConnectionLimit(count) { log.reportLimit($0) }
-                continuation.resume(returning: NIOLoopBound(limit, eventLoop: eventLoop))
-            }
-        }
+        return MemberPorts(listeners: listeners, clientLimit: clients)
     }
 
     private static func groups(

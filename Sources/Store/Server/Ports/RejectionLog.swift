@@ -23,12 +23,13 @@ final class RejectionLog: Sendable {
         logger.warning("rejected connection on \(side) endpoint", metadata: metadata)
     }
 
-    func reportLimit(_ limit: Int) {
+    func reportLimit(_ limit: Int, busiest: () -> String) {
         guard throttle.withLock({ $0.admit("limit \(limit)", at: .now()) }) != nil else { return }
-        logger.warning(
-            "too many client connections; new ones wait until others close",
-            metadata: ["limit": "\(limit)", "remedy": "raise the open file limit"]
-        )
+        let metadata: Logger.Metadata = [
+            "limit": "\(limit)", "busiest-addr": "\(busiest())",
+            "remedy": "restart the client at that address, or raise the open file limit",
+        ]
+        logger.warning("too many client connections", metadata: metadata)
     }
 
     /// Runbooks and etcd's own tests search the log for these two phrases.

@@ -8,6 +8,7 @@ import Raft
 struct MaintenanceService {
     let calls: ServiceCalls
     let announced: AnnouncedVersion
+    let limit: ConnectionLimit
 
     var member: Member { calls.member }
 
@@ -32,6 +33,7 @@ struct MaintenanceService {
 
     private func status(
         _ request: StatusRequest,
+        _ call: ServerCall,
         _ reply: @escaping ServiceCalls.Reply<StatusResponse>
     ) {
         let member = member.status
@@ -55,6 +57,10 @@ struct MaintenanceService {
             let downgrade = self.member.membership.downgrade
             status.downgradeInfo.enabled = downgrade?.isEnabled ?? false
             status.downgradeInfo.targetVersion = downgrade?.target ?? ""
+        }
+        // Like `top`, it shows a client's address.
+        if let report = limit.report, calls.auth.denial(of: call, .root) == nil {
+            report.add(to: &status)
         }
         reply(.success(status))
     }

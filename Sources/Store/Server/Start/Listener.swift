@@ -21,7 +21,7 @@ final class Listener: Sendable {
         _ urls: [ListenURL],
         flag: String,
         reusesPort: Bool,
-        limit: NIOLoopBound<ConnectionLimit>?,
+        limit: ConnectionLimit?,
         on eventLoop: any EventLoop,
         connectionLoops: any EventLoopGroup,
         accept: @escaping @Sendable (any Channel, [ListenURL]) throws -> Void
@@ -37,7 +37,7 @@ final class Listener: Sendable {
                 .serverChannelOption(.autoRead, value: false)
                 .serverChannelInitializer { channel in
                     channel.eventLoop.makeCompletedFuture {
-                        guard let handler = limit?.value.handler() else { return }
+                        guard let handler = limit?.handler() else { return }
                         try channel.pipeline.syncOperations.addHandler(handler)
                     }
                 }

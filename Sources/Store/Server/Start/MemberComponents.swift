@@ -18,6 +18,7 @@ final class MemberComponents {
         let dialer: PeerDialer
         let eventLoop: any EventLoop
         let clientThreads: ClientThreads?
+        let clientLimit: ConnectionLimit
         let logger: Logger
         let onFatal: @Sendable (Fatal) -> Void
         let diskTimings = DiskTimings()
@@ -88,7 +89,7 @@ final class MemberComponents {
             maxRequestBytes: settings.maxMessageBytes,
             progressNanoseconds: settings.watchProgressNanoseconds
         )
-        let services = ClientServices(calls, watches, settings)
+        let services = ClientServices(calls, watches, plan.clientLimit, settings)
         clientPort = ClientPort(services, settings, eventLoop: plan.eventLoop)
         handshakeDelay = services.handshakeDelay
         clientThreads = plan.clientThreads

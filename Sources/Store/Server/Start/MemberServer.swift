@@ -72,6 +72,7 @@ package final class MemberServer: Sendable {
                 dialer: security.dialer,
                 eventLoop: eventLoop,
                 clientThreads: threads,
+                clientLimit: ports.clientLimit,
                 logger: logger,
                 onFatal: onFatal
             )
