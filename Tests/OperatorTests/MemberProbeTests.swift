@@ -42,6 +42,19 @@ import Testing
         #expect(look.alarms.isEmpty)
     }
 
+    @Test func `a member at its connection limit is serving, and its report reaches the probe`()
+        async throws
+    {
+        var report = ConnectionReport()
+        (report.limit, report.address, report.held) = (100, "10.0.0.7", 98)
+        let full = try await look { [report] in report.add(to: &$0.status) }
+        #expect(full.probe.verdict == .serving)
+        let expected = Probe.ConnectionLimit(limit: 100, address: "10.0.0.7", held: 98)
+        #expect(full.probe.connectionLimit == expected)
+        let other = try await look { _ in }
+        #expect(other.probe.connectionLimit == nil)
+    }
+
     @Test func `a member without a leader is not serving, and its member list is ignored`()
         async throws
     {

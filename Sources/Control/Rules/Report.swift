@@ -32,6 +32,7 @@ extension ClusterView {
         }
         noteFailedDisks(&findings)
         noteLeadership(&findings)
+        noteConnectionLimits(&findings)
         noteBlockedDrains(&findings)
         noteDiskPressure(&findings)
         noteMissingCompaction(&findings)

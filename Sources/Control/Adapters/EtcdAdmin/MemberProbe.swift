@@ -96,6 +96,13 @@ struct MemberProbe {
         probe.isLearner = answer.isLearner
         probe.term = answer.raftTerm
         probe.appliedIndex = answer.raftAppliedIndex
+        if let report = ConnectionReport(in: answer) {
+            probe.connectionLimit = Probe.ConnectionLimit(
+                limit: report.limit,
+                address: report.address,
+                held: report.held
+            )
+        }
         if answer.leader == 0 {
             probe.verdict = .noLeader
             probe.message = "no known leader"

@@ -248,6 +248,17 @@ package struct Probe: Hashable, Sendable {
         case unknown
     }
 
+    /// A member's limit on client connections, and the address that holds most of them.
+    package struct ConnectionLimit: Hashable, Sendable {
+        package let limit: Int64
+        package let address: String
+        package let held: Int64
+
+        package init(limit: Int64, address: String, held: Int64) {
+            (self.limit, self.address, self.held) = (limit, address, held)
+        }
+    }
+
     package var verdict: Verdict
     /// Lower-case hexadecimal. This and the other optional fields are nil if the member did not
     /// report them.
@@ -275,6 +286,8 @@ package struct Probe: Hashable, Sendable {
     package var isUnready = false
     /// The member has required authentication, as after `etcdctl auth enable`.
     package var hasUsers = false
+    /// Set while an `etcd-member` refuses new clients.
+    package var connectionLimit: ConnectionLimit?
     /// The Raft term of `leaderID`.
     package var term: UInt64?
     package var appliedIndex: UInt64?

@@ -68,9 +68,10 @@ extension ClusterStatus {
         }
 
         let faults = plan.notes.filter { $0.weight == .degraded }
-        // A member with a slow disk still serves, so any other problem names the condition.
-        var problems =
-            faults.filter { $0.reason != .slowDisk } + faults.filter { $0.reason == .slowDisk }
+        // A member with one of these still serves, so any other problem names the condition.
+        let lesser: [Reason] = [.slowDisk, .tooManyConnections]
+        var problems = faults.filter { !lesser.contains($0.reason) }
+        problems += faults.filter { lesser.contains($0.reason) }
         if problems.isEmpty, let alarm = seen.quotaAlarm { problems = [alarm] }
         let degraded: ConditionValue =
             if let failure {

@@ -186,6 +186,7 @@ package enum Reason: String, Hashable, Sendable, CaseIterable, CustomStringConve
     case superseded = "Superseded"
     case survivorAbandoned = "SurvivorAbandoned"
     case survivorChosen = "SurvivorChosen"
+    case tooManyConnections = "TooManyConnections"
     case trashPurged = "TrashPurged"
     case unknownMember = "UnknownMember"
     case userChanged = "UserChanged"
