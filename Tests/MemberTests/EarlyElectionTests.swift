@@ -120,7 +120,7 @@ import Testing
         arguments: [(World.Refusal.everything, 0), (.unnoticed, 0), (.unnoticed, 900)],
         1...10 as ClosedRange<UInt64>
     )
-    func `a lease renewal by a deposed leader lasts its full TTL`(
+    func `a deposed leader acknowledges no renewal, and its successor restarts the TTL`(
         fault: (refusal: World.Refusal, headStart: Int),
         seed: UInt64
     ) throws {
@@ -140,20 +140,19 @@ import Testing
             world.refuse([winner], at: leader, refusal, milliseconds: 60_000)
             world.run(milliseconds: headStart)
         }
-        var renewedAt = world.now
+        var isRenewed = false
         world.refuse(followers, at: leader, refusal, milliseconds: 60_000)
         let cutAt = world.now
         world.run(milliseconds: 100)
         #expect(world.leader != leader)
         for _ in 0..<150 {
-            old.renewLease(LeaseID(1)) { if $0 == .renewed(ttl: 5) { renewedAt = world.now } }
+            old.renewLease(LeaseID(1)) { if $0 == .renewed(ttl: 5) { isRenewed = true } }
             world.wake(leader)
             world.run(milliseconds: 20)
         }
-        // A leader that sees its connections close renews nothing without a quorum.
-        #expect((renewedAt == cutAt) == (refusal == .everything))
+        #expect(!isRenewed)
         world.run(atMost: 20_000) { follower.keyspace.lease(LeaseID(1)) == nil }
         #expect(follower.keyspace.lease(LeaseID(1)) == nil)
-        #expect(world.now >= renewedAt + 5_000)
+        #expect(world.now >= cutAt + 5_000)
     }
 }

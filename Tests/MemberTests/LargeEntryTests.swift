@@ -34,24 +34,12 @@ import Testing
         while member.committedIndex < member.appliedIndex + 2 { lone.takeTurn() }
         var renewals: [Int64: Member.Renewal] = [:]
         for id: Int64 in [1, 2] { member.renewLease(LeaseID(id)) { renewals[id] = $0 } }
+        lone.takeTurn()
         #expect(deleted == nil)
         #expect(renewals == [1: .renewed(ttl: 60)])
         lone.settle()
         #expect(deleted == 20)
         #expect(renewals[2] == .notFound)
-    }
-
-    @Test
-    func `a leader unsure of its leadership renews a lease without waiting for unapplied writes`() {
-        var isDeleted = false
-        lone.member.propose(deletion) { _ in isDeleted = true }
-        while lone.member.committedIndex == lone.member.appliedIndex { lone.takeTurn() }
-        lone.member.doubtLeadership()
-        var renewal: Member.Renewal?
-        lone.member.renewLease(LeaseID(1)) { renewal = $0 }
-        #expect(renewal == nil)
-        lone.takeTurn()
-        #expect(renewal == .renewed(ttl: 60) && !isDeleted)
     }
 
     @Test func `a crash while applying a large entry loses none of it`() throws {

@@ -222,33 +222,103 @@ import Testing
         #expect(!has(1, world, on: leader))
     }
 
-    @Test(arguments: [true, false])
-    func `a leader unsure of its leadership revokes no lease until a quorum confirms it`(
-        isInDoubt: Bool
-    ) throws {
+    @Test func `a renewal that waits for a quorum keeps its lease, while others expire`() throws {
         let world = try cluster()
         let leader = try #require(world.leader)
         let member = try #require(world.machines[leader].member)
-        try grant(1, ttl: 5, world, on: leader)
-        world.run(milliseconds: 4_800)
-        // Closed connections would be a reason for doubt too.
-        world.drops = { _ in true }
-        if isInDoubt { member.doubtLeadership() }
-        let before = member.lastLogIndex
-        world.run(milliseconds: 500)
-        // The quorum has not been silent for long enough to make the leader step down.
-        #expect(member.isLeader)
-        #expect(member.lastLogIndex == before + (isInDoubt ? 0 : 1))
-        guard isInDoubt else { return }
+        for id: Int64 in [1, 2] { try grant(id, ttl: 5, world, on: leader) }
+        world.run(milliseconds: 4_600)
+        // Entries are still committed, but no round is confirmed.
+        world.drops = { $0.kind == .heartbeatResponse }
         var renewal: Member.Renewal?
         member.renewLease(LeaseID(1)) { renewal = $0 }
         world.wake(leader)
-        world.run(milliseconds: 100)
+        world.run(milliseconds: 800)
         #expect(renewal == nil)
+        #expect(has(1, world, on: leader))
+        #expect(!has(2, world, on: leader))
         world.drops = nil
         world.run(atMost: 5_000) { renewal != nil }
-        #expect(renewal == .notFound)
-        #expect(member.isLeader)
+        #expect(renewal == .renewed(ttl: 5))
+        #expect(world.violations.isEmpty)
+    }
+
+    @Test func `one quorum round acknowledges all earlier renewals, and no later one`() throws {
+        let world = try cluster()
+        let leader = try #require(world.leader)
+        let member = try #require(world.machines[leader].member)
+        try grant(1, ttl: 60, world, on: leader)
+        var held: [Raft.Message] = []
+        world.drops = { message in
+            guard message.kind == .heartbeatResponse, !message.context.isEmpty else { return false }
+            held.append(message)
+            return true
+        }
+        var acknowledged = 0
+        for count in [100, 10] {
+            for _ in 0..<count {
+                member.renewLease(LeaseID(1)) { if $0 == .renewed(ttl: 60) { acknowledged += 1 } }
+            }
+            world.wake(leader)
+            world.run(milliseconds: 30)
+        }
+        #expect(acknowledged == 0)
+        var rounds: Set<[UInt8]> = []
+        for expected in [100, 110] {
+            let responses = held
+            held = []
+            rounds.formUnion(responses.map { $0.context })
+            for response in responses { member.receive(response) }
+            world.wake(leader)
+            world.run(milliseconds: 30)
+            #expect(acknowledged == expected)
+        }
+        #expect(rounds.count == 2)
+    }
+
+    @Test(arguments: 1...3)
+    func `a leader that was paused before its first commit does not renew a revoked lease`(
+        seed: UInt64
+    ) throws {
+        let world = try cluster(seed: seed)
+        let first = try #require(world.leader)
+        try grant(1, ttl: 60, world, on: first)
+        world.run(milliseconds: 500)
+        let paused = others(world, than: first)[0]
+        let member = try #require(world.machines[paused].member)
+        let node = world.machines[paused].id.node
+        // The acknowledgements of its first entry stay in its sockets.
+        var held: [Raft.Message] = []
+        world.drops = { message in
+            guard message.kind == .appendResponse, message.to == node else { return false }
+            held.append(message)
+            return true
+        }
+        world.machines[first].member?.transferLeadership(to: world.machines[paused].id)
+        world.wake(first)
+        world.run(milliseconds: 250)
+        let committed = member.committedIndex
+        try #require(member.isLeader && committed < member.lastLogIndex)
+
+        world.stage.pause(paused, for: 8_000_000)
+        world.drops = { $0.to == node || $0.from == node }
+        world.run(atMost: 5_000) { world.leader != paused }
+        try propose(world, on: try #require(world.leader)) { $0.leaseRevoke.id = 1 }
+        world.run(atMost: 10_000) { !world.stage.isPaused(paused) }
+        world.run(milliseconds: 10)
+
+        var renewal: Member.Renewal?
+        member.renewLease(LeaseID(1)) { renewal = $0 }
+        for message in held { member.receive(message) }
+        world.wake(paused)
+        world.run(milliseconds: 200)
+        #expect(member.isLeader && member.appliedIndex > committed)
+        #expect(has(1, world, on: paused))
+        #expect(renewal == nil)
+        world.drops = nil
+        world.run(atMost: 8_000) { renewal != nil }
+        #expect(renewal == .notPrimary)
+        #expect(world.violations.isEmpty)
     }
 
     @Test func `a restarted member catches up on lease grants and expiries`() throws {

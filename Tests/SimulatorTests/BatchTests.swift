@@ -14,6 +14,13 @@ import Testing
         try await expectNothing(arguments)
     }
 
+    /// `LeaseClusterTests` writes this situation out, in case the seed's course shifts.
+    @Test func `the seed in which a paused leader renewed a lease has no violation`() async throws {
+        let run = try await SimulateProgram.run(["--world", "members", "--seed", "9001588"])
+        #expect(run.status == 0, "\(run.errors)")
+        #expect(run.summary.seeds == 1)
+    }
+
     /// `FRESH_SEEDS=n` sets the number of seeds.
     @Test(.enabled(if: Fuzz.fresh != nil))
     func `the etcd server simulation finds no violation in a batch of fresh seeds`() async throws {
@@ -105,10 +112,8 @@ import Testing
         for (kind, count) in run.summary.faults where count == 0 && run.summary.seeds >= 160 {
             Issue.record("\(kind) never happened")
         }
-        // A replaced leader rarely has the time to renew anything.
         let expected = run.summary.occasions.filter { kind, _ in
             ["watch", "lease", "proposal", "call"].contains { kind.hasPrefix($0) }
-                && kind != "leaseRenewedInVain"
         }
         #expect(expected.count >= 14)
         for (kind, count) in expected where count == 0 && run.summary.seeds >= 160 {

@@ -146,7 +146,10 @@ import Testing
             world: "members",
             seeds: 100,
             first: 5,
-            checkers: ["leases never end early"]
+            checkers: [
+                "leases never end early", "leases are found while they live",
+                "a replaced leader does not go on renewing",
+            ]
         ),
         Canary(
             bug: "forgetsLeases",

@@ -36,8 +36,6 @@ extension Member {
 
     func noteDisconnection(of id: MemberID) {
         if id == leader { election.hasLeaderHungUp = true }
-        // The others may elect a successor at once, which would not know of later renewals.
-        if isLeader, !isConnectedToQuorum(since: now) { leases.doubtLeadership() }
     }
 
     /// Call at each tick, before Raft's.
@@ -82,9 +80,9 @@ extension Member {
         return false
     }
 
-    /// The time that a new leader adds to every lease. A leader that was only cut off renews leases
-    /// for up to two election timeouts, and an early election has waited for none of them. That
-    /// also holds if its winner transfers the leadership at once.
+    /// The time that a new leader adds to every lease. An etcd or an older release that was only
+    /// cut off renews leases for up to two election timeouts, and an early election has waited for
+    /// none of them. That also holds if its winner transfers the leadership at once.
     var leaseExtensionTicks: Int {
         let timeout = configuration.electionTicks
         let isRecent = failover.lastEarlyCampaign.map { now - $0 < 2 * timeout } ?? false

@@ -44,7 +44,11 @@ extension Member {
     private func settle() {
         while let ready = raft.ready() {
             if let softState = ready.softState { noteLeader(softState) }
-            for state in ready.readStates { reads.confirm(state.context, at: state.index) }
+            for state in ready.readStates {
+                reads.confirm(state.context, at: state.index)
+                // The readers that arrived during this round must not wait for another event.
+                if reads.isDue { hasNewWork = true }
+            }
             for message in ready.messages { dispatch(message) }
         }
     }

@@ -102,9 +102,6 @@ package struct MemberConfiguration: Sendable {
         ticks(milliseconds: 5_000) + 2 * electionTicks
     }
 
-    /// After a stall of this many ticks, a leader must confirm that it still leads.
-    package static let trustedTicks = 3
-
     var lessorRules: Lessor.Rules {
         Lessor.Rules(
             tickMilliseconds: tickMilliseconds,

@@ -41,8 +41,6 @@ package enum CoverageCounter: String, CaseIterable, Sendable {
     case watchSlice
     case leaseGranted
     case leaseRenewed
-    /// A deposed leader renewed a lease before it learned of its successor.
-    case leaseRenewedInVain
     case leaseRevoked
     case leaseExpired
     /// The remaining TTLs of leases were written to the log.

@@ -59,8 +59,6 @@ struct LeaseChecker {
     /// several if earlier entries there were overwritten.
     private var appended: [[(server: Server, at: Int)]] = [[]]
     private var committedTerm = Term.zero
-    /// Renewals given by a leader that had been replaced without knowing it.
-    private(set) var staleRenewals = 0
 
     // MARK: The log
 
@@ -218,16 +216,13 @@ struct LeaseChecker {
         return add(PromisedTTL(sent: sent, ttl: ttl), to: id, fastestClock)
     }
 
-    /// Checks the response to a renewal that was sent at `sent`. `ignorance` is how long a deposed
-    /// leader may keep serving, in microseconds.
+    /// Checks the response to a renewal that was sent at `sent`.
     mutating func renewed(
         _ id: Int64,
         ttl: Int64,
         sent: Int,
         by server: Server,
-        at time: Int,
-        fastestClock: Int,
-        ignorance: Int
+        fastestClock: Int
     ) -> Violation? {
         guard let known = leases[id], known.ttl == ttl else {
             return Violation(
@@ -235,17 +230,16 @@ struct LeaseChecker {
                 "renewal of lease \(id) returned TTL \(ttl)s, which does not match the log"
             )
         }
-        if isReplaced(server) {
-            staleRenewals += 1
-            let successor = promotions.first { $0.server.term > server.term }
-            if let successor, time > successor.at + ignorance {
-                return Violation(
-                    Self.replacedName,
-                    "lease \(id) was renewed at \(time)µs by n\(server.machine + 1), the leader of"
-                        + " term \(server.term), which was replaced at \(successor.at)µs"
-                )
-            }
-        } else if let end = known.end, end.applied < sent {
+        if let successor = promotions.first(where: { $0.server.term > server.term }),
+            successor.at < sent
+        {
+            return Violation(
+                Self.replacedName,
+                "n\(server.machine + 1), leader of term \(server.term), was replaced at"
+                    + " \(successor.at)µs, but renewed lease \(id) as asked at \(sent)µs"
+            )
+        }
+        if let end = known.end, end.applied < sent {
             return Violation(
                 Self.foundName,
                 "lease \(id) was renewed after it expired or was revoked"
@@ -284,7 +278,7 @@ struct LeaseChecker {
         return nil
     }
 
-    /// Whether a later leader exists. This one's responses may then be stale, as in etcd.
+    /// Whether a later leader exists. This one's TimeToLive may then be stale, as in etcd.
     private func isReplaced(_ server: Server) -> Bool {
         committedTerm > server.term || promotions.contains { $0.server.term > server.term }
     }

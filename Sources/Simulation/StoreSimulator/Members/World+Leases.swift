@@ -175,23 +175,18 @@ extension World {
         _ ttl: Int64
     ) {
         let server = LeaseChecker.Server(machine: index, term: member.term)
-        let time = stage.now
         stage.note(.lease, index, UInt64(bitPattern: request.id)) { "renews lease \(request.id)" }
         stage.count(.leaseRenewed)
         stage.plan(in: 0) { [unowned self] in
-            let before = leases.staleRenewals
             report(
                 leases.renewed(
                     request.id,
                     ttl: ttl,
                     sent: request.sent,
                     by: server,
-                    at: time,
-                    fastestClock: fastestClock,
-                    ignorance: maxStaleLeaderMicros
+                    fastestClock: fastestClock
                 )
             )
-            stage.count(.leaseRenewedInVain, by: leases.staleRenewals - before)
         }
     }
 
@@ -258,13 +253,6 @@ extension World {
         leases.promoted(LeaseChecker.Server(machine: index, term: member.term), at: stage.now)
         lastPromotion = stage.now
         if options.bugs.contains(.countsTimeBeforeElection) { machines[index].countsPast = true }
-    }
-
-    /// How long a deposed leader may keep serving, in microseconds. CheckQuorum runs once per
-    /// election timeout by its own clock, and responses may be delayed. A stall of three ticks
-    /// forces a quorum check; shorter ones go unnoticed.
-    private var maxStaleLeaderMicros: Int {
-        (2 * 10 + 10) * options.tick * slowestClock + 600_000
     }
 
     private var slowestClock: Int {

@@ -6,27 +6,19 @@ import Raft
 /// Renews, expires and checkpoints leases on the leader. `Lessor` tracks the deadlines; this type
 /// decides when the member may act on them, and holds the requests that have to wait.
 ///
+/// A renewal extends its lease on arrival, so that the lease does not expire while it waits. It is
+/// acknowledged after a quorum round that began later. Any successor is then elected after the
+/// renewal arrived, and restarts the TTL. Expiry needs no round: a revocation goes through the log,
+/// where a replaced leader commits nothing.
+///
 /// Replies may re-enter the member, so this is a class: a mutating method of a struct would hold
 /// exclusive access to the member's property while they run.
 final class LeaseManager {
-    private enum Leadership {
-        case confirmed
-        /// The member stalled long enough for another leader to be elected and to renew any lease.
-        /// No lease is renewed or expired until a quorum confirms this member's leadership.
-        case unconfirmed
-        /// A quorum is being asked to confirm it.
-        case confirming
-    }
-
     private static let maxPendingRevocations = 1_000
 
     private unowned let member: Member
     private var lessor: Lessor
     private var promotedTerm: Term?
-    private var leadership = Leadership.confirmed
-    /// Identifies the latest confirmation, so that the result of an earlier one is ignored.
-    private var confirmationRound = 0
-    private var leadershipWaiters: [(Bool) -> Void] = []
     /// Renewals of expired leases, which are answered once the revocation is applied.
     private var expiredRenewals: [LeaseID: [(Member.Renewal) -> Void]] = [:]
     private var pendingRevocations = 0
@@ -46,8 +38,10 @@ final class LeaseManager {
     // MARK: Client requests
 
     func renew(_ id: LeaseID, reply: @escaping (Member.Renewal) -> Void) {
-        confirmLeadership { [weak self] isLeader in
-            guard let self, isLeader else { return reply(.notPrimary) }
+        guard member.isLeader else { return reply(.notPrimary) }
+        if !lessor.isExpired(id) { lessor.renew(id) }
+        member.askQuorum { [weak self] error in
+            guard let self, error == nil, member.isLeader else { return reply(.notPrimary) }
             if outlivesCommittedEntries(id) { return finishRenewal(id, reply) }
             awaitApplied { [weak self] error in
                 if let error { return reply(.failed(error)) }
@@ -75,6 +69,7 @@ final class LeaseManager {
             return
         }
         guard lease.remainingTTL > 0 || lessor.pendingCheckpoint(of: id) != nil else {
+            // The lease may have been unknown on arrival, and clients count from the response.
             lessor.renew(id)
             member.counters.leasesRenewed += 1
             return reply(.renewed(ttl: lease.grantedTTL))
@@ -118,7 +113,6 @@ final class LeaseManager {
 
     /// Fails every waiting request, before the member is reopened.
     func abandon() {
-        answerLeadershipWaiters(false)
         failExpiredRenewals()
         for reply in appliedWaiters.takeAll() { reply(.timeoutWaitAppliedIndex) }
     }
@@ -136,15 +130,10 @@ final class LeaseManager {
 
     /// Advances the lease clock by one tick plus the `missed` ones, and proposes what is due.
     func tick(missed: Int) {
-        let ticks = 1 + missed
-        if ticks >= MemberConfiguration.trustedTicks { doubtLeadership() }
-        lessor.advance(by: ticks)
+        lessor.advance(by: 1 + missed)
         for reply in appliedWaiters.takeExpired(at: member.now) { reply(.timeoutWaitAppliedIndex) }
         demoteIfDeposed()
-        // A leader that is deposed before its promotion can have waiters too.
-        if !member.isLeader { answerLeadershipWaiters(false) }
         guard isPrimary else { return }
-        guard leadership == .confirmed else { return requestConfirmation() }
         let limit = Self.maxPendingRevocations - pendingRevocations
         for id in lessor.takeExpired(atMost: limit) { proposeRevocation(of: id) }
         let points = lessor.takeCheckpoints()
@@ -153,7 +142,6 @@ final class LeaseManager {
 
     func noticeLateness(ticks: Int) {
         lessor.noticeLateness(ticks: ticks)
-        if ticks >= MemberConfiguration.trustedTicks { doubtLeadership() }
     }
 
     /// A failed revocation is retried, because the lessor reports the lease as expired again.
@@ -232,8 +220,6 @@ final class LeaseManager {
         guard member.isLeader else { return }
         lessor.promote(member.keyspace.allLeases, electionTicks: member.leaseExtensionTicks)
         promotedTerm = member.term
-        leadership = .confirmed
-        answerLeadershipWaiters(true)
     }
 
     /// Call before proposing or applying entries: a deposed leader must not revoke leases.
@@ -241,40 +227,7 @@ final class LeaseManager {
         guard lessor.isPrimary, !isPrimary else { return }
         lessor.demote()
         promotedTerm = nil
-        leadership = .confirmed
-        answerLeadershipWaiters(false)
         member.withdrawLeaderProposals()
         failExpiredRenewals()
-    }
-
-    func doubtLeadership() {
-        if member.isLeader { leadership = .unconfirmed }
-    }
-
-    /// Calls back with whether the member leads; after a stall, a quorum is consulted first.
-    private func confirmLeadership(_ reply: @escaping (Bool) -> Void) {
-        guard member.isLeader else { return reply(false) }
-        guard leadership != .confirmed else { return reply(true) }
-        leadershipWaiters.append(reply)
-        requestConfirmation()
-    }
-
-    private func requestConfirmation() {
-        guard leadership == .unconfirmed else { return }
-        leadership = .confirming
-        confirmationRound += 1
-        let (term, round) = (member.term, confirmationRound)
-        member.askQuorum { [weak self] error in
-            guard let self, leadership == .confirming, confirmationRound == round else { return }
-            let isConfirmed = error == nil && member.isLeader && member.term == term
-            leadership = isConfirmed ? .confirmed : .unconfirmed
-            answerLeadershipWaiters(isConfirmed)
-        }
-    }
-
-    private func answerLeadershipWaiters(_ isLeader: Bool) {
-        let waiting = leadershipWaiters
-        leadershipWaiters = []
-        for reply in waiting { reply(isLeader) }
     }
 }

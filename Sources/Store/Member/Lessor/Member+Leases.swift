@@ -19,7 +19,7 @@ extension Member {
         package let keys: [[UInt8]]
     }
 
-    /// Resets a lease to its granted TTL, once this member leads and has applied its commit index.
+    /// Resets a lease to its granted TTL, and replies once a quorum has confirmed this leader.
     /// An expired lease is reported as not found only after its revocation is applied.
     package func renewLease(_ id: LeaseID, reply: @escaping (Renewal) -> Void) {
         leases.renew(id, reply: reply)
@@ -42,10 +42,5 @@ extension Member {
     /// renewed meanwhile counts from now. Call before a turn and before a lease request.
     package func noticeLateness(ticks: Int) {
         leases.noticeLateness(ticks: ticks)
-    }
-
-    /// Suspends lease renewal and expiry until a quorum confirms that this member still leads.
-    package func doubtLeadership() {
-        leases.doubtLeadership()
     }
 }

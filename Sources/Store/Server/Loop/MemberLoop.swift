@@ -282,9 +282,8 @@ final class MemberLoop {
         scheduleTick()
     }
 
-    /// Tells the member how many ticks are overdue. It may have been deposed meanwhile, and leases
-    /// granted or renewed now must not count from the last tick. Call it before any leader-only
-    /// operation, since requests can be read before the tick.
+    /// Tells the member how many ticks are overdue. Leases granted or renewed now must not count
+    /// from the last tick. Call it before any lease request, which can be read before the tick.
     func noticeLateness() {
         let delay = .now() - nextTick
         guard delay > .zero else { return }
