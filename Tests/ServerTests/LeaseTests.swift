@@ -181,11 +181,15 @@ extension RunningMembers {
                         _ = try await client.leaseGrant(id: id, ttl: 60)
                     }
                     var renewals = try await Renewals(cluster, index)
-                    for id in 1...25 as ClosedRange<Int64> { try await renewals.ask(id) }
-                    for id in 1...25 as ClosedRange<Int64> {
+                    // More than may wait at once. The end of the requests must not cut them off.
+                    for id in 1...300 as ClosedRange<Int64> { try await renewals.ask(id) }
+                    renewals.stream.finish()
+                    for id in 1...300 as ClosedRange<Int64> {
                         let answer = try await renewals.answer()
                         #expect(answer.id == id && answer.ttl == (id <= 20 ? 60 : 0))
                     }
+                    let end = try await renewals.answers.next()
+                    #expect(end == nil)
                     await renewals.end()
                     for id in 1...20 as ClosedRange<Int64> { _ = try await client.leaseRevoke(id) }
                 }

@@ -12,9 +12,6 @@ final class LeaseService {
     private let asker: LeaseForwarder
     private let accounting: ClientAccounting
 
-    /// Reading from a keep-alive stream pauses while more than this is unsent.
-    private static let maxUnsentBytes = 64 << 10
-
     init(_ calls: ServiceCalls, _ accounting: ClientAccounting) {
         self.accounting = accounting
         self.calls = calls
@@ -128,26 +125,33 @@ final class LeaseService {
 
     // MARK: Keep-alive
 
-    /// Handles requests one at a time, reading the next only after responding.
     private func keepAlive(_ stream: ServerStream) {
+        let responses = KeepAliveResponses(loop: calls.loop)
         stream.onMessage = { [weak stream] message in
             guard let stream else { return }
-            let request: LeaseKeepAliveRequest
-            do {
-                request = try LeaseKeepAliveRequest(serializedBytes: Array(buffer: message))
-            } catch {
-                let text = "grpc: error unmarshalling request: \(error)"
-                return stream.finish(GRPCStatus(.internalError, text))
-            }
-            stream.pauseReading()
-            self.renew(request, stream)
+            self.renew(message, stream, responses.reserve(on: stream))
         }
-        stream.onEnd = { [weak stream] in stream?.finish(.ok) }
+        stream.onEnd = { [weak stream] in
+            guard let stream else { return }
+            let reply = responses.reserve(on: stream)
+            reply(.end(.ok))
+        }
     }
 
-    private func renew(_ request: LeaseKeepAliveRequest, _ stream: ServerStream) {
+    private func renew(
+        _ message: ByteBuffer,
+        _ stream: ServerStream,
+        _ reply: @escaping (KeepAliveResponses.Response) -> Void
+    ) {
+        let request: LeaseKeepAliveRequest
+        do {
+            request = try LeaseKeepAliveRequest(serializedBytes: Array(buffer: message))
+        } catch {
+            let text = "grpc: error unmarshalling request: \(error)"
+            return reply(.end(GRPCStatus(.internalError, text)))
+        }
         if let error = denial(.write, keysOf: [LeaseID(request.id)], stream) {
-            return stream.finish(ServiceCalls.status(error))
+            return reply(.end(ServiceCalls.status(error)))
         }
         var response = LeaseKeepAliveResponse()
         response.id = request.id
@@ -161,24 +165,13 @@ final class LeaseService {
                 response.ttl = ttl ?? 0
                 do {
                     let bytes: [UInt8] = try response.serializedBytes()
-                    stream.send(ByteBuffer(bytes: bytes))
-                    Self.resume(stream)
+                    reply(.message(ByteBuffer(bytes: bytes)))
                 } catch {
                     let text = "grpc: error marshalling response: \(error)"
-                    stream.finish(GRPCStatus(.internalError, text))
+                    reply(.end(GRPCStatus(.internalError, text)))
                 }
-            case .failure(let error): stream.finish(ServiceCalls.status(error))
+            case .failure(let error): reply(.end(ServiceCalls.status(error)))
             }
-        }
-    }
-
-    /// Reads the next request, once the client has caught up with the responses.
-    private static func resume(_ stream: ServerStream) {
-        guard stream.bufferedBytes > maxUnsentBytes else { return stream.resumeReading() }
-        stream.onWritable = { [weak stream] in
-            guard let stream, stream.bufferedBytes <= maxUnsentBytes else { return }
-            stream.onWritable = nil
-            stream.resumeReading()
         }
     }
 }
