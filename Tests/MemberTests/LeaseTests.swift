@@ -56,17 +56,22 @@ import Testing
         #expect(lone.renew(1) == .notFound)
     }
 
-    @Test func `many leases are revoked at etcd's rate limit, in order of expiry`() throws {
+    @Test func `expired leases are revoked in batches of 100, and ten batches a tick`() throws {
         let lone = try LoneMember()
-        for id in 1...1_000 as ClosedRange<Int64> { try lone.grant(id, ttl: id <= 500 ? 6 : 5) }
+        let member = lone.member
+        for id in 1...1_600 as ClosedRange<Int64> { try lone.grant(id, ttl: id <= 100 ? 6 : 5) }
         lone.tick(50)
-        var counts: [Int] = []
-        for _ in 0..<15 {
-            lone.tick()
-            counts.append(lone.member.keyspace.allLeases.count)
+        member.tick()
+        var hasMore = true
+        while hasMore {
+            hasMore = lone.takeTurn()
+            #expect(member.lastLogIndex.rawValue - member.appliedIndex.rawValue <= 100)
         }
-        #expect(counts.prefix(6) == [900, 800, 700, 600, 500, 500])
-        #expect(counts.suffix(6) == [500, 400, 300, 200, 100, 0].suffix(6))
+        #expect(member.keyspace.allLeases.count == 600)
+        lone.tick(9)
+        #expect(member.keyspace.allLeases.count == 100)
+        lone.tick()
+        #expect(member.keyspace.allLeases.isEmpty)
     }
 
     @Test func `a restart keeps leases and their keys, and resets their TTLs`() throws {

@@ -15,6 +15,9 @@ import Raft
 /// exclusive access to the member's property while they run.
 final class LeaseManager {
     private static let maxPendingRevocations = 1_000
+    /// A batch of revocations that is applied before the next tick is followed by another. So a
+    /// backlog drains as fast as the disks allow, but a write never waits for a larger batch.
+    private static let maxBatchesPerTick = 10
 
     private unowned let member: Member
     private var lessor: Lessor
@@ -22,6 +25,7 @@ final class LeaseManager {
     /// Renewals of expired leases, which are answered once the revocation is applied.
     private var expiredRenewals: [LeaseID: [(Member.Renewal) -> Void]] = [:]
     private var pendingRevocations = 0
+    private var batchesSinceTick = 0
     private var appliedWaiters = AppliedWaiters()
 
     /// `member` must be the only owner of the manager.
@@ -134,14 +138,21 @@ final class LeaseManager {
         for reply in appliedWaiters.takeExpired(at: member.now) { reply(.timeoutWaitAppliedIndex) }
         demoteIfDeposed()
         guard isPrimary else { return }
-        let limit = Self.maxPendingRevocations - pendingRevocations
-        for id in lessor.takeExpired(atMost: limit) { proposeRevocation(of: id) }
+        batchesSinceTick = 0
+        revokeBatch()
         let points = lessor.takeCheckpoints()
         if !points.isEmpty { proposeCheckpoints(points) { _ in } }
     }
 
     func noticeLateness(ticks: Int) {
         lessor.noticeLateness(ticks: ticks)
+    }
+
+    private func revokeBatch() {
+        guard isPrimary, batchesSinceTick < Self.maxBatchesPerTick else { return }
+        batchesSinceTick += 1
+        let limit = Self.maxPendingRevocations - pendingRevocations
+        for id in lessor.takeExpired(atMost: limit) { proposeRevocation(of: id) }
     }
 
     /// A failed revocation is retried, because the lessor reports the lease as expired again.
@@ -154,10 +165,14 @@ final class LeaseManager {
         }
         pendingRevocations += 1
         member.propose(request, asLeader: true, author: .expiry) { [weak self] result in
-            self?.pendingRevocations -= 1
-            if case .success = result { self?.member.counters.leasesExpired += 1 }
+            guard let self else { return }
+            pendingRevocations -= 1
+            if case .success = result {
+                member.counters.leasesExpired += 1
+                if pendingRevocations == 0 { revokeBatch() }
+            }
             guard case .failure(let error) = result, error != .leaseNotFound else { return }
-            self?.member.logger.warning(
+            member.logger.warning(
                 "failed to revoke expired lease",
                 metadata: ["lease": "\(id)", "why": "\(error)"]
             )

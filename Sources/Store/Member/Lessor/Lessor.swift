@@ -15,13 +15,14 @@ package import Keyspace
 /// Renewal is by far the most frequent operation, so it only records the new deadline. The heap
 /// keeps the old one, and the lease is reinserted when that is reached.
 ///
-/// Revocations are rate-limited. Expired leases are queued fairly by client, so that one client's
+/// Revocations come in batches. Expired leases are queued fairly by client, so that one client's
 /// flood does not keep another's lock held.
 package struct Lessor {
     package struct Rules: Hashable, Sendable {
         package var tickMilliseconds: Int
         /// The interval between checkpoints of a lease. Nil disables checkpoints.
         package var checkpointSeconds: Int64?
+        /// The rate at one batch per tick.
         package var revokesPerSecond = 1_000
         /// The delay before retrying the revocation of an expired lease.
         package var retryMilliseconds = 3_000
@@ -216,7 +217,7 @@ package struct Lessor {
 
     // MARK: Expiry and checkpoints
 
-    /// Returns up to `limit` expired leases, within the per-tick rate limit. A lease that is not
+    /// Returns up to `limit` expired leases, and at most one batch. A lease that is not
     /// revoked is returned again after `retryMilliseconds`.
     package mutating func takeExpired(atMost limit: Int) -> [LeaseID] {
         while let item = due.min, item.tick <= now {
