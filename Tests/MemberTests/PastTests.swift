@@ -204,7 +204,30 @@ import Testing
         let found = try Keyspace(backend: backend).range(everything).kvs
         #expect(found == (try owner.keyspace.range(everything).kvs))
         let leases = try Self.leases(backend.openView())
-        #expect(found.allSatisfy { $0.lease == 0 || leases[$0.lease] != nil })
+        #expect(Set(leases.keys) == Set(found.map(\.lease)).subtracting([0]))
+    }
+
+    @Test func `a promoted standby has no lease that was revoked after its snapshot`() throws {
+        var random = Seed(1).generator()
+        let source = MemoryBackend()
+        let owner = try SnapshotTests.Owner(source, Seed(1))
+        for lease: Int64 in [1, 2, 3] { owner.grant(lease) }
+        owner.put("held", [1], lease: 1)
+        owner.put("released", [1], lease: 2)
+        try owner.commit()
+        let file = try MemoryDisk().open("/base", .create)
+        _ = try SnapshotFile.save(source.openView(), to: file)
+        let backend = MemoryBackend()
+        var staged = try StagedStore(backend, loaded: SnapshotFile.load(file, into: backend))
+        owner.grant(4)
+        owner.put("brief", [1], lease: 4)
+        for lease: Int64 in [2, 3, 4] { owner.apply { $0.leaseRevoke.id = lease } }
+        try owner.commit()
+        for delta in try Self.deltas(source.openView(), after: staged.revision, &random) {
+            try staged.apply(delta)
+        }
+        _ = try staged.finish()
+        #expect(try Self.leases(backend.openView()) == [1: 60])
     }
 
     @Test func `a revision missing between a snapshot and its incremental backups is an error`()

@@ -119,16 +119,32 @@ package struct StagedStore {
     }
 
     /// Removes the staging records and returns the summary that `Startup.restore` needs.
+    ///
+    /// It also removes the leases without keys. The delta log records no revocations, so such a
+    /// lease may have been revoked, and its holder must not be able to renew it.
     package func finish() throws(BackendError) -> SnapshotSummary {
-        var batch = WriteBatch(number: 0)
-        for key in [Self.revisionKey, Self.baselineKey] { batch.write(.meta, key, nil) }
-        try backend.commit(batch)
-        try backend.renewReader()
         var count = 0
-        try backend.scan(.key, from: []) { _, _ in
+        var leased = LeasedKeys()
+        var isDamaged = false
+        try backend.scan(.key, from: []) { key, value in
+            guard let row = RecordKey(key), leased.add(row, [UInt8](copying: value)) else {
+                isDamaged = true
+                return false
+            }
             count += 1
             return true
         }
+        if isDamaged { throw DeltaRows.corruption("the staged data has an invalid row") }
+        let inUse = Set(leased.leases.values.map { LeaseID($0).rowKey })
+        var batch = WriteBatch(number: 0)
+        try backend.scan(.lease, from: []) { key, _ in
+            let id = [UInt8](copying: key)
+            if !inUse.contains(id) { batch.write(.lease, id, nil) }
+            return true
+        }
+        for key in [Self.revisionKey, Self.baselineKey] { batch.write(.meta, key, nil) }
+        try backend.commit(batch)
+        try backend.renewReader()
         // The store belongs to no Raft log.
         return SnapshotSummary(
             size: backend.sizeInUse,
