@@ -11,9 +11,10 @@ import Testing
 
         func method(_ path: String) -> GRPCMethod? {
             .unary { call in
-                guard path == "/test/Large" else { return call.respond(call.request) }
+                guard path != "/test/Small" else { return call.respond(call.request) }
+                let size = path == "/test/Huge" ? 64 << 20 : 1 << 20
                 call.respond(
-                    budget.charging(OutgoingMessage(ByteBuffer(repeating: 7, count: 1 << 20)))
+                    budget.charging(OutgoingMessage(ByteBuffer(repeating: 7, count: size)))
                 )
             }
         }
@@ -47,6 +48,21 @@ import Testing
         #expect(ended() == [3, 1])
         try await eventually("the budget is free") { budget.hasRoom }
         await raw.close()
+        await server.stop()
+    }
+
+    @Test func `an unread response stays in the budget, whatever window the client offers`()
+        async throws
+    {
+        let (server, raw) = try await start()
+        try await raw.stopReading()
+        let windows = grant(1 << 30, to: 0) + grant(1 << 30, to: 1)
+        try await raw.send(Frames.call("/test/Huge", id: 1, []) + windows)
+        try await eventually("the budget is used") { !budget.hasRoom }
+        try await Task.sleep(for: .milliseconds(300))
+        #expect(!budget.hasRoom)
+        await raw.close()
+        try await eventually("the budget is free") { budget.hasRoom }
         await server.stop()
     }
 

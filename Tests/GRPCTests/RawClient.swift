@@ -58,6 +58,8 @@ final class RawClient: Sendable {
         }
     }
 
+    func stopReading() async throws { try await channel.setOption(.autoRead, value: false).get() }
+
     /// Closes the sending side.
     func halfClose() async throws { try await channel.close(mode: .output).get() }
 

@@ -218,11 +218,12 @@ private let writeData: nghttp2_send_data_callback = { _, _, frameHeader, count, 
         return callbackFailure
     }
     let slot = Int(unsafe source.pointee.fd)
-    unsafe with(user) { session in
+    return unsafe with(user) { session -> Int32 in
         _ = unsafe session.outbound.writeBytes(
             UnsafeRawBufferPointer(start: frameHeader, count: 9)
         )
         if count > 0 { session.write(slot: slot, count: count) }
+        // Otherwise nghttp2 goes on copying until the peer's window is full.
+        return session.isOutboundFull ? Int32(NGHTTP2_ERR_PAUSE.rawValue) : success
     }
-    return success
 }

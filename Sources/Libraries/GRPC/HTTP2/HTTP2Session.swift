@@ -49,6 +49,7 @@ import NIOCore
     private let session: OpaquePointer
     private var inbound = ByteBuffer()
     private var inboundBase: UnsafeRawPointer?
+    private var outboundLimit = 0
 
     init(_ settings: Settings) {
         unsafe self.session = newSession(isServer: settings.isServer, settings)
@@ -108,15 +109,19 @@ import NIOCore
 
     /// Appends frames to `outbound` until it holds `limit` bytes. True if there may be more.
     final func collect(limit: Int) throws(Failure) -> Bool {
-        while outbound.readableBytes < limit {
+        outboundLimit = limit
+        while !isOutboundFull {
             var start: UnsafePointer<UInt8>?
             let count = unsafe nghttp2_session_mem_send(session, &start)
             if count < 0 { throw failure(Int32(count)) }
-            guard count > 0, let start = unsafe start else { return false }
+            guard count > 0, let start = unsafe start else { return isOutboundFull }
             unsafe outbound.writeBytes(UnsafeRawBufferPointer(start: start, count: count))
         }
         return true
     }
+
+    /// Whether `collect` has reached its limit.
+    final var isOutboundFull: Bool { outbound.readableBytes >= outboundLimit }
 
     private func failure(_ result: Int32) -> Failure {
         let code: HTTP2ErrorCode =
