@@ -11,6 +11,7 @@ extension Member {
             }
             while !budget.isSpent, !isApplyBlocked, let entry = applyQueue.next() {
                 budget.spend(entry)
+                releaseRoom(of: entry)
                 apply(entry, &budget)
             }
             guard unfinishedCommand == nil, applyQueue.isAtEndOfPortion else { return }

@@ -5,6 +5,8 @@ import Raft
 import SwiftProtobuf
 
 extension Member {
+    private static let smallProposalBytes = 64 << 10
+
     /// Replicates a command and calls `reply` once, with the local apply result or an etcd error.
     /// After a timeout the command may still be applied.
     ///
@@ -19,8 +21,8 @@ extension Member {
         author: @autoclosure () -> WriteAuthor? = nil,
         reply: @escaping (Result<ApplyResponse, EtcdError>) -> Void
     ) {
-        if let error = overload(isRevocation: request.hasLeaseRevoke) {
-            return reply(.failure(error))
+        if hasTooManyUnapplied(isRevocation: request.hasLeaseRevoke) {
+            return reply(.failure(.tooManyRequests))
         }
         guard quota.allows(request, size: spaceTaken) else {
             return raiseSpaceAlarm { reply(.failure(.noSpace)) }
@@ -32,6 +34,12 @@ extension Member {
             request.leaseGrant.id = Int64(requestIDs.next() & UInt64(Int64.max))
         }
         guard let data = encode(request) else { return reply(.failure(.requestTooLarge)) }
+        // Deletions, revocations and compactions are how an overloaded cluster recovers.
+        if waiters.byteCount > configuration.limits.waitingBytes,
+            Quota.cost(of: request) > 0 || data.count > Self.smallProposalBytes
+        {
+            return reply(.failure(.tooManyRequests))
+        }
         var waiter = Waiters.Waiter(data: data, request: request, since: now) { result in
             reply(result.map(\.response))
         }
@@ -66,14 +74,24 @@ extension Member {
         return bytes.count <= configuration.maxRequestBytes ? bytes : nil
     }
 
-    /// Returns `tooManyRequests` if too many committed entries are unapplied, or if pending writes
-    /// exceed their memory limit.
-    private func overload(isRevocation: Bool) -> EtcdError? {
+    private func hasTooManyUnapplied(isRevocation: Bool) -> Bool {
         let unapplied = raftStatus.commit.rawValue - appliedIndex.rawValue
         let factor: UInt64 = isRevocation && configuration.limits.prioritizesRevocations ? 2 : 1
-        if unapplied > factor * configuration.limits.unappliedEntries { return .tooManyRequests }
-        let pending = proposals.byteCount + keyspace.backlogBytes
-        return pending > configuration.limits.pendingBytes ? .tooManyRequests : nil
+        return unapplied > factor * configuration.limits.unappliedEntries
+    }
+
+    /// Queues another member's proposal if earlier ones wait for room in this leader's log.
+    func queuesProposal(_ message: Message) -> Bool {
+        guard message.kind == .propose, proposals.isStuck, isLeader else { return false }
+        queue(forwarded: message)
+        return true
+    }
+
+    /// A proposal that does not fit is dropped, and times out: Raft has no message to refuse it.
+    func queue(forwarded message: Message) {
+        let factor = message.encodedSize > Self.smallProposalBytes ? 1 : 2
+        guard proposals.byteCount <= factor * configuration.limits.waitingBytes else { return }
+        proposals.add(.forwarded(message, until: now + configuration.requestTimeoutTicks), id: 0)
     }
 
     /// Offers the queued proposals to Raft, unless there is no leader and Raft would drop them.
@@ -85,9 +103,17 @@ extension Member {
             isWanted: { waiters.contains($0) },
             commands: { datas in isTaken { () throws(ProposalDropped) in try raft.propose(datas) }
             },
-            change: { change in isTaken { () throws(ProposalDropped) in try raft.propose(change) } }
+            change: { change in isTaken { () throws(ProposalDropped) in try raft.propose(change) }
+            },
+            forwarded: { message in isTaken(forwarded: message) }
         )
         proposals = queue
+    }
+
+    /// False only if Raft may accept the message later.
+    private func isTaken(forwarded message: Message) -> Bool {
+        guard case .proposalDropped? = stepOrLog(message) else { return true }
+        return false
     }
 
     /// Whether Raft accepted the proposal. A dropped one (leadership transfer, too many uncommitted
@@ -111,6 +137,7 @@ extension Member {
         for waiter in waiters.takeExpired(at: now) {
             fail(waiter, with: timeoutError(since: waiter.since))
         }
+        if !proposals.isEmpty { proposals.removeExpired(at: now) { waiters.contains($0) } }
         for reader in reads.takeExpired(at: now) { fail(reader, with: .timeout) }
     }
 

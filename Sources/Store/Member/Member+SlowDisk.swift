@@ -12,8 +12,8 @@ struct SlowDisk {
     var lag = SyncLag()
     /// The commit index at the last tick, and the last tick at which it had risen.
     var commit = (index: LogIndex.zero, at: Tick(0))
-    /// The size of the entries that were accepted since applying stopped.
-    var blockedBytes = 0
+    /// About the size of the entries that were accepted from a leader and are not applied yet.
+    var unappliedBytes = 0
     /// Describes the stall as of the last tick; nil if there was none.
     var stall: String?
     var isBehind = false
@@ -76,13 +76,24 @@ extension Member {
     /// Whether to drop an append, which the leader repeats. Heartbeats still arrive.
     func lacksRoom(for message: Message) -> Bool {
         guard message.kind == .append else { return false }
-        let size = message.entries.reduce(0) { $0 + $1.data.count + 100 }
-        slowDisk.blockedBytes = isApplyBlocked ? slowDisk.blockedBytes + size : 0
+        // This also forgets the entries that were repeated or rejected.
+        if appliedIndex >= raftStatus.commit { slowDisk.unappliedBytes = 0 }
         let limit = configuration.limits.pendingBytes
         // Even an empty append leaves a response that waits for the WAL.
-        return slowDisk.blockedBytes > limit || logWrites.byteCount > 2 * limit
+        if slowDisk.unappliedBytes > limit || logWrites.byteCount > 2 * limit
             || walTicks > 60 * configuration.electionTicks
+        {
+            return true
+        }
+        for entry in message.entries { slowDisk.unappliedBytes += Self.heldBytes(of: entry) }
+        return false
     }
+
+    func releaseRoom(of entry: Entry) {
+        slowDisk.unappliedBytes = max(0, slowDisk.unappliedBytes - Self.heldBytes(of: entry))
+    }
+
+    private static func heldBytes(of entry: Entry) -> Int { entry.data.count + 100 }
 
     // MARK: - At each tick
 

@@ -194,6 +194,7 @@ extension Member {
             return
         }
         if holdsProposal(message) || lacksRoom(for: message) || outranksRival(message) { return }
+        if queuesProposal(message) { return }
         step(message.normalizedForRaft)
         noteContact(message)
     }
@@ -249,13 +250,22 @@ extension Member {
 
     func step(_ message: Message) {
         if message.kind == .timeoutNow { slowDisk.transfer = (message.from, message.term) }
-        do {
+        if case .proposalDropped(.uncommittedSizeExceeded)? = stepOrLog(message) {
+            queue(forwarded: message)
+        }
+    }
+
+    /// Returns why Raft refused the message, if it did.
+    func stepOrLog(_ message: Message) -> StepError? {
+        do throws(StepError) {
             try raft.step(message)
+            return nil
         } catch {
             logger.debug(
                 "failed to process Raft message",
                 metadata: ["from": "\(message.from)", "kind": "\(message.kind)", "why": "\(error)"]
             )
+            return error
         }
     }
 

@@ -53,7 +53,7 @@ package struct MemberConfiguration: Sendable {
     /// Writes to keys with one of these prefixes appear in `Turn.loggedWrites`.
     package var writeLogPrefixes: [[UInt8]] = []
 
-    /// Backlog limits, beyond which clients get `too many requests`.
+    /// Backlog limits, beyond which clients wait or get `too many requests`.
     package var limits = Limits()
 
     /// Feeds the randomised election timeout; members of one cluster should differ.
@@ -85,8 +85,11 @@ package struct MemberConfiguration: Sendable {
         package var unappliedEntries: UInt64 = 5_000
         /// Whether lease revocations are accepted up to twice as many: etcd's `PriorityRequest`.
         package var prioritizesRevocations = false
-        /// Bytes of proposals and of writes that the backend does not have yet.
+        /// Bytes of unapplied entries, and of writes that the WAL or the backend does not have yet.
+        /// Further writes wait.
         package var pendingBytes = 64 << 20
+        /// Bytes of the writes whose clients wait at this member. Further writes are refused.
+        package var waitingBytes = 256 << 20
         /// Entries applied in one turn of the loop.
         package var entriesPerTurn = 1_000
         /// Bytes of entries applied in one turn of the loop.

@@ -32,7 +32,8 @@ package struct Quota: Sendable {
         return cost == 0 || size + cost < limitBytes
     }
 
-    private static func cost(of request: InternalRaftRequest) -> Int64 {
+    /// Zero for a request that adds no data.
+    static func cost(of request: InternalRaftRequest) -> Int64 {
         if request.hasPut { return cost(of: request.put) }
         if request.hasTxn { return cost(of: request.txn) }
         return request.hasLeaseGrant ? leaseBytes : 0

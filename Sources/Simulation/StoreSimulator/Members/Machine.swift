@@ -160,6 +160,7 @@ package final class Machine {
         configuration.limits.entriesPerTurn = options.entriesPerTurn
         configuration.limits.keysPerTurn = options.entriesPerTurn
         configuration.limits.pendingBytes = options.pendingBytes
+        configuration.limits.waitingBytes = options.pendingBytes
         configuration.quotaBackendBytes = options.quotaBytes
         configuration.preVote = options.preVote
         configuration.writeLogPrefixes = [[]]

@@ -21,10 +21,13 @@ struct Waiters {
         /// Whether the proposal is valid only while this member leads.
         var isLeaders = false
         let reply: (Result<Applied, EtcdError>) -> Void
+
+        var byteCount: Int { data.count + ProposalQueue.overheadBytes }
     }
 
     private var waiters: [UInt64: Waiter] = [:]
     private var deadlines: [Tick: [UInt64]] = [:]
+    private(set) var byteCount = 0
 
     var count: Int {
         waiters.count
@@ -33,6 +36,7 @@ struct Waiters {
     mutating func add(_ waiter: Waiter, id: UInt64, until deadline: Tick) {
         invariant(waiters[id] == nil, "request id \(id) is in use")
         waiters[id] = waiter
+        byteCount += waiter.byteCount
         deadlines[deadline, default: []].append(id)
     }
 
@@ -41,21 +45,21 @@ struct Waiters {
         guard let waiter = waiters[id], waiter.data.count == data.count else { return nil }
         // `==` compares byte by byte unless the arrays share storage, as they do only on a leader.
         guard unsafe memcmp(waiter.data, data, data.count) == 0 else { return nil }
-        waiters[id] = nil
-        return waiter
+        return remove(id)
     }
 
     mutating func takeAll() -> [Waiter] {
         let all = waiters.keys.sorted().compactMap { waiters[$0] }
         waiters = [:]
         deadlines = [:]
+        byteCount = 0
         return all
     }
 
     /// Removes and returns the waiters of leader-only proposals. Call when leadership is lost.
     mutating func takeLeaderOnly() -> [Waiter] {
-        waiters.keys.sorted().filter { waiters[$0]?.isLeaders == true }
-            .compactMap { waiters.removeValue(forKey: $0) }
+        let ids = waiters.keys.sorted().filter { waiters[$0]?.isLeaders == true }
+        return ids.compactMap { remove($0) }
     }
 
     /// Sorted, so that the order of replies is deterministic.
@@ -64,7 +68,9 @@ struct Waiters {
     }
 
     mutating func remove(_ id: UInt64) -> Waiter? {
-        waiters.removeValue(forKey: id)
+        guard let waiter = waiters.removeValue(forKey: id) else { return nil }
+        byteCount -= waiter.byteCount
+        return waiter
     }
 
     func contains(_ id: UInt64) -> Bool {
@@ -73,7 +79,7 @@ struct Waiters {
 
     /// Removes and returns the waiters whose deadline is exactly `tick`. Call at every tick.
     mutating func takeExpired(at tick: Tick) -> [Waiter] {
-        (deadlines.removeValue(forKey: tick) ?? []).compactMap { waiters.removeValue(forKey: $0) }
+        (deadlines.removeValue(forKey: tick) ?? []).compactMap { remove($0) }
     }
 }
 
