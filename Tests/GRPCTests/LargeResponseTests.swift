@@ -37,6 +37,15 @@ import Testing
         Frames.frame(8, 0, stream, Frames.big(bytes))
     }
 
+    @Test func `a reservation holds up other responses, but not its own`() {
+        let reservation = budget.reserve(8 << 20)
+        #expect(!budget.hasRoom)
+        budget.resize(to: 16 << 20)
+        #expect(budget.hasRoom)
+        budget.resize(to: 1 << 20)
+        #expect(budget.hasRoom(besides: reservation))
+    }
+
     @Test func `a small response overtakes an earlier large one`() async throws {
         let (server, raw) = try await start()
         // The connection's initial window runs out, but not that of the stream.

@@ -17,7 +17,7 @@ package import Storage
 ///
 /// Start reading at `Member+Turn` (the loop) and `Startup` (recovery).
 package final class Member {
-    package let configuration: MemberConfiguration
+    package private(set) var configuration: MemberConfiguration
     package let keyspace: Keyspace
     let logger: Logger
 
@@ -150,6 +150,8 @@ package final class Member {
         raft.electionTicks = configuration.electionTicks
         raft.heartbeatTicks = configuration.heartbeatTicks
         raft.maxUncommittedSize = configuration.limits.pendingBytes
+        // Appends that a slow follower has not read wait in the transport's memory.
+        raft.maxInflightBytes = max(configuration.limits.pendingBytes, 4 << 20)
         raft.preVote = configuration.preVote
         return raft
     }
@@ -203,6 +205,13 @@ extension Member {
     package func logged(_ number: UInt64) {
         deliver(logWrites.logged(number))
         installation.logged(number)
+    }
+
+    /// Changes the `MemberConfiguration.Limits` of the same names.
+    package func limitWrites(pendingBytes: Int, waitingBytes: Int) {
+        configuration.limits.pendingBytes = pendingBytes
+        configuration.limits.waitingBytes = waitingBytes
+        raft.limitUncommittedSize(to: pendingBytes)
     }
 
     package func reportUnreachable(_ id: MemberID) {

@@ -30,6 +30,11 @@ extension RaftNode {
         }
     }
 
+    /// Changes `Configuration.maxUncommittedSize`.
+    package mutating func limitUncommittedSize(to bytes: Int) {
+        configuration.maxUncommittedSize = bytes
+    }
+
     /// On the leader, appends local or forwarded proposals.
     mutating func append(proposals: [Entry]) throws(ProposalDropped) {
         invariant(

@@ -28,7 +28,7 @@ package enum StepError: Error, Hashable, Sendable {
 /// Start reading at `RaftNode+Step` and `Ready`.
 package struct RaftNode {
     package let id: NodeID
-    let configuration: Configuration
+    var configuration: Configuration
 
     var term = Term.zero
     var vote = NodeID.none

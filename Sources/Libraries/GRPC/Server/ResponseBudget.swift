@@ -4,9 +4,9 @@ import Synchronization
 /// before it builds a large response.
 package final class ResponseBudget: Sendable {
     /// Counts against the budget until its message is sent or dropped.
-    final class Charge: Sendable {
+    package final class Charge: Sendable {
         let budget: ResponseBudget
-        private let bytes: Int
+        fileprivate let bytes: Int
 
         fileprivate init(_ bytes: Int, to budget: ResponseBudget) {
             self.budget = budget
@@ -17,13 +17,23 @@ package final class ResponseBudget: Sendable {
         deinit { budget.used.subtract(bytes, ordering: .relaxed) }
     }
 
-    private let limit: Int
+    private let limit: Atomic<Int>
     private let used = Atomic(0)
     private let wanted = Atomic(false)
 
-    package init(limit: Int) { self.limit = limit }
+    package init(limit: Int) { self.limit = Atomic(limit) }
 
-    package var hasRoom: Bool { used.load(ordering: .relaxed) < limit }
+    package func resize(to bytes: Int) { limit.store(bytes, ordering: .relaxed) }
+
+    package var hasRoom: Bool { hasRoom(besides: nil) }
+
+    /// A response is not held up by its own reservation, so one of any size can finish.
+    package func hasRoom(besides own: Charge?) -> Bool {
+        used.load(ordering: .relaxed) - (own?.bytes ?? 0) < limit.load(ordering: .relaxed)
+    }
+
+    /// Counts a response that is being built, for as long as the result is kept.
+    package func reserve(_ bytes: Int) -> Charge { Charge(bytes, to: self) }
 
     /// Set while calls wait for the budget. Connections that leave responses unread are then
     /// closed.

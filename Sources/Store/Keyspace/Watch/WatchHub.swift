@@ -23,7 +23,7 @@ package final class WatchHub {
     /// The last revision that was published.
     package internal(set) var revision: Int64
     package let meter = EventWorkTicker()
-    let limits: Limits
+    private(set) var limits: Limits
     var index = WatcherIndex()
     var streams: [WatchStreamID: WatchStream] = [:]
     private var nextStream: UInt64 = 1
@@ -67,6 +67,9 @@ package final class WatchHub {
         self.revision = revision
         self.limits = limits
     }
+
+    /// Changes `Limits.allBytes`.
+    package func limitQueues(to bytes: Int) { limits.allBytes = bytes }
 
     // MARK: Streams
 

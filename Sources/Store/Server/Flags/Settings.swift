@@ -74,6 +74,10 @@ package struct Settings: Sendable {
     package var warnings: [String]
     /// The init system to notify of readiness. Comes from the environment, not from a flag.
     var initDaemon: SystemdNotifier?
+    /// Measured at the start of the program. Nil for a member inside another program.
+    var memoryShare: MemoryShare?
+
+    var memoryBudget: MemoryBudget { MemoryBudget(share: memoryShare?.bytes ?? .max) }
 }
 
 extension Settings {

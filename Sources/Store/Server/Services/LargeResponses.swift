@@ -1,17 +1,17 @@
 import GRPC
 import NIOCore
 
-/// Bounds the memory of large responses that clients have not read, for the whole member. At the
-/// limit, reads with a large response wait; other requests are served as usual.
+/// Bounds the memory of large responses that are being built or are unread, for the whole member.
+/// At the limit, reads with a large response wait; other requests are served as usual.
 final class LargeResponses {
     /// Responses up to this size have only the limit of their connection.
     static let threshold = 64 << 10
 
-    private let budget: ResponseBudget
+    let budget: ResponseBudget
     private let eventLoop: any EventLoop
     private var waiting = CircularBuffer<(call: ServerCall, retry: () -> Void)>()
 
-    init(limit: Int = 256 << 20, eventLoop: any EventLoop) {
+    init(limit: Int, eventLoop: any EventLoop) {
         budget = ResponseBudget(limit: limit)
         self.eventLoop = eventLoop
     }

@@ -36,6 +36,12 @@ package final class RangeEncoder: @unchecked Sendable {  // one thread at a time
     /// The bytes encoded so far.
     var size: Int { message.bytes.readableBytes }
 
+    /// The size of the whole response, judging by the records encoded so far. Before the first, as
+    /// in a sorted range, each counts as a typical object of Kubernetes.
+    var estimatedSize: Int {
+        expectedRecords * (message.recordCount > 0 ? size / message.recordCount : 4 << 10)
+    }
+
     /// See `RangeRecords.detach`.
     package func detach(from keyspace: Keyspace) -> Bool { records.detach(from: keyspace) }
 
@@ -78,6 +84,7 @@ package final class RangeEncoder: @unchecked Sendable {  // one thread at a time
 private struct RangeMessage {
     private var header: ResponseHeader
     private(set) var bytes = ByteBuffer()
+    private(set) var recordCount = 0
     /// Records were left out, so the bytes must not be sent.
     private(set) var isTooLarge = false
 
@@ -115,6 +122,7 @@ private struct RangeMessage {
             begin(reserving: min(estimate, Self.mostEstimatedBytes))
         }
         bytes.writeField(2, first, second)
+        recordCount += 1
     }
 
     mutating func finish(count: Int64, hasMore: Bool) {

@@ -23,6 +23,10 @@ final class RangeReadCall {
     private var keyspace: Keyspace
     /// Nil for a plain range.
     private var transaction: TxnEncoder?
+    /// Keeps other reads from taking the room for this response while it is built.
+    private var reservation: ResponseBudget.Charge?
+
+    private var hasRoom: Bool { calls.largeResponses.budget.hasRoom(besides: reservation) }
 
     init(
         _ request: Request,
@@ -80,14 +84,14 @@ final class RangeReadCall {
                 header: transaction?.rangeHeader ?? calls.bareHeader
             )
             // A read that will wait holds its first records meanwhile, so it takes few.
-            let isUnhindered = threads.isIdle && calls.largeResponses.hasRoom
+            let isUnhindered = threads.isIdle && hasRoom
             let bytes = isUnhindered ? RangeThreads.bytesOnLoop : LargeResponses.threshold
             if let outcome = encoder.start(keyspace, bytes: bytes) {
-                guard calls.largeResponses.hasRoom(for: encoder.size + (transaction?.size ?? 0))
+                guard encoder.size + (transaction?.size ?? 0) <= LargeResponses.threshold || hasRoom
                 else { return restartWhenBudgetAllows() }
                 return respond(outcome)
             }
-            guard calls.largeResponses.hasRoom else { return restartWhenBudgetAllows() }
+            guard hasRoom else { return restartWhenBudgetAllows() }
             threads.acquire(for: calls.auth.party(of: call), records: records.expectedRecords) {
                 self.calls.loop.perform { self.handOver(encoder) }
             }
@@ -102,12 +106,13 @@ final class RangeReadCall {
     /// Drops what was read, and restarts once the large-response budget allows it.
     private func restartWhenBudgetAllows() {
         transaction = nil
+        reservation = nil
         calls.largeResponses.awaitRoom(for: call) { self.calls.loop.perform { self.begin() } }
     }
 
     private func handOver(_ encoder: RangeEncoder) {
         guard !call.isOver else { return threads.release() }
-        guard calls.largeResponses.hasRoom else {
+        guard hasRoom else {
             threads.release()
             return restartWhenBudgetAllows()
         }
@@ -115,6 +120,8 @@ final class RangeReadCall {
             threads.release()
             return begin()
         }
+        let expected = encoder.estimatedSize + (transaction?.size ?? 0)
+        reservation = calls.largeResponses.budget.reserve(expected)
         let finish = { @Sendable (view: any BackendView) throws(BackendError) in
             try encoder.finish(from: view)
         }
@@ -137,6 +144,7 @@ final class RangeReadCall {
     }
 
     private func send(_ message: OutgoingMessage) {
+        reservation = nil
         do throws(EtcdError) {
             try calls.member.keyspace.auth.checkUnchanged(since: reader)
             calls.respond(to: call, encoded: message)

@@ -17,11 +17,11 @@ final class ServiceCalls {
     /// Sends a call's result. Call it once.
     typealias Reply<Response> = (Result<Response, EtcdError>) -> Void
 
-    init(loop: MemberLoop, auth: Authenticator) {
+    init(loop: MemberLoop, auth: Authenticator, responseBytes: Int) {
         self.loop = loop
         self.auth = auth
         leaderLoss = LeaderLossMonitor(loop)
-        largeResponses = LargeResponses(eventLoop: loop.eventLoop)
+        largeResponses = LargeResponses(limit: responseBytes, eventLoop: loop.eventLoop)
     }
 
     var member: Member { loop.member }

@@ -48,6 +48,8 @@ final class WatchService {
 
     var statistics: WatchStatistics { hub.statistics }
 
+    func limitUnread(to bytes: Int) { hub.limitQueues(to: bytes) }
+
     /// The streams that have watches, and how many.
     var counts: [(stream: ServerStream, count: Int)] {
         sessions.values.map { (stream: $0.stream, count: hub.watchCount(on: $0.id)) }

@@ -45,6 +45,7 @@ package enum Launcher {
         do throws(Fatal) {
             settings = try Settings(flags, workingDirectory: workingDirectory)
             settings.initDaemon = SystemdNotifier(environment)
+            settings.memoryShare = MemoryShare.measure()
             sink = try LogSink(settings.logOutputs)
         } catch {
             let logger = Logger(label: "etcd-member") { _ in

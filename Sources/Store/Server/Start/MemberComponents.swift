@@ -83,13 +83,15 @@ final class MemberComponents {
         logins = auth.sharing
         loginFile = LoginFile(path: plan.directory.logins, disk: plan.disk, logger: logger)
         peerPort = PeerPort(PeerEndpoints(loop: loop, announced: settings.announced, auth: auth))
-        let calls = ServiceCalls(loop: loop, auth: auth)
+        let responseBytes = settings.memoryBudget.responseBytes
+        let calls = ServiceCalls(loop: loop, auth: auth, responseBytes: responseBytes)
         watches = WatchService(
             calls,
             maxRequestBytes: settings.maxMessageBytes,
             progressNanoseconds: settings.watchProgressNanoseconds
         )
         let services = ClientServices(calls, watches, plan.clientLimit, settings)
+        if let share = settings.memoryShare { BudgetKeeper(calls, watches).follow(share) }
         clientPort = ClientPort(services, settings, eventLoop: plan.eventLoop)
         handshakeDelay = services.handshakeDelay
         clientThreads = plan.clientThreads

@@ -157,6 +157,8 @@ struct Replica {
         configuration.maxLearners = settings.maxLearners
         configuration.leaseCheckpoint = settings.leaseCheckpoint
         configuration.leaseCheckpointPersist = settings.leaseCheckpointPersist
+        configuration.limits.pendingBytes = settings.memoryBudget.pendingBytes
+        configuration.limits.waitingBytes = settings.memoryBudget.waitingBytes
         configuration.limits.prioritizesRevocations = settings.gates.isOn("PriorityRequest")
         configuration.simpleTokenSeconds = settings.auth.simpleTokenSeconds
         configuration.writeLogPrefixes = settings.writeLogPrefixes

@@ -1,0 +1,49 @@
+import GRPC
+import Logging
+import Member
+import NIOCore
+import NIOPosix
+
+/// Keeps the member's limits in step with its `MemoryShare`, which changes when a Pod is resized,
+/// or other members start or stop. Confined to the member's loop.
+final class BudgetKeeper {
+    private let loop: MemberLoop
+    private let responses: LargeResponses
+    private let watches: WatchService
+    private var budget: MemoryBudget?
+
+    init(_ calls: ServiceCalls, _ watches: WatchService) {
+        loop = calls.loop
+        responses = calls.largeResponses
+        self.watches = watches
+    }
+
+    /// Applies the share, and measures it again from time to time.
+    func follow(_ share: MemoryShare) {
+        guard !loop.isStopped else { return }
+        let new = MemoryBudget(share: share.bytes)
+        if new != budget {
+            loop.logger.info(
+                "set the memory budget",
+                metadata: ["share-bytes": "\(share.bytes)", "members": "\(share.members)"]
+            )
+        }
+        budget = new
+        // Also if nothing has changed: a snapshot reopens the member with its first budget.
+        loop.member.limitWrites(pendingBytes: new.pendingBytes, waitingBytes: new.waitingBytes)
+        responses.budget.resize(to: new.responseBytes)
+        watches.limitUnread(to: new.watchBytes)
+        // Together, the members of a machine list its processes once in ten seconds.
+        let pause = TimeAmount.seconds(10 * Int64(share.members))
+        loop.eventLoop.assumeIsolated().scheduleTask(in: pause) { self.measure() }
+    }
+
+    private func measure() {
+        NIOThreadPool.singleton.runIfActive(eventLoop: loop.eventLoop) {
+            MemoryShare.measure()
+        }.assumeIsolated().whenComplete { result in
+            // It fails only while the process exits.
+            if case .success(let share) = result { self.follow(share) }
+        }
+    }
+}

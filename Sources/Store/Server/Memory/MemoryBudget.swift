@@ -1,0 +1,19 @@
+/// Divides the memory that a member may use between what can grow under load. The rest is for the
+/// index of keys, copies in transit and the page cache.
+package struct MemoryBudget: Equatable, Sendable {
+    /// See `MemberConfiguration.Limits`. A write is held several times, so these two are small.
+    package let pendingBytes: Int
+    package let waitingBytes: Int
+    /// Large responses that are being built, or are unread.
+    package let responseBytes: Int
+    /// Unread watch events.
+    package let watchBytes: Int
+
+    /// - Parameter share: The member's memory in bytes.
+    package init(share: Int = .max) {
+        pendingBytes = min(max(share / 16, 4 << 20), 64 << 20)
+        waitingBytes = min(max(share / 16, 4 << 20), 256 << 20)
+        responseBytes = min(max(share / 4, 16 << 20), 256 << 20)
+        watchBytes = min(max(share / 8, 8 << 20), 256 << 20)
+    }
+}
