@@ -80,11 +80,14 @@ class Operator:
                         found.append(pid)
         return found
 
-    def stop(self) -> None:
+    def leave_members(self) -> None:
+        """Kills only the operator. Members and backup jobs outlive it."""
         if self.process:
             self.process.kill()
             self.process.wait()
-        # Members and backup jobs outlive the operator.
+
+    def stop(self) -> None:
+        self.leave_members()
         while pids := self.pids():
             kill(pids)
 

@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 from pathlib import Path
 
-from . import Failed
+from . import Failed, Json
 from .commands import run
 
 
@@ -14,6 +14,12 @@ class Server:
     flags: tuple[str, ...] = ()
     # The format of its database, as `etcd-member snapshot restore --backend` names it.
     backend: str = "lmdb"
+
+    @property
+    def engine(self) -> Json:
+        """The spec.engine with which the operator runs it."""
+        etcd = {"type": "etcd", "etcd": {"binary": str(self.binary)}}
+        return {"type": "embedded"} if self.name == "etcd-member" else etcd
 
 
 def upstream(binary: Path) -> Server:

@@ -181,14 +181,11 @@ def measure(options: Namespace) -> None:
             options.json.write_text(json.dumps(results, indent=1) + "\n")
 
     for server in servers(options):
-        engine: Json = {"type": "etcd", "etcd": {"binary": str(server.binary)}}
-        if server.name == "etcd-member":
-            engine = {"type": "embedded"}
         for name in filter(FAULTS.__contains__, options.only):
             runs = []
             for _ in range(options.runs):
                 with new_operator(options) as operator:
-                    spec = cluster_spec(engine, free_ports(PORTS_PER_CLUSTER))
+                    spec = cluster_spec(server.engine, free_ports(PORTS_PER_CLUSTER))
                     runs.append(FAULTS[name](operator, spec))
             report(f"{name}, {server.name}", runs)
     if "idle" in options.only and options.engine != "etcd":

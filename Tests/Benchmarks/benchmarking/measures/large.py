@@ -24,7 +24,6 @@ and three times the size for snapshots.
 
 import dataclasses
 import os
-import shutil
 import threading
 import time
 from argparse import ArgumentParser, Namespace
@@ -36,6 +35,13 @@ from ..cluster import PORTS_PER_MEMBER, Cluster, Member, Setup, running
 from ..commands import run, scratch
 from ..figures import Figures, by_case, show_cases
 from ..local import Operator
+from ..maintenance import (
+    add_learner,
+    evict_from_page_cache,
+    join,
+    remove,
+    wait_until_serving,
+)
 from ..network import free_ports
 from ..options import (
     absolute,
@@ -51,26 +57,11 @@ from ..processes import cpu_seconds
 from ..resources import CLUSTER
 from ..rpc import Message, field
 from ..servers import Server, embedded
-from ..traffic import SERIALIZABLE, writes_beside, writes_for
-from ..waiting import LIMIT, background, sampled, timed, wait
+from ..traffic import writes_beside, writes_for
+from ..waiting import LIMIT, background, sampled, timed
 
-READ = field(1, registry.object_key(0))
+KEY = registry.object_key(0)
 Cases = dict[str, Figures]
-
-
-def retry(cluster: Cluster, member: Member, method: str, request: bytes) -> Message:
-    deadline = time.monotonic() + LIMIT
-    while (response := member.endpoint.attempt(method, request)) is None:
-        cluster.check_running()
-        if time.monotonic() > deadline:
-            raise Failed(f"{method} still fails after {LIMIT} s")
-        time.sleep(0.05)
-    return Message(response)
-
-
-def wait_until_serving(cluster: Cluster, member: Member) -> None:
-    if not retry(cluster, member, "KV/Range", READ).parts[2]:
-        raise Failed(f"the member on port {member.port} serves without the data")
 
 
 def beside_updates(cluster: Cluster, work: Callable[[], object]) -> Figures:
@@ -109,13 +100,6 @@ def download(member: Member, write: Callable[[bytes], object]) -> None:
         write(checksum)
 
 
-def evict_from_page_cache(directory: Path) -> None:
-    for path in filter(Path.is_file, directory.rglob("*")):
-        with path.open("rb") as file:
-            os.fsync(file.fileno())
-            os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
-
-
 def restart(cluster: Cluster, is_cold: bool) -> Figures:
     old = cluster.members[-1]
     cluster.kill(old)
@@ -123,7 +107,7 @@ def restart(cluster: Cluster, is_cold: bool) -> Figures:
         evict_from_page_cache(cluster.setup.data_directory(old.port))
     member = cluster.launch(old.port)
     with sampled(member.anonymous_mib, 0.05) as memory:
-        seconds = timed(lambda: wait_until_serving(cluster, member))
+        seconds = timed(lambda: wait_until_serving(cluster, member, KEY))
     cpu = cpu_seconds(member.process.pid)
     return {"Seconds": seconds, "Peak MiB": max(memory), "CPU seconds": cpu}
 
@@ -161,24 +145,9 @@ def replace(cluster: Cluster) -> Cases:
         old = cluster.members[-1]
         port, old_id = old.port, old.status().member
         cluster.kill(old)
-        retry(cluster, cluster.leader, "Cluster/MemberRemove", field(1, old_id))
-        shutil.rmtree(cluster.setup.data_directory(port))
-    request = field(1, cluster.setup.url(port + 1).encode()) + field(2, 1)
-    new_id = retry(cluster, cluster.leader, "Cluster/MemberAdd", request).child(2).numbers[1]
-
-    def join() -> None:
-        learner = cluster.launch(port, "--initial-cluster-state=existing")
-        # As the operator does, promote it only once it serves: one voter alone would stall.
-        wait(
-            "the learner has the data",
-            lambda: retry(cluster, learner, "KV/Range", READ + SERIALIZABLE).parts[2],
-            LIMIT,
-            step=0.05,
-        )
-        retry(cluster, cluster.leader, "Cluster/MemberPromote", field(1, new_id))
-        wait_until_serving(cluster, learner)
-
-    return {"replacement": beside_updates(cluster, join)}
+        remove(cluster, port, old_id)
+    new_id = add_learner(cluster, port)
+    return {"replacement": beside_updates(cluster, lambda: join(cluster, port, new_id, KEY))}
 
 
 PARTS = {

@@ -94,13 +94,6 @@ def run_job(operator: Operator, job: str, until: Condition = lambda: False) -> t
     return anonymous, resident
 
 
-def stop_operator(operator: Operator) -> None:
-    """Leaves the members running."""
-    if operator.process:
-        operator.process.kill()
-        operator.process.wait()
-
-
 @dataclass
 class Sites:
     cloud: str
@@ -118,7 +111,7 @@ class Sites:
     def monthly(self, counted: Counter[str], seconds: float) -> dict[str, float]:
         total = {kind: counted[kind] * MONTH / seconds for kind in PRICES}
         self.standby.stop()
-        stop_operator(self.source)
+        self.source.leave_members()
         for job, interval in (("look", 900), ("create", 3600)):
             self.store.requests()
             run_job(self.source, job)
@@ -207,7 +200,7 @@ def long_log(binary: Path, setup: str, segments: int) -> None:
             backup["secondary"] = {"store": stores[1].spec}
         start(operator, stores, free_ports(PORTS), {"backup": {**backup, "schedule": "@yearly"}})
         operator.wait("there is a backup", lambda: has_backups(operator.status(), 1), 180)
-        stop_operator(operator)
+        operator.leave_members()
         add_segments(operator, stores, segments)
         run_job(operator, "create")
 
