@@ -2,12 +2,15 @@
 
 import contextlib
 import os
+import re
 import shutil
 import subprocess
 import time
 from collections.abc import Iterator
 from dataclasses import dataclass
+from http.client import HTTPConnection, HTTPSConnection
 from pathlib import Path
+from ssl import create_default_context
 
 from . import MIB, Failed, processes, traffic
 from .commands import Command, daemon, last_lines, output_of, started
@@ -89,6 +92,21 @@ class Member:
     def anonymous_mib(self) -> float:
         return processes.anonymous_mib(self.process.pid)
 
+    def snapshots_received(self) -> float:
+        """Transfers from a leader since the member started, including failed ones."""
+        port, certificate = self.port + 2, self.setup.certificate
+        client = (
+            HTTPSConnection("127.0.0.1", port, context=create_default_context(cafile=certificate))
+            if certificate
+            else HTTPConnection("127.0.0.1", port)
+        )
+        client.timeout = self.setup.timeout
+        with contextlib.closing(client):
+            client.request("GET", "/metrics")
+            metrics = client.getresponse().read().decode()
+        pattern = r"^etcd_network_snapshot_receive_(?:success|failures)\S* (\S+)$"
+        return sum(map(float, re.findall(pattern, metrics, re.MULTILINE)))
+
 
 class Cluster:
     def __init__(self, setup: Setup, server: Server, size: int) -> None:
@@ -98,6 +116,8 @@ class Cluster:
         # The leader comes first, so that a single client always takes the same path.
         self.members: list[Member] = []
         self.keys = 0
+        # What precedes a member's command, by its port.
+        self.prefixes: dict[int, Command] = {}
 
     @property
     def leader(self) -> Member:
@@ -106,7 +126,8 @@ class Cluster:
     def launch(self, port: int, *flags: str) -> Member:
         common = [*identity_flags(self, port), *serving_flags(self.setup, port)]
         log = self.setup.scratch / "cluster" / f"{port}.log"
-        process = daemon([self.server.binary, *common, *self.server.flags, *flags], log)
+        command = [*self.prefixes.get(port, ()), self.server.binary, *common]
+        process = daemon([*command, *self.server.flags, *flags], log)
         self.members.append(Member(self.setup, port, process, log))
         return self.members[-1]
 

@@ -49,6 +49,29 @@ def show_cases(title: str, cases: Mapping[str, Sequence[Figures]]) -> None:
     print(*markdown_table([title, *names], rows), sep="\n")
 
 
+class LiveTable:
+    """Prints each row as soon as it is known. The first row has all columns."""
+
+    def __init__(self, title: str) -> None:
+        self.title = title
+        self.rows: dict[str, Figures] = {}
+
+    def add(self, case: str, figures: Figures) -> None:
+        names = next(iter(self.rows.values()), figures)
+        row = [case, *(cell([figures], name) for name in names)]
+        *heading, line, _ = markdown_table([self.title, *names], [row])
+        print(*([] if self.rows else ["", *heading]), line, sep="\n")
+        self.rows[case] = figures
+
+    def highest(self, name: str) -> float:
+        return max(row[name] for row in self.rows.values())
+
+
+def show_target(what: str, value: float, most: float) -> None:
+    verdict = "met" if value <= most else "MISSED"
+    print(f"{verdict}: {what}: {number(value)}, at most {number(most)}")
+
+
 def by_case(runs: Sequence[Mapping[str, Figures]]) -> dict[str, list[Figures]]:
     return {case: [run[case] for run in runs] for case in runs[0]}
 

@@ -1,0 +1,25 @@
+"""Limits a process's memory and page cache together, as a Pod's limit does."""
+
+import contextlib
+import re
+import tempfile
+from collections.abc import Iterator
+from pathlib import Path
+
+from . import MIB, Failed
+from .commands import Command
+
+
+@contextlib.contextmanager
+def memory_limit(mebibytes: int) -> Iterator[Command]:
+    """Yields a prefix for commands. Their processes must have exited at the end of the block."""
+    own = re.search(r":memory:(.*)", Path("/proc/self/cgroup").read_text())
+    if not own:
+        raise Failed("a memory limit needs cgroup v1, which this machine does not have")
+    group = Path(tempfile.mkdtemp(prefix="measure-", dir=f"/sys/fs/cgroup/memory{own[1]}"))
+    try:
+        (group / "memory.limit_in_bytes").write_text(str(mebibytes * MIB))
+        (group / "memory.swappiness").write_text("0")
+        yield ["sh", "-c", 'echo $$ >"$0" && exec "$@"', group / "cgroup.procs"]
+    finally:
+        group.rmdir()
