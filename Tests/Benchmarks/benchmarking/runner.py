@@ -124,6 +124,8 @@ class Runner:
         """Keeps the sample, or its error, so that one failure does not cost the other results."""
         try:
             yield sample
+            if "rate" in sample.values:
+                progress(f"{sample.name} on {sample.server}: {sample.values['rate']:,.0f}/s")
         except (Failed, OSError) as error:
             sample.error = str(error) or repr(error)
             progress(f"FAILED: {sample.name} on {sample.server}: {sample.error}")
