@@ -31,6 +31,18 @@ import Testing
         }
     }
 
+    @Test(arguments: ["snap/tmp123", "snapshot/tmp1.db", "store.incoming/data.mdb"])
+    func `only the files of an incoming snapshot count toward its size`(file: String) throws {
+        let place = try Place(record)
+        defer { place.folder.remove() }
+        for other in ["snap/db", "snap/db.tmp.1", "snapshot/1.db", "store/data.mdb"] {
+            try place.write("\(place.member.data)/member/\(other)")
+        }
+        #expect(place.member.incomingSnapshotSize == nil)
+        try place.write("\(place.member.data)/member/\(file)")
+        #expect(place.member.incomingSnapshotSize == 1)
+    }
+
     @Test func `a missing member directory counts as lost only if its disk is known to be mounted`()
         throws
     {

@@ -165,6 +165,30 @@ import Testing
         #expect(told(memory).stalledSince == .seconds(50))
     }
 
+    @Test func `a snapshot is progress even if the last one left more data, up to ten in a row`() {
+        var memory = MemberHistory()
+        func observe(_ bytes: Int64?, at second: Int) -> MemberObservation {
+            var receiving = member(.unreachable)
+            (receiving.received, receiving.incoming) = (1000, bytes)
+            memory.update(receiving, at: .seconds(second))
+            return told(memory)
+        }
+        memory.update(member(.serving), at: .zero)
+        #expect(observe(nil, at: 1).receivingAt == nil)
+        #expect(observe(5, at: 2).receivingAt == .seconds(2))
+        #expect(observe(9, at: 3).stalledSince == .seconds(3))
+        let idle = observe(9, at: 4)
+        #expect(idle.receivingAt == .seconds(3) && idle.snapshots == 1)
+        for number in 2...11 {
+            _ = observe(nil, at: 10 * number)
+            #expect(observe(5, at: 10 * number + 1).snapshots == number)
+        }
+        #expect(observe(9, at: 200).receivingAt == .seconds(110))
+        _ = observe(nil, at: 201)
+        memory.update(member(.serving), at: .seconds(202))
+        #expect(told(memory).snapshots == 0 && told(memory).receivingAt == nil)
+    }
+
     @Test func `a starting member counts as loading its data only while its I/O byte count grows`()
     {
         var memory = MemberHistory()

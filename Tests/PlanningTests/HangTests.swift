@@ -76,6 +76,26 @@ import Testing
         #expect(plan(second.verified).steps.map(\.description) == ["mark orders-1 for removal"])
     }
 
+    @Test(arguments: [false, true])
+    func `a voter is left alone for as long as its snapshot advances`(restarted: Bool) {
+        func receiving(idleFor idle: Int64) -> Observation {
+            Orders.healthy().hanging(1, for: .seconds(9000), restarted: restarted).with(1) {
+                $0.receivingAt = Orders.now.monotonic - .seconds(idle)
+            }
+        }
+        #expect(plan(receiving(idleFor: 59)).steps.isEmpty)
+        #expect(!plan(receiving(idleFor: 60).verified).steps.isEmpty)
+        let loading = receiving(idleFor: 900).with(1) { $0.loadingAt = Orders.now.monotonic }
+        #expect(plan(loading).steps.isEmpty)
+    }
+
+    @Test(arguments: [2, 3])
+    func `a member's third snapshot in a row is reported`(count: Int) {
+        let seen = Orders.healthy().hanging(1, for: .seconds(10)).with(1) { $0.snapshots = count }
+        let note = plan(seen).notes.first { $0.reason == .repeatedSnapshots }
+        #expect((note?.weight == .degraded && note?.member == "orders-1") == (count == 3))
+    }
+
     @Test func `a member that stays busy for an hour without serving is restarted`() {
         #expect(plan(loading(for: 3659, idleFor: 0, restarted: false)).steps.isEmpty)
         let looping = loading(for: 3660, idleFor: 0, restarted: false)

@@ -32,6 +32,7 @@ extension ClusterView {
         }
         noteFailedDisks(&findings)
         noteLeadership(&findings)
+        noteRepeatedSnapshots(&findings)
         noteConnectionLimits(&findings)
         noteBlockedDrains(&findings)
         noteDiskPressure(&findings)
@@ -83,6 +84,16 @@ extension ClusterView {
                 "PVC \(member.observed.claim?.name ?? "") was deleted, and only Pod \(member.name) "
                 + "keeps its data: do not delete that Pod before the member has been replaced"
             findings.note(.degraded, .dataVanished, message, member: member.name)
+        }
+    }
+
+    /// A second snapshot is normal after a change of leader.
+    private func noteRepeatedSnapshots(_ findings: inout Findings) {
+        for member in staying where member.isRunning && member.observed.snapshots > 2 {
+            let message =
+                "\(member.name) has needed \(member.observed.snapshots) snapshots in a row, and "
+                + "has not caught up: check its network and disk, or reduce the writes"
+            findings.note(.degraded, .repeatedSnapshots, message, member: member.name)
         }
     }
 

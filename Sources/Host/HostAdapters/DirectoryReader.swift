@@ -40,6 +40,7 @@ struct DirectoryReader: VolumeReader, DirectoryPort {
         volume.lacksDatabase = isRunning && volume.state == .intact && files.lacksDatabase
         // A file may vanish during the walk; the next observation measures again.
         if isRunning, !member.isVoter { volume.received = try? directory.disk.size(of: files.data) }
+        if isRunning, volume.state == .intact { volume.incoming = files.incomingSnapshotSize }
         if case .running(let id, _) = processes.process(using: files.data) {
             volume.processedBytes = ProcFile.processedBytes(by: id)
         }

@@ -48,12 +48,19 @@ package struct MemberObservation: Hashable, Sendable {
     /// The size of the data directory in bytes, for a joining member that may still be receiving a
     /// snapshot.
     package var received: Int64?
-    /// Since when neither `received` nor the applied index has grown, on the monotonic clock.
+    /// The bytes that it has stored of a snapshot that it is receiving.
+    package var incoming: Int64?
+    /// How many snapshots it has begun to receive since it last served as a voter.
+    package var snapshots = 0
+    /// When one of those was last seen to advance, on the monotonic clock.
+    package var receivingAt: Duration?
+    /// Since when `received`, a snapshot and the applied index have all stood still, on the
+    /// monotonic clock.
     package var stalledSince: Duration?
     /// The bytes that its process has read, written or paged in.
     package var processedBytes: Int64?
-    /// When a process that has not served yet was last seen loading or receiving data, on the
-    /// monotonic clock.
+    /// When a process that has not served since its start or a snapshot was last seen loading data,
+    /// on the monotonic clock.
     package var loadingAt: Duration?
     /// Consecutive restarts for being unresponsive after which the member has not served.
     package var failedRestarts = 0
@@ -96,13 +103,17 @@ package struct MemberObservation: Hashable, Sendable {
 
     package var hasFailedRestart: Bool { failedRestarts > 0 }
 
+    /// A member that needs more snapshots in a row is in a loop, so they are no progress.
+    package static let mostSnapshots = 10
+
     /// A process that stays busy for this long without serving may be in a loop.
     private static let longestLoad = Duration.seconds(3600)
 
     /// Since when it has failed its probes without making progress, on the monotonic clock.
     var failingWithoutProgressSince: Duration? {
-        guard let failingSince, let loadingAt else { return failingSince }
-        return min(max(failingSince, loadingAt), failingSince + Self.longestLoad)
+        guard let failingSince else { return nil }
+        let since = max(failingSince, receivingAt ?? failingSince)
+        return min(max(since, loadingAt ?? since), since + Self.longestLoad)
     }
 }
 

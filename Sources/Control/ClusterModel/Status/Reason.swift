@@ -137,6 +137,7 @@ package enum Reason: String, Hashable, Sendable, CaseIterable, CustomStringConve
     case recoveryCancelled = "RecoveryCancelled"
     case refused = "Refused"
     case releaseTooOld = "ReleaseTooOld"
+    case repeatedSnapshots = "RepeatedSnapshots"
     case replacementHeld = "ReplacementHeld"
     case replacementRefused = "ReplacementRefused"
     case replacing = "Replacing"

@@ -14,7 +14,8 @@ package struct WaitClock: Sendable {
             texts = [seen.fetching, seen.backups?.underWay]
             // A learner reports no status while it receives its data.
             let joining = seen.members.filter { $0.probe.isLearner || $0.received != nil }
-            moments = seen.members.map(\.loadingAt) + joining.map(\.stalledSince)
+            let loading: [Duration?] = seen.members.flatMap { [$0.loadingAt, $0.receivingAt] }
+            moments = loading + joining.map(\.stalledSince)
             staged = seen.staged?.point
         }
     }

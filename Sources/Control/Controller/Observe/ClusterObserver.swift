@@ -187,6 +187,7 @@ final class ClusterObserver {
             observed.probe = Probe(.unknown)
             observed.lacksDatabase = volume.lacksDatabase
             observed.received = volume.received
+            observed.incoming = volume.incoming
             observed.processedBytes = volume.processedBytes
         }
         observed.release = await release(of: member, process, in: record)

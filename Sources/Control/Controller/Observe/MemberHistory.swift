@@ -29,6 +29,7 @@ package struct MemberHistory {
     /// The process's count of bytes at `loadingAt`, or when it was first observed.
     private var processedBytes: Int64?
     private var loadingAt: Duration?
+    private var snapshots = SnapshotHistory()
     /// The member was asked to exit because it is unresponsive.
     private var isRestarting = false
     /// The number of such restarts since it last served.
@@ -94,6 +95,7 @@ package struct MemberHistory {
             }
         }
         updateExcuse(member, at: now)
+        if snapshots.update(member, at: now) { progress?.since = now }
         updateLoading(member, at: now)
         if !member.receivesClients { withoutClientsAt = now }
         withoutFilesSince = member.runsWithoutFiles ? withoutFilesSince ?? now : nil
@@ -115,9 +117,9 @@ package struct MemberHistory {
     /// Later steps of the same rollback change nothing.
     package mutating func recordRollback(at now: Duration) { rolledBackAt = rolledBackAt ?? now }
 
-    /// Only a start counts: a member that hangs later may still append to its WAL.
+    /// Only a start or a snapshot counts: a member that hangs later may still append to its WAL.
     private mutating func updateLoading(_ member: MemberObservation, at now: Duration) {
-        if hasServed {
+        if hasServed, snapshots.count == 0 {
             (processedBytes, loadingAt) = (nil, nil)
         } else if let bytes = member.processedBytes {
             let before = min(processedBytes ?? bytes, bytes)
@@ -163,6 +165,7 @@ package struct MemberHistory {
         member.servingSince = servingSince
         member.firstServingAt = firstServingAt
         member.loadingAt = loadingAt
+        (member.snapshots, member.receivingAt) = (snapshots.count, snapshots.advancedAt)
         member.hasServed = hasServed
         member.withoutFilesSince = withoutFilesSince
         member.withoutClientsAt = withoutClientsAt

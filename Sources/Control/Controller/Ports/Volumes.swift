@@ -56,6 +56,8 @@ package struct VolumeObservation: Hashable, Sendable, Codable {
     package var lacksDatabase = false
     /// The size of a running learner's data, in bytes.
     package var received: Int64?
+    /// See `MemberObservation.incoming`. An agent of 0.5.0 reports none.
+    package var incoming: Int64?
     /// The bytes that the member's process has read, written or paged in.
     package var processedBytes: Int64?
     package var claim: PVCObservation?

@@ -63,6 +63,18 @@ package struct MemberDirectory: Sendable {
         }
     }
 
+    /// The bytes that either engine has stored of a snapshot that it is receiving; nil if there is
+    /// none. A file may vanish meanwhile, and the next observation measures again.
+    package var incomingSnapshotSize: Int64? {
+        var paths = ["\(data)/member/store.incoming/data.mdb"]
+        for folder in ["\(data)/member/snap", "\(data)/member/snapshot"] {
+            let names: [String] = (try? disk.list(folder)) ?? []
+            paths += names.filter { $0.hasPrefix("tmp") }.map { "\(folder)/\($0)" }
+        }
+        let sizes: [Int64] = paths.compactMap { try? disk.status($0)?.size }
+        return sizes.isEmpty ? nil : sizes.reduce(0, +)
+    }
+
     private func dataHasFiles() throws(DiskError) -> Bool {
         try disk.status(data) != nil ? try !disk.list(data).isEmpty : false
     }

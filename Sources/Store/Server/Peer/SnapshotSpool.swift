@@ -18,12 +18,13 @@ final class SnapshotSpool: Sendable {
     /// Space kept free for the WAL while a snapshot file exists.
     private static let reserve: Int64 = 256 << 20
 
-    /// Creates an empty file.
+    /// Creates an empty file for an incoming snapshot. Its name starts with `tmp`, as in etcd, and
+    /// the operator takes its growth as progress.
     ///
     /// - Throws: `.noSpace` if another copy of the database would not fit, since a member that
     ///   fills its own disk exits.
     func create() throws(DiskError) -> any DiskFile {
-        try create(nextName(), in: directory, size: try disk.status(store)?.size ?? 0)
+        try create("tmp" + nextName(), in: directory, size: try disk.status(store)?.size ?? 0)
     }
 
     /// A new, empty file for an outgoing snapshot, even if the data directory was deleted: a
