@@ -30,12 +30,13 @@ extension Member {
         max(backend.sizeOnDisk, backend.sizeInUse + Int64(keyspace.pendingBytes))
     }
 
-    /// Whether `result` is a quota failure that calls for a NOSPACE alarm. Each member, leader or
+    /// Whether `result` is a quota failure that calls for a NOSPACE alarm. Each voter, leader or
     /// not, checks its own size. Any member's alarm blocks all writes, so a second one is not
-    /// needed.
+    /// needed. Unlike in etcd, a learner raises none: it may yet be removed for its size.
     func needsSpaceAlarm(after result: Result<ApplyResponse, EtcdError>) -> Bool {
         guard case .failure(.noSpace) = result else { return false }
-        return !keyspace.isRaised(.nospace)
+        return membership.member(configuration.memberID)?.isLearner == false
+            && !keyspace.isRaised(.nospace)
     }
 
     /// Raises this member's NOSPACE alarm, unless it is already raised or proposed, and then
