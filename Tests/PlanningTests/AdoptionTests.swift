@@ -51,6 +51,20 @@ import Testing
         #expect(plan(cluster.seen).phase == .running)
     }
 
+    @Test(arguments: [1, 3])
+    func `an adoption halts until the quota fits, and its learner leaves`(count: Int) {
+        var cluster = adopted(count, wanted: 3)
+        let held = cluster.runWithLargeLearners { _ in true }
+        #expect(cluster.record.members.count == count && cluster.record.managedMembers.isEmpty)
+        #expect(held.count { $0.hasPrefix("remove member") } == 1, "\(held)")
+        #expect(plan(cluster.seen).blockedBy == .rolloutHalted)
+
+        cluster.edit { $0.storage.quota = Quantity(bytes: 10 << 30) }
+        let done = cluster.runWithLargeLearners { _ in true }
+        #expect(!cluster.record.activity.isAdopting && cluster.record.rollout == nil, "\(done)")
+        #expect(cluster.record.members.count == 3)
+    }
+
     @Test func `a spec edit during adoption causes only adopted members to be removed`() {
         var cluster = adopted(3, wanted: 3)
         for _ in 0..<400 where cluster.record.members.allSatisfy({ $0.adopted != nil }) {

@@ -30,6 +30,19 @@ import Testing
         )
     }
 
+    @Test func `the forecast warns that a change of engine may not fit the quota`() {
+        var spec = ClusterSpec()
+        spec.engine = .etcd(version: nil, binary: "/usr/bin/etcd")
+        func reservation(withGibibytes size: Int64) -> String? {
+            var status = ClusterStatus()
+            status.dbSize = size << 30
+            return forecast(DryRun(spec).record, status) { $0.engine = ClusterSpec().engine }
+                .reservation
+        }
+        #expect(reservation(withGibibytes: 5) == nil)
+        #expect(reservation(withGibibytes: 6)?.contains("spec.storage.quota") == true)
+    }
+
     @Test func `a dry run lists the steps that the operator then takes, in the same order`() {
         var cluster = DryRun()
         let foreseen = forecast(cluster.record) { $0.settings.snapshotCount = 77 }

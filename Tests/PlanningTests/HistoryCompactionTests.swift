@@ -45,6 +45,10 @@ import Testing
         #expect((target(seen) != nil) == isDue)
     }
 
+    @Test func `the size of a learner costs no history`() {
+        #expect(target(cluster().with(1) { $0.probe.isLearner = true }) == nil)
+    }
+
     @Test func `the history is compacted at most once a minute`() {
         var seen = cluster()
         seen.historyCompactedAt = seen.now.monotonic - .seconds(59)

@@ -99,7 +99,8 @@ import Testing
     @Test
     func `a restore's history entry mentions spec.storage.quota if the data exceeds the quota`() {
         var prepared = Self.prepared(Self.spec { _ in })
-        let spec = ClusterSpec()
+        var spec = ClusterSpec()
+        spec.engine = .etcd(version: nil, binary: "/usr/bin/etcd")
         for excess: Int64 in [-1, 1] {
             prepared.size = spec.storage.quota.bytes + excess
             let entry = RestoreRecord(prepared, under: spec, begun: Orders.now.wall)

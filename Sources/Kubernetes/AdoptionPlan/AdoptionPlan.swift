@@ -108,6 +108,10 @@ private struct PlanBuilder {
             services: services,
             in: source.namespace
         )
+        let warnings: [String?] = [
+            release.warning, divergenceWarning(cluster.spec),
+            cluster.spec.quotaHoldWarning(forDatabaseOf: report.dbSize),
+        ]
         return AdoptionPlan(
             cluster: cluster,
             secrets: secrets,
@@ -116,7 +120,7 @@ private struct PlanBuilder {
             steps: steps(cluster.spec, services, secrets),
             effects: effects(cluster.spec, adoption),
             neighbors: try await release.forecast(),
-            warnings: [release.warning, divergenceWarning(cluster.spec)].compactMap(\.self) + advice
+            warnings: warnings.compactMap(\.self) + advice
         )
     }
 

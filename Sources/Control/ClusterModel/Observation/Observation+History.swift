@@ -12,7 +12,7 @@ extension ClusterView {
     /// The share of the quota in use from which the operator compacts the history.
     package static let compactionPercent: Int64 = 80
 
-    /// A member is near its quota, and the operator may compact the history now. After NOSPACE,
+    /// A voter is near its quota, and the operator may compact the history now. After NOSPACE,
     /// the repair of that alarm takes over.
     package var isHistoryCompactionDue: Bool {
         guard record.activity == .serving, voters.hasQuorum,
@@ -21,6 +21,8 @@ extension ClusterView {
         else { return false }
         let limit = record.applied.spec.storage.quota.bytes / 100 * Self.compactionPercent
         return seen.serving.contains { member in
+            // A learner may yet be removed for its size, which should cost no history.
+            if member.probe.isLearner { return false }
             // LMDB needs adjacent pages for a large value, so its file grows although pages are
             // free. The further it has grown past the limit, the more of them it needs.
             let isEmbedded = record.member(member.name)?.launch?.isEmbedded ?? true

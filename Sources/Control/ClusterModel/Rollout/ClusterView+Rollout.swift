@@ -92,8 +92,8 @@ extension ClusterView {
     /// The spec has a higher quota than some member runs with.
     package var raisesQuota: Bool {
         members.contains { member in
-            let quota = member.record.launch?.value(of: "quota-backend-bytes").flatMap { Int64($0) }
-            return quota.map { $0 < spec.storage.quota.bytes } ?? false
+            guard let quota = member.record.launch?.quota else { return false }
+            return quota < spec.storage.quota
         }
     }
 

@@ -43,6 +43,10 @@ extension MemberLaunchConfig {
     /// each other's data.
     package var isEmbedded: Bool { value(of: "compatibility") != nil }
 
+    package var quota: Quantity? {
+        value(of: "quota-backend-bytes").flatMap { Int64($0) }.map { Quantity(bytes: $0) }
+    }
+
     /// Whether both have the same binary and arguments, ignoring `--initial-cluster`, which matters
     /// only at the first start.
     package func isLike(_ other: MemberLaunchConfig) -> Bool {

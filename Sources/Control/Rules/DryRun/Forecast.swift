@@ -53,6 +53,7 @@ package struct Forecast: Hashable, Sendable {
         interruptsService = dryRun.losesQuorum && wanted.spec.replicas > 0
         let away = (status?.members ?? []).filter { $0.health != .healthy }.map(\.name)
         awake.accept(wanted)
+        let changesEngine = wanted.spec.isEmbedded != record.applied.spec.isEmbedded
         reservation =
             if let ignored = awake.spentRestoreWarning {
                 ignored
@@ -62,6 +63,8 @@ package struct Forecast: Hashable, Sendable {
                 "the cluster is down; the change takes effect after `etcd-operator up`"
             } else if !away.isEmpty, !acts.isEmpty {
                 "\(away.joined(separator: ", ")) must become healthy first"
+            } else if changesEngine {
+                wanted.spec.quotaHoldWarning(forDatabaseOf: status?.dbSize)
             } else {
                 nil
             }

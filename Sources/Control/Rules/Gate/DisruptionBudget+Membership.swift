@@ -8,6 +8,13 @@ extension DisruptionBudget {
 
     var refusalToAddMember: Verdict? {
         if cluster.needsSurgeMember, let refusal = refusalToRollOut { return refusal }
+        // The next member of a halted adoption could fare as the last one did.
+        let record = cluster.record
+        if record.activity.isAdopting, record.rollout?.halted != nil,
+            !cluster.heals(record.nextOrdinal)
+        {
+            return .refused(nil)
+        }
         // etcd allows one learner, and no member joins while another leaves.
         guard !cluster.members.contains(where: \.isJoining), cluster.leaving.isEmpty else {
             return .refused(nil)

@@ -23,7 +23,7 @@ extension ClusterView {
             let why = "the cluster lists \(member.name) as a voter"
             return [.act(.recordVoter(member: member.name), because: why)]
         }
-        return promote(member)
+        return promote(member, &findings)
     }
 
     private func add(
@@ -61,7 +61,7 @@ extension ClusterView {
         return [.act(.remove(id: entry.id), because: why)]
     }
 
-    private func promote(_ learner: MemberView) -> [Proposal] {
+    private func promote(_ learner: MemberView, _ findings: inout Findings) -> [Proposal] {
         let name = learner.name
         let others = seen.serving.filter { $0.name != name }.map(\.probe)
         if needsRestartToLoadUsers(learner, others) {
@@ -97,6 +97,10 @@ extension ClusterView {
         if let own = learner.probe.appliedIndex, slowest - min(own, slowest) > Probe.usualLag {
             let why = "learner \(name) is behind the voters"
             return [.wait(for: catchUp, because: why, recheckAfter: .milliseconds(500))]
+        }
+        if let hold = holdForQuota(learner) { return [hold] }
+        if let shortfall = spec.quotaShortfall(forDatabaseOf: learner.probe.dbSizeInUse) {
+            findings.note(.advice, .noSpace, "promoting \(name), but \(shortfall)", member: name)
         }
         let why = "\(name) has caught up and been healthy for \(seconds(since: since))"
         return [.act(.promote(member: name), because: why)]

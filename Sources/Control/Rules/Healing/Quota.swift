@@ -1,9 +1,6 @@
 import ClusterAPI
 import ClusterModel
 
-/// The share of the quota below which a database has enough space again.
-private let threshold = 0.9
-
 private let compactionInterval = Duration.seconds(30)
 
 extension ClusterView {
@@ -35,7 +32,7 @@ extension ClusterView {
         }
         // The members run with the applied quota, whatever the spec says by now.
         let quota = record.applied.spec.storage.quota
-        let limit = Double(quota.bytes) * threshold
+        let limit = Double(quota.bytes) * Quantity.usableShare
         if record.rollout == nil, voters.isFullyHealthy, isFarBelow(limit) {
             return [.act(.disarm(alarms), because: "every member is well below its quota")]
         }
@@ -69,7 +66,7 @@ extension ClusterView {
             spec.storage.quota.bytes > quota.bytes
             ? "writes resume once the members have the new quota of \(spec.storage.quota)"
             : "raise spec.storage.quota, or delete keys until the database is below "
-                + "\(Int(threshold * 100))% of \(quota)"
+                + "\(Int(Quantity.usableShare * 100))% of \(quota)"
         findings.note(.degraded, .noSpace, "\(why): \(advice)")
         return []
     }

@@ -40,7 +40,9 @@ extension ClusterView {
             let step: Step = mustStop ? .stop(members: [name]) : .trash(member: name)
             return [.act(step, because: "\(name) is no longer a member: \(departure.why)")]
         }
-        if !departure.isFinal, let why = reasonToKeep(id, despite: departure, findings) {
+        if !departure.isFinal, lackOfQuota(of: member) == nil,
+            let why = reasonToKeep(id, despite: departure, findings)
+        {
             return [.act(.cancelRemoval(member: name), because: why)]
         }
         guard let successor = successor(ofLeader: member) else {
