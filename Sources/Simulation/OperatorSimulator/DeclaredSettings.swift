@@ -14,6 +14,8 @@ struct DeclaredSettings: Hashable {
     var harmfulFlag: HarmfulFlag?
     var hasAuth = false
     var isEtcd = false
+    /// Whether the quota has room for `OperatorWorld.sizeOfLargeLearner`.
+    var hasLargeQuota = false
     /// Whether the spec names an engine that the operator must reject.
     var isRefused = false
     /// The number of rolling restarts requested.
@@ -68,7 +70,7 @@ struct DeclaredSettings: Hashable {
           engine: \(engine)
           tls: \(omitsMode ? "{ caGracePeriod: 20s }" : tls.rawValue)
           network: { address: \(address), basePort: \(port) }
-          storage: { paths: [\(disks.joined(separator: ", "))] }
+          storage: { paths: [\(disks.joined(separator: ", "))]\(quota) }
           settings:
             snapshotCount: \(snapshotCount)
             heartbeatInterval: \(beat)ms
@@ -77,6 +79,8 @@ struct DeclaredSettings: Hashable {
           auth: \(hasAuth ? "{ enabled: true }" : "{}")
         """
     }
+
+    private var quota: String { hasLargeQuota ? ", quota: 9Gi" : "" }
 
     private var extraArgs: [String] {
         let harmful = harmfulFlag.map { ["\($0.rawValue): \(HarmfulFlag.value)"] } ?? []

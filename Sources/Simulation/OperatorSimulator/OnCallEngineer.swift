@@ -33,6 +33,18 @@ final class OnCallEngineer {
         }
     }
 
+    /// Raises the quota within a minute of a halt that names it.
+    func raiseQuotaAsAdvised(by raise: @escaping () -> Void) {
+        world.stage.repeatEvery(60_000_000) { [unowned self] in
+            guard world.record?.rollout?.halted?.contains("spec.storage.quota") == true else {
+                return
+            }
+            world.note(.ask, "the user raises the quota")
+            world.stage.count(.quotaRaisedAsAdvised)
+            raise()
+        }
+    }
+
     /// Stops the member that a stalled cluster's status names.
     func stopMembersAsAdvised() {
         world.stage.repeatEvery(60_000_000) { [unowned self] in

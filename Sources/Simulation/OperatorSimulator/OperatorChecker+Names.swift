@@ -31,6 +31,8 @@ extension OperatorChecker {
     static let revisions = "no revision comes again (28)"
     static let addresses = "client ports last (37)"
     static let compaction = "a long history is reported"
+    static let quota = "a member that would not fit the quota votes only to heal"
+    static let transfer = "a snapshot that advances is not interrupted (16)"
 }
 
 extension OperatorChecker {
@@ -38,6 +40,6 @@ extension OperatorChecker {
         cutOff, loss, end, beginning, twins, quorum, single, used, needed, deletion, haste, consent,
         obedience, repetition, trial, timing, engine, admission, hibernation, pause, unasked,
         sharing, alarm, convergence, once, target, safety, revisions, addresses, compaction,
-        absence,
+        absence, quota, transfer,
     ]
 }

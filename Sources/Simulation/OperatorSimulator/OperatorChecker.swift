@@ -157,6 +157,8 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         if plan.phase == .paused { world.stage.count(.passPaused) }
         if plan.phase == .hibernated { world.stage.count(.passHibernated) }
         checkCompactionWarning(plan, seen)
+        checkQuota(plan, seen)
+        checkTransfers(plan, seen)
         if case .read(let record) = seen.record { ordinals.next = record.nextOrdinal }
         if let next = seen.rebuilt?.nextOrdinal, next < ordinals.next {
             ordinals = (next, ordinals.forgotten + ordinals.next - next)

@@ -37,6 +37,11 @@ final class OperatorFaultInjector {
         schedule.start()
         if rates[.harmfulFlag] > 0 { onCall.stopMembersAsAdvised() }
         onCall.approveRecoveries { [unowned self] in declare() }
+        guard world.options.hasLargeLearners else { return }
+        onCall.raiseQuotaAsAdvised { [unowned self] in
+            settings.hasLargeQuota = true
+            declare()
+        }
     }
 
     /// Heals all faults except destroyed data and hung processes.
@@ -117,6 +122,9 @@ final class OperatorFaultInjector {
         case .memberStop:
             guard let victim = generator.pickIfAny(members), victim.replica != nil else {
                 return false
+            }
+            if world.options.receivesSlowly {
+                return world.sendSnapshot(to: victim, seconds: generator.within(1...400))
             }
             victim.isStopped = true
             if generator.chance(0.25) {

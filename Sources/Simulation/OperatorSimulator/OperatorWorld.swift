@@ -90,6 +90,7 @@ final class OperatorWorld: @unchecked Sendable {  // because one thread drives t
     static let usualSize: Int64 = 20 << 20
     static let sizeWithLongHistory: Int64 = 5 << 30
     static let sizeNearQuota: Int64 = 7 << 30
+    static let sizeOfLargeLearner: Int64 = 8 << 30
 
     // Declared resources.
     private(set) var spec: [UInt8]?

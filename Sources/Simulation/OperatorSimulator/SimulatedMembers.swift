@@ -103,7 +103,8 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
         if isDenied { return MemberProbeResult(probe: probe) }
         let used = world.longHistory ?? OperatorWorld.usualSize
         probe.dbSize = world.sizes[process.data] ?? used
-        probe.dbSizeInUse = used
+        let isLarge = replica.isLearner && world.options.hasLargeLearners
+        probe.dbSizeInUse = isLarge ? OperatorWorld.sizeOfLargeLearner : used
         if probe.verdict == .noLeader {
             return MemberProbeResult(probe: probe, leaderlessList: world.list(of: replica))
         }

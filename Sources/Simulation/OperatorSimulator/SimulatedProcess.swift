@@ -29,6 +29,8 @@ package final class SimulatedProcess {
     package var terminatedAt: Int?
     /// The end of the current defragmentation.
     var busyUntil = 0
+    /// When it began to receive a snapshot. It responds to no request meanwhile.
+    var receivingSince: Int?
     var lock: (any DiskLock)?
     /// Nil until the WAL has been read.
     package var replica: Replica?
@@ -80,7 +82,7 @@ package final class SimulatedProcess {
     /// The replica, unless the process is stopped.
     var active: Replica? { isStopped ? nil : replica }
 
-    func isBusy(at now: Int) -> Bool { now < busyUntil }
+    func isBusy(at now: Int) -> Bool { now < busyUntil || receivingSince != nil }
 
     func listens(on port: Int) -> Bool {
         clientURL.hasSuffix(":\(port)") || peerURL.hasSuffix(":\(port)")

@@ -22,6 +22,10 @@ package struct OperatorOptions: Hashable, Sendable {
     package var usesDefaultTLS = false
     /// Whether the fault `damage` hits all or most WALs at once, and leaves the databases intact.
     package var damagesMany = false
+    /// Whether each learner's database is as large as the default quota.
+    package var hasLargeLearners = false
+    /// Whether the fault `memberStop` makes a member receive a slow snapshot instead.
+    package var receivesSlowly = false
     package var mistake: OperatorBug?
 
     static func swarm(_ generator: inout Generator) -> OperatorOptions {
@@ -56,6 +60,8 @@ extension OperatorOptions: CustomStringConvertible {
         if asksForConsent { parts.append("quorumLoss.policy Manual") }
         if usesDefaultTLS { parts.append("the default TLS mode") }
         if damagesMany { parts.append("damage to many WALs") }
+        if hasLargeLearners { parts.append("learners that fill the quota") }
+        if receivesSlowly { parts.append("slow snapshots") }
         if let mistake { parts.append("injected bug \(mistake.rawValue)") }
         return parts.joined(separator: ", ")
     }

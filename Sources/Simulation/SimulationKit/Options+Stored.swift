@@ -88,6 +88,8 @@ extension Options {
             Field("asksForConsent", \.operators.asksForConsent),
             Field("usesDefaultTLS", \.operators.usesDefaultTLS),
             Field("damagesMany", \.operators.damagesMany),
+            Field("hasLargeLearners", \.operators.hasLargeLearners),
+            Field("receivesSlowly", \.operators.receivesSlowly),
         ]
     }
 

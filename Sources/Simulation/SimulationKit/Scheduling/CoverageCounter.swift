@@ -144,6 +144,10 @@ package enum CoverageCounter: String, CaseIterable, Sendable {
     case stoppedForDeletedDatabase
     /// A recovery chose a member with damaged data as its survivor.
     case damageSalvaged
+    /// The user raised the quota, as a halted change of engine or adoption advised.
+    case quotaRaisedAsAdvised
+    /// A member finished receiving a snapshot that took longer than `replaceAfter`.
+    case slowSnapshotReceived
 
     // Counters of the Kubernetes world only.
 
