@@ -2,6 +2,7 @@ import ClusterAPI
 import ClusterModel
 import Controller
 import KubernetesAPI
+import KubernetesModel
 import KubernetesRuntime
 import Synchronization
 import TestKit
@@ -64,5 +65,38 @@ extension LifecycleTests {
         server.put(.claims, volume)
         let grown = try await pendingActions(runtime, records, record)
         #expect(grown.isEmpty)
+    }
+
+    @Test(arguments: [
+        (true, false, true), (true, true, false), (false, false, false),
+    ])
+    func `a member moves only after an edit of the size, and on a class without expansion`(
+        isEdited: Bool,
+        allowsExpansion: Bool,
+        moves: Bool
+    ) async {
+        var record = launchedRecord()
+        var edited = record.accepted
+        edited.spec.storage.size = Quantity(bytes: 8 << 30)
+        if isEdited { record.accept(edited) } else { record.accepted = edited }
+        var storageClass: Object = ["metadata": ["name": "local"]]
+        if allowsExpansion { storageClass["allowVolumeExpansion"] = true }
+        server.put(.storageClasses, storageClass)
+        for member in ["db-0", "db-1"] {
+            var volume = claim(of: member)
+            volume["spec", "storageClassName"] = "local"
+            // A webhook has lowered this one's size, so its successor would be no larger.
+            if member == "db-1" {
+                volume["metadata", "annotations", MetadataKey.request] = "8589934592 local"
+            }
+            server.put(.claims, volume)
+        }
+        server.state.withLock { $0.refusesPatches = true }
+        let runtime = makeRuntime(makeRecords())
+        await runtime.maintain(record)
+        let expected: Set<String> = moves ? ["db-0"] : []
+        #expect(runtime.volumes.storage.undersizedMembers == expected)
+        let refusals = runtime.upkeepNotes.filter { $0.reason == .expansionRefused }
+        #expect(refusals.count == (moves ? 1 : 2))
     }
 }

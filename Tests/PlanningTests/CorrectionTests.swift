@@ -118,6 +118,12 @@ extension Orders {
         #expect(next.steps.isEmpty && warnings?.first?.contains("claim-0") == true)
     }
 
+    @Test func `a member whose volume cannot be expanded gets a successor first`() {
+        var seen = Orders.pods().verified
+        seen.undersizedMembers = ["orders-1"]
+        #expect(plan(seen).steps == [.allocateMember])
+    }
+
     @Test func `a new member whose Pod is unschedulable does not block a restore`() {
         var seen = Orders.joining().unreachable(3, for: .seconds(20), awaits: .node)
         seen.memberList?.entries.removeLast()

@@ -34,6 +34,14 @@ import Testing
         #expect(plan(seen.verified).replacement == seen.replacement)
     }
 
+    @Test func `a refused expansion does not block the replacement that it advises`() {
+        var seen = asking(for: 1, Orders.healthy().verified)
+        seen.upkeepNotes = [Note(.unmet, .expansionRefused, "cannot expand a PVC")]
+        #expect(marked(seen) == "orders-1")
+        seen.upkeepNotes.append(Note(.unmet, .objectNotApplied, "a Service is missing"))
+        expectRefusal(seen, "a Service is missing")
+    }
+
     @Test
     func `a replacement request is refused while a member's directory is at another's path`() {
         var seen = asking(for: 1, Orders.healthy().verified)

@@ -222,6 +222,7 @@ package actor ClusterWorker {
         seen.successorRefusal = executor.storage.successorRefusal
         seen.successorSuitsNoNode = executor.storage.successorSuitsNoNode
         seen.strandedMembers = executor.storage.strandedMembers
+        seen.undersizedMembers = executor.storage.undersizedMembers
         seen.replacement = commands.replacement
         if let request = spec.replacementRequest {
             // A request that was refused must not be granted later, when the user has moved on.

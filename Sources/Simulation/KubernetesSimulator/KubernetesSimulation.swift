@@ -153,6 +153,10 @@ package final class KubernetesSimulation {
             guard claim?.className == user.className,
                 world.container(of: process.name)?.node.pool == user.pool
             else { return "\(process.name) has not been moved" }
+            let request: String? = claim?["spec", "resources", "requests", "storage"].stringValue
+            if let size = user.size, request != "\(size)Gi" {
+                return "\(process.name) is still on a small volume"
+            }
             guard world.volume(of: process.name)?.isSound == true else {
                 return "\(process.name) runs on a deleted PVC"
             }

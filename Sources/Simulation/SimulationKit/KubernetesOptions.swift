@@ -33,6 +33,8 @@ package struct KubernetesOptions: Hashable, Sendable, CustomStringConvertible {
     package var pinsFirstImage = false
     /// Whether the spec omits `spec.tls.mode`.
     package var usesDefaultTLS = false
+    /// Whether the user raises `spec.storage.size` instead of naming a working new class.
+    package var raisesSize = false
     package var bug: KubernetesBug?
 
     package var description: String {
@@ -55,6 +57,7 @@ package struct KubernetesOptions: Hashable, Sendable, CustomStringConvertible {
         if startsBelowFloor { parts.append("starts below the floor") }
         if pinsFirstImage { parts.append("spec.image pins that release") }
         if usesDefaultTLS { parts.append("the default TLS mode") }
+        if raisesSize { parts.append("the user raises the volumes' size") }
         if let bug { parts.append("injected bug \(bug.rawValue)") }
         return parts.joined(separator: ", ")
     }
@@ -153,6 +156,8 @@ extension Options {
             kubernetes.pinsFirstImage = kubernetes.startsBelowFloor && releases.chance(0.5)
             drawUsers(&requests)
             drawSecondDay(seed, &requests)
+            var sizes = seed.generator(for: 57)
+            kubernetes.raisesSize = faults[.storageClass] > 0 && sizes.chance(0.5)
             return drawAbsence(seed)
         }
         kubernetes.originals = generator.pick([1, 3])

@@ -18,6 +18,9 @@ package struct ClusterDefaults: Hashable, Sendable {
     package var ownsAllUsers = false
     /// A member is replaced if its PVC has another class than `spec.storage.storageClassName`.
     package var movesVolumes = true
+    /// A member is replaced if its PVC is smaller than `spec.storage.size` and its class cannot
+    /// expand it. Only an edit of the size turns this on.
+    package var movesSmallVolumes = false
     /// Volumes start small and grow, instead of having their full size from the start.
     package var growsVolumes = true
     /// Pods opt out of Istio's ambient mode.

@@ -12,9 +12,10 @@ extension EtcdCluster {
             "spec.storage.size",
             optional: \.spec.storage.size,
             in: volumeSizes,
-            "Size of each member's PersistentVolumeClaim. Raising it expands existing volumes if "
-                + "their StorageClass allows that; they never shrink. If unset, volumes start at "
-                + "4Gi, or at maxSize if that is less, and grow. Kubernetes only."
+            "Size of each member's PersistentVolumeClaim. Raising it expands existing volumes, or "
+                + "replaces the members one at a time if their StorageClass cannot expand. Volumes "
+                + "never shrink. If unset, they start at 4Gi, or at maxSize if that is less, and "
+                + "grow. Kubernetes only."
         ),
         .quantity(
             "spec.storage.maxSize",

@@ -115,6 +115,8 @@ package struct Observation: Hashable, Sendable {
     package var successorSuitsNoNode = false
     /// The members whose Pod the rollout would recreate, although no node could take the new one.
     package var strandedMembers: Set<String> = []
+    /// The members whose PVC cannot be expanded to the size that an edit of the spec asks for.
+    package var undersizedMembers: Set<String> = []
     /// Empty unless the etcd is external. The declared endpoints come first.
     package var endpoints: [Endpoint] = []
     /// Nil unless a StatefulSet is being adopted.

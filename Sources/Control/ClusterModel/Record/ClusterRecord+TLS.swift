@@ -62,6 +62,9 @@ extension ClusterRecord {
         if cluster.spec.storage.storageClassName != accepted.spec.storage.storageClassName {
             defaults.movesVolumes = true
         }
+        if cluster.spec.storage.size != accepted.spec.storage.size {
+            defaults.movesSmallVolumes = cluster.spec.storage.size != nil
+        }
         accepted = cluster
         retiringTLS = !cluster.spec.tls.isEnabled && usesTLS ? before : nil
     }

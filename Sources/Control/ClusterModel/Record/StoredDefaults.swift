@@ -4,7 +4,8 @@ import ClusterAPI
 /// are older than its default, and that means the behavior from before.
 ///
 /// An agent of 0.5.0 drops the keys that it does not know from its copy of the record. It knows all
-/// of these but `defaultTLS` and `defaultBackups`, whose absence keeps what the cluster does.
+/// of these but `defaultTLS`, `defaultBackups` and `movesSmallVolumes`, whose absence keeps the
+/// cluster as it is.
 struct StoredDefaults: Codable {
     private struct Backups: Equatable, Codable {
         let schedule: Schedule?
@@ -33,6 +34,7 @@ struct StoredDefaults: Codable {
     private let expiresTimelines: Bool?
     private let expiresAncestors: Bool?
     private let movesVolumes: Bool?
+    private let movesSmallVolumes: Bool?
     /// Absent if the cluster owns all users.
     private let ownUsers: [String]?
     /// Absent outside Kubernetes. There, each of 1 and 2 adds defaults for Pods and PVCs, and 3
@@ -58,6 +60,7 @@ struct StoredDefaults: Codable {
         expiresTimelines = own.expiresTimelines ? true : nil
         expiresAncestors = own.expiresAncestors ? true : nil
         movesVolumes = own.movesVolumes ? true : nil
+        movesSmallVolumes = own.movesSmallVolumes ? true : nil
         ownUsers = own.ownsAllUsers ? nil : record.ownUsers
         var version: Int? = own.leavesAmbientMesh ? 2 : own.growsVolumes ? 1 : nil
         if version == 2, own.trustsStatedBackups { version = 3 }
@@ -81,6 +84,7 @@ struct StoredDefaults: Codable {
         own.expiresTimelines = expiresTimelines == true
         own.expiresAncestors = expiresAncestors == true
         own.movesVolumes = movesVolumes == true
+        own.movesSmallVolumes = movesSmallVolumes == true
         own.ownsAllUsers = ownUsers == nil
         if record.isOnKubernetes {
             own.growsVolumes = objectDefaults != nil

@@ -1,14 +1,15 @@
 import ClusterAPI
 
 extension ClusterView {
-    /// Its PVC was deleted or has another storage class than the spec's, or its next Pod would
-    /// find no node with it.
+    /// Its PVC was deleted, has another storage class than the spec's or cannot get the spec's
+    /// size, or its next Pod would find no node with it.
     package func needsNewVolume(_ member: MemberView) -> Bool {
         guard record.activity.hasBootstrapped, !record.activity.isAdopting, member.record.isVoter
         else { return false }
         if member.hasDeletedClaim { return true }
         guard record.rollout?.halted == nil else { return false }
         return seen.strandedMembers.contains(member.name)
+            || seen.undersizedMembers.contains(member.name)
             || record.defaults.movesVolumes && member.observed.claim?.lacksClass(of: spec) == true
     }
 

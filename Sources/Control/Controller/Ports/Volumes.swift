@@ -101,6 +101,9 @@ package protocol ClusterStorage: Sendable {
     /// See `Observation.strandedMembers`. It is as of the last `maintain`.
     var strandedMembers: Set<String> { get }
 
+    /// See `Observation.undersizedMembers`. It is as of the last `maintain`.
+    var undersizedMembers: Set<String> { get }
+
     /// The uids of deleted clusters that had this one's name; nil if there are none. Throws if
     /// there is data of one that is not known to be deleted (safety rule 11).
     func predecessors(of cluster: EtcdCluster) async throws(OperatorError) -> [String]?
@@ -181,4 +184,5 @@ extension ClusterStorage {
     package var successorRefusal: UnavailableReason? { nil }
     package var successorSuitsNoNode: Bool { false }
     package var strandedMembers: Set<String> { [] }
+    package var undersizedMembers: Set<String> { [] }
 }

@@ -100,8 +100,11 @@ extension DisruptionBudget {
         {
             return findings.undecided
         }
-        // Like a rollout, this is optional, and needs a cluster with nothing else wrong.
-        let problem: String? = findings.notes.first { $0.weight != .advice }?.message
+        // Like a rollout, this is optional, and needs a cluster with nothing else wrong. A volume
+        // that cannot be expanded puts nothing at risk, and a replacement is its remedy.
+        let problem: String? = findings.notes.first {
+            $0.weight != .advice && $0.reason != .expansionRefused
+        }?.message
         if let why = problem ?? rolloutBlocker.map({ "wait \($0)" }) {
             return "the cluster is not Ready: \(why)"
         }

@@ -41,6 +41,9 @@ extension PodRuntime {
                 free: free
             )
             demand.isReplaceable = record.staying.count > 1
+            demand.mayMove =
+                record.defaults.movesSmallVolumes && record.activity.hasBootstrapped
+                && !record.activity.isAdopting
             demands.append(demand)
         }
         if record.wantsWorkPod,

@@ -1,10 +1,13 @@
 import ClusterAPI
 import ClusterModel
 import Controller
+import KubernetesAPI
+import KubernetesModel
 import Synchronization
 
 /// Expands a cluster's PVCs to the size that `VolumeSizes` gives them. A failure is retried every
-/// minute, since an administrator may allow expansion or raise a quota later.
+/// minute, since an administrator may allow expansion or raise a quota later. A member whose
+/// class has no expansion is left to the planner, which moves it.
 final class ClaimGrowth: Sendable {
     struct SizeRequest: Sendable {
         let claim: ClaimView
@@ -15,6 +18,14 @@ final class ClaimGrowth: Sendable {
         var free: Int64?
         /// False for the only member of a cluster.
         var isReplaceable = true
+        /// The planner would move the member to get the spec's size.
+        var mayMove = false
+
+        /// An admission webhook may have lowered the size, and would do so again.
+        fileprivate var wouldGainByMoving: Bool {
+            mayMove && claim.canGrow(to: sizes.initial)
+                && (claim.askedBytes ?? 0) < sizes.initial.bytes
+        }
     }
 
     private struct Attempt {
@@ -23,6 +34,8 @@ final class ClaimGrowth: Sendable {
         /// Why Kubernetes has refused; nil after a success or a transient failure.
         var refusal: String?
         var pending: [String] = []
+        /// The PVC's class has no expansion, so none was requested.
+        var isFixed = false
     }
 
     private let context: ClusterContext
@@ -32,6 +45,7 @@ final class ClaimGrowth: Sendable {
     private let attempts = Mutex<[String: Attempt]>([:])
 
     private let problems = Mutex<(notes: [Note], warnings: [String])>(([], []))
+    private let undersized = Mutex<Set<String>>([])
 
     init(_ context: ClusterContext, applier: ObjectApplier, status: StatusPublisher) {
         self.context = context
@@ -45,6 +59,8 @@ final class ClaimGrowth: Sendable {
 
     var warnings: [String] { problems.withLock { $0.warnings } }
 
+    var undersizedMembers: Set<String> { undersized.withLock { $0 } }
+
     /// Returns the expansions that have failed or are in progress, for `status.plan.objects`.
     func grow(_ demands: [SizeRequest]) async -> [String] {
         let earlier = attempts.withLock { $0 }
@@ -52,6 +68,7 @@ final class ClaimGrowth: Sendable {
         var current: [String: Attempt] = [:]
         var warnings: [String] = []
         var pending: [String] = []
+        var moving: Set<String> = []
         var notes = demands.compactMap(Self.failure)
         for demand in demands {
             let (claim, size) = (demand.claim, demand.sizes.size(for: demand.need))
@@ -65,13 +82,20 @@ final class ClaimGrowth: Sendable {
             let last = earlier[claim.name].flatMap { $0.size == size ? $0 : nil }
             var attempt = last ?? Attempt(size: size, at: now)
             if last == nil || now - attempt.at >= .seconds(60) {
-                attempt = await expand(demand, to: size, at: now)
+                if demand.wouldGainByMoving, await isFixed(claim, asBefore: attempt.isFixed) {
+                    attempt = Attempt(size: size, at: now, isFixed: true)
+                } else {
+                    attempt = await expand(demand, to: size, at: now)
+                }
                 if let refusal = attempt.refusal, last?.refusal == nil {
                     await status.warn(.expansionRefused, refusal)
                 }
             }
             current[claim.name] = attempt
             pending += attempt.pending
+            if attempt.isFixed, demand.wouldGainByMoving, let member = claim.member {
+                moving.insert(member)
+            }
             guard let refusal = attempt.refusal else { continue }
             warnings.append(refusal)
             if claim.canGrow(to: demand.sizes.initial), claim.member != nil {
@@ -80,7 +104,22 @@ final class ClaimGrowth: Sendable {
         }
         attempts.withLock { [current] in $0 = current }
         problems.withLock { [notes, warnings] in $0 = (notes, warnings) }
+        undersized.withLock { [moving] in $0 = moving }
         return pending
+    }
+
+    /// Whether the PVC's class exists and lacks `allowVolumeExpansion`.
+    private func isFixed(_ claim: ClaimView, asBefore before: Bool) async -> Bool {
+        guard let name = claim.storageClass, !name.isEmpty else { return false }
+        do throws(OperatorError) {
+            guard let found = try await context.api.read(.storageClasses, name, in: nil) else {
+                return false
+            }
+            return found["allowVolumeExpansion"] != true
+        } catch {
+            context.warn("cannot tell whether StorageClass \(name) expands volumes", error)
+            return before
+        }
     }
 
     private func expand(_ demand: SizeRequest, to size: Quantity, at now: Duration) async -> Attempt

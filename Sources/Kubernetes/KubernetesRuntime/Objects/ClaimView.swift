@@ -81,6 +81,9 @@ package struct ClaimView: Hashable, Sendable {
         text.stringValue.flatMap { try? Quantity(parsing: $0) }
     }
 
+    /// The bytes that the spec asked for when the PVC was created.
+    var askedBytes: Int64? { request?.split(separator: " ").first.flatMap { Int64($0) } }
+
     var facts: PVCObservation? {
         if isEphemeral { return nil }
         // An admission webhook may have changed the class, and would do so again.

@@ -14,6 +14,7 @@ struct PodStorage: ClusterStorage, PodPort {
     var successorRefusal: UnavailableReason? { runtime.successors.withLock { $0.refusal } }
     var successorSuitsNoNode: Bool { runtime.successors.withLock { $0.suitsNoNode } }
     var strandedMembers: Set<String> { runtime.successors.withLock { $0.stranded } }
+    var undersizedMembers: Set<String> { runtime.growth.undersizedMembers }
 
     func maintain(_ record: ClusterRecord) async { await runtime.maintain(record) }
 

@@ -16,6 +16,7 @@ extension FaultInjector {
             user.hasBadSidecar = true
         case .lostImage: return loseImage(&generator)
         case .nodePool: switchPool(size: generator.pick([2, user.replicas, 8]))
+        case .storageClass where world.options.raisesSize: user.raiseSize()
         case .storageClass: user.chooseNewClass()
         case .missingDriver:
             user.chooseNewClass()

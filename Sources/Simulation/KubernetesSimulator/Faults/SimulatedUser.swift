@@ -33,6 +33,8 @@ final class SimulatedUser {
     /// The numeric suffixes of `spec.image` and the storage class; 0 omits the field.
     private var image = 0
     private var storageClass = 0
+    /// `spec.storage.size` in Gi; nil omits the field.
+    private(set) var size: Int?
     private var restartedAt: String?
     /// The node pool that the spec selects. There is no selector until this is first set.
     var pool = "a" { didSet { selectsPool = true } }
@@ -57,6 +59,9 @@ final class SimulatedUser {
         storageClass += 1
         world.addStorageClass(className)
     }
+
+    /// No simulated class can expand a volume.
+    func raiseSize() { size = (size ?? 4) + 1 }
 
     /// Creates or updates the EtcdCluster.
     func applySpec() {
@@ -84,6 +89,7 @@ final class SimulatedUser {
         if let restartedAt { spec["restartedAt"] = .string(restartedAt) }
         if image > 0 { spec["image"] = .string("etcd-operator:\(image)") }
         if storageClass > 0 { spec["storage", "storageClassName"] = .string(className) }
+        if let size { spec["storage", "size"] = .string("\(size)Gi") }
         if hasVolumeTypo {
             spec["pod", "volumes"] = [["name": "extra", "configMap": ["name": "mistyped"]]]
         }
@@ -111,6 +117,7 @@ final class SimulatedUser {
         var settings =
             "snapshotCount \(snapshotCount), Pod revision \(podRevision), image \(image), class "
             + "\(storageClass), pool \(pool)\(hasBadSidecar ? ", a bad sidecar" : "")"
+        if let size { settings += ", volumes of \(size)Gi" }
         if hasVolumeTypo { settings += ", a mistyped volume" }
         if let harmfulFlag { settings += ", a harmful \(harmfulFlag.rawValue)" }
         if wantsAuth { settings += ", authentication" }
