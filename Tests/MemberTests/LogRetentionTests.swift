@@ -8,11 +8,11 @@ import StoreSimulator
 import TestKit
 import Testing
 
-/// How much of the Raft log stays in memory.
+/// How much of the Raft log stays, in memory and in the WAL.
 @Suite struct LogRetentionTests {
     /// Whether the last `count` applied entries are still in the log.
     private func retains(_ member: Member, last count: UInt64) -> Bool {
-        !member.appliedEntries(after: member.appliedIndex - count).isEmpty
+        member.logTerm(at: member.appliedIndex - count) != nil
     }
 
     @Test func `a member without followers keeps only a few MiB of large entries`() throws {
@@ -45,9 +45,12 @@ import Testing
         }
         let member = try #require(world.machines[leader].member)
         #expect(retains(member, last: 32))
+        #expect(member.cachedEntries.count < 24)
 
         let isQuiet = world.converges(within: 20_000)
         #expect(isQuiet)
+        #expect(world.stage.occasions[.logRead] > 0)
+        #expect(world.stage.occasions[.snapshotTaken] == 0)
         world.run(milliseconds: 1_000)
         #expect(!retains(member, last: 32))
         let follower = try #require(world.machines[(leader + 2) % 3].member)

@@ -86,6 +86,7 @@ extension Options {
         options.core = CoreOptions.swarm(&generator)
         options.drawWatchesAndLeases(seed)
         if options.kind == .members { options.drawRefusals(seed) }
+        if options.kind == .members { options.drawLog(seed) }
         if options.kind == .operators { options.drawOperators(seed) }
         if options.kind == .kubernetes { options.drawKubernetes(seed) }
         if options.kind == .sites { options.drawSites(seed) }
@@ -123,6 +124,13 @@ extension Options {
     private mutating func drawRefusals(_ seed: Seed) {
         var generator = seed.generator(for: 7)
         faults[.refusedConnections] = generator.pick([0, 0, 1_000, 4_000])
+    }
+
+    private mutating func drawLog(_ seed: Seed) {
+        var generator = seed.generator(for: 41)
+        world.logMemoryBytes = generator.pick([0, 2 << 10, world.logMemoryBytes])
+        world.laggardPercent = generator.pick([0, 0, 0, 100])
+        world.transferTime = generator.pick([0, 0, 500, 3_000])
     }
 
     private mutating func drawOperators(_ seed: Seed) {
@@ -273,7 +281,8 @@ extension WorldOptions {
             "WAL segments of \(segmentSize) bytes",
             "Raft log compacted every \(snapshotCount) entries keeping \(catchUpEntries)",
             "\(laggardBytes) bytes of log kept for slow followers",
-            "snapshot chunks of \(pieceBytes) bytes",
+            "or \(laggardPercent)% of the database, \(logMemoryBytes) bytes of it in memory",
+            "snapshot chunks of \(pieceBytes) bytes, transfers slowed by \(transferTime)ms",
             "\(entriesPerTurn) entries per loop iteration",
             "watch buffer of \(watchBytes) bytes, watch catch-up in batches of \(watchRows) rows",
             "watch progress every \(watchReport)ms",

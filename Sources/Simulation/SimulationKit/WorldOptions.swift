@@ -14,6 +14,10 @@ package struct WorldOptions: Sendable {
     package var catchUpEntries: UInt64 = 5_000
     package var catchUpBytes = 64 << 20
     package var laggardBytes = 256 << 20
+    package var laggardPercent = 0
+    package var logMemoryBytes = 4 << 20
+    /// How much longer each snapshot transfer takes than the network needs.
+    package var transferTime = 0
     /// The size of a snapshot chunk.
     package var pieceBytes = 128 << 10
     package var entriesPerTurn = 1_000

@@ -16,6 +16,8 @@ extension Member {
         backendBatch = nil
         noteBackendCommit()
         compactLog()
+        let old = logCompaction.cut(leaving: configuration.logMemoryBytes)
+        log.evict(to: min(old, durableAppliedIndex))
     }
 
     /// Runs on every tick, because a follower can catch up after the last write.
@@ -23,24 +25,22 @@ extension Member {
         if hasSurplusLog { compactLog() }
     }
 
-    /// Whether a compaction would free enough memory to be worth a marker in the WAL.
+    /// Whether a compaction would free enough to be worth a marker in the WAL.
     private var hasSurplusLog: Bool {
         logCompaction.byteCount(upTo: compactionTarget) >= LogCompaction.surplusBytes
     }
 
     /// Compacts the Raft log every `snapshotCount` entries, or sooner if the entries are large. A
     /// WAL marker records the new start, after which earlier segments can be released.
-    private func compactLog() {
+    func compactLog() {
         let due = logCompaction.consideredAt + configuration.snapshotCount
         let isLarge = logCompaction.bytesSinceConsidered > configuration.laggardBytes / 4
         let barrier = logCompaction.barrier
         let isBarred = barrier >= log.firstIndex && durableAppliedIndex >= barrier
         guard durableAppliedIndex >= due || isLarge || isBarred || hasSurplusLog else { return }
-        let isFree = !outgoingSnapshots.retainsLog(at: now)
-        guard isFree || isLarge || isBarred else { return }
         logCompaction.consider(at: durableAppliedIndex)
         let target = isBarred ? max(compactionTarget, barrier) : compactionTarget
-        guard target >= log.firstIndex, target > logCompaction.startedAt || isBarred else { return }
+        guard target >= log.firstIndex, target >= logCompaction.startedAt else { return }
         invariant(
             target <= durableAppliedIndex,
             "cannot compact the Raft log to \(target): the backend is at \(durableAppliedIndex)"
@@ -64,20 +64,57 @@ extension Member {
 
     /// The index to compact to; 0 if nothing can be compacted.
     private var compactionTarget: LogIndex {
-        // The memory limit takes priority over slow followers.
-        let forced = min(
-            durableAppliedIndex,
-            logCompaction.cut(leaving: configuration.laggardBytes)
-        )
-        let bySize = logCompaction.cut(leaving: configuration.catchUpBytes)
-        return max(min(bySize, unneededByFollowers, durableAppliedIndex), forced)
+        let allowed = logCompaction.cut(leaving: allowance)
+        let wanted = max(logCompaction.cut(leaving: configuration.catchUpBytes), allowed)
+        var target = min(wanted, unneededByFollowers(allowed: allowed))
+        // The disk takes priority over slow followers.
+        if let room = logCompaction.room, logCompaction.retainedBytes > room {
+            target = max(target, logCompaction.cut(leaving: room), logCompaction.startedAt)
+        }
+        return min(target, durableAppliedIndex)
     }
 
-    /// The last entry that no follower is expected to ask for. A leader knows what each one has.
-    /// Other members keep `catchUpEntries`, as etcd does, in case they are elected.
-    private var unneededByFollowers: LogIndex {
-        if let acknowledged = raft.status.progress.map(\.match).min() { return acknowledged }
-        guard durableAppliedIndex.rawValue > configuration.catchUpEntries else { return .zero }
-        return durableAppliedIndex - configuration.catchUpEntries
+    /// How many bytes of entries a follower may lack before it needs a snapshot.
+    private var allowance: Int {
+        let least = configuration.laggardBytes
+        guard logCompaction.retainedBytes > least else { return least }
+        return max(least, Int(backend.sizeInUse) * configuration.laggardPercent / 100)
+    }
+
+    /// The last entry that is kept for no follower. The allowance covers those after `allowed`. A
+    /// leader knows what each follower has. Other members keep `catchUpEntries`, as etcd does, in
+    /// case they are elected.
+    private func unneededByFollowers(allowed: LogIndex) -> LogIndex {
+        let byFollower = raft.status.progress.map { follower -> LogIndex in
+            let match = follower.match
+            if let start = outgoingSnapshots.start(for: follower.id.member, at: match, allowed) {
+                return max(match, start)
+            }
+            // It needs a snapshot anyway. A match of 0 may only mean that it has not responded.
+            if match > .zero, match + 1 < log.firstIndex { return durableAppliedIndex }
+            return max(match, allowed)
+        }
+        if let least = byFollower.min() { return least }
+        guard durableAppliedIndex.rawValue > configuration.catchUpEntries else { return allowed }
+        return max(durableAppliedIndex - configuration.catchUpEntries, allowed)
+    }
+
+    // MARK: - Room on the disk
+
+    /// Asks for the disk's free space every second, while the log is long.
+    func watchLogRoom() {
+        if logCompaction.retainedBytes <= configuration.laggardBytes / 16 {
+            logCompaction.room = nil
+        } else if now.isMultiple(of: configuration.ticks(milliseconds: 1_000)) {
+            output.needsFreeSpace = true
+        }
+    }
+
+    /// Reports the free bytes of the WAL's disk. The log takes at most half of what it could.
+    /// Beyond `laggardBytes`, it also leaves room for a snapshot file or a defragmentation.
+    package func noteFreeSpace(_ bytes: Int64) {
+        let available = Int(min(bytes, 1 << 60)) + logCompaction.retainedBytes
+        let spare = available - Int(backend.sizeOnDisk) - 2 * configuration.laggardBytes
+        logCompaction.room = min(available / 2, max(configuration.laggardBytes, spare))
     }
 }

@@ -40,8 +40,7 @@ extension Member {
 
     /// Reports the result of a transfer that `Turn.snapshots` requested.
     package func snapshotSent(to id: MemberID, failed: Bool) {
-        let deadline = now + configuration.ticks(milliseconds: 30_000)
-        outgoingSnapshots.finish(to: id, retainingLogUntil: deadline)
+        outgoingSnapshots.finish(to: id, applied: appliedIndex)
         raft.reportSnapshot(id.node, failed: failed)
         hasNewWork = true
     }
@@ -57,9 +56,10 @@ extension Member {
     func requestSnapshot(_ message: Message) {
         let id = message.to.member
         // A transfer from an earlier term may still be running. Raft retries on the next heartbeat.
-        guard outgoingSnapshots.start(to: id) else {
+        guard outgoingSnapshots.begin(to: id, covering: durableAppliedIndex) else {
             return raft.reportSnapshot(message.to, failed: true)
         }
+        raft.raiseSnapshot(for: message.to, to: durableAppliedIndex)
         output.snapshots.append(message)
         logger.info(
             "sending database snapshot to member that is behind the compacted Raft log",

@@ -29,6 +29,7 @@ extension Member {
             budget.spendRound()
         } while !budget.isSpent && (raft.hasReady || hasNewWork)
 
+        beginLogReads()
         output.log = commitWaited ? logWrites.takeHeldBack() : logWrites.take()
         commitWaited = false
         logWrites.stamp(now)

@@ -72,6 +72,7 @@ package final class Member {
     /// Replies that wait for this member's NOSPACE alarm to be applied.
     var spaceAlarmWaiters: [() -> Void] = []
     var logCompaction: LogCompaction
+    var logReads = LogReads()
     var installation = SnapshotInstallation()
     var outgoingSnapshots = OutgoingSnapshots()
     /// The batch that is sealed and not committed yet, and the last entry in it.
@@ -116,12 +117,7 @@ package final class Member {
         log = state.log
         appliedIndex = state.applied
         durableAppliedIndex = state.applied
-        logCompaction = LogCompaction(
-            log: state.log,
-            startedAt: state.applied,
-            confState: state.confState,
-            interval: configuration.snapshotCount
-        )
+        logCompaction = LogCompaction(state, configuration)
         if state.holdsHigherVersion { logCompaction.raiseBarrier(to: state.applied) }
         logWrites = LogWrites(hardState: log.hardState)
         requestIDs = RequestIDs(
@@ -170,6 +166,7 @@ extension Member {
         repeatReadRound()
         runAutoCompaction()
         compactSurplusLog()
+        watchLogRoom()
         watchDisk()
         leases.tick(missed: missed)
         tokens.advance(by: 1 + missed)

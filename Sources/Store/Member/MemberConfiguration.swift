@@ -29,6 +29,10 @@ package struct MemberConfiguration: Sendable {
     /// How many bytes of entries a leader keeps for a follower that is further behind than
     /// `catchUpBytes`; beyond it the follower needs a snapshot.
     package var laggardBytes = 256 << 20
+    /// Or this share of the database's size, if that is more: a snapshot would cost as much.
+    package var laggardPercent = 100
+    /// How many bytes of the entries that the backend has stay in memory. The WAL has the others.
+    package var logMemoryBytes = 4 << 20
 
     package var maxRequestBytes = 1_572_864
     /// The backend size above which writes are refused; 0 means etcd's default of 2 GiB, negative

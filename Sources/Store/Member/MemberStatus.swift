@@ -70,7 +70,7 @@ extension Member {
     package var term: Term { raftStatus.term }
     package var committedIndex: LogIndex { raftStatus.commit }
 
-    /// The applied entries after `index`, for checkers; empty if they were compacted.
+    /// The applied entries after `index`, for checkers; empty if they have left memory.
     package func appliedEntries(after index: LogIndex) -> [Entry] {
         (try? log.entries(from: index + 1, to: appliedIndex + 1)) ?? []
     }

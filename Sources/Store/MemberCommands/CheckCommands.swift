@@ -55,8 +55,8 @@ enum CheckCommands {
         let state = contents.hardState
         print("state", "term \(state.term), vote \(state.vote), commit \(state.commit)")
         print("starts at", "index \(contents.marker.index), term \(contents.marker.term)")
-        if let first = contents.entries.first {
-            print("entries", "\(first.index) to \(contents.lastIndex)")
+        if !contents.entries.isEmpty {
+            print("entries", "\(contents.marker.index.rawValue + 1) to \(contents.lastIndex)")
         }
         let lastTerm = contents.entries.last?.term ?? contents.marker.term
         print("ends with", "index \(contents.lastIndex), term \(lastTerm)")

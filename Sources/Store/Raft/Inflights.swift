@@ -11,7 +11,7 @@ package struct Inflights: Sendable {
     private var ring: [InflightAppend] = []
     private var start = 0
     package private(set) var count = 0
-    private var bytes = 0
+    private(set) var bytes = 0
 
     /// `maxMessages` must be positive.
     package init(maxMessages: Int, maxBytes: Int) {

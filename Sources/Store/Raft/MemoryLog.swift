@@ -8,11 +8,24 @@ package enum LogError: Error, Hashable, Sendable {
     case snapshotOutOfDate
 }
 
+/// Consecutive entries of one term, which begin after the previous run.
+package struct TermRun: Hashable, Sendable {
+    package var last: LogIndex
+    package let term: Term
+
+    package init(last: LogIndex, term: Term) {
+        self.last = last
+        self.term = term
+    }
+}
+
 /// Raft's in-memory storage, like etcd's `MemoryStorage`: the uncompacted entries, the latest
 /// snapshot metadata and the hard state. The node's owner appends the entries from each `Ready` or
 /// storage message.
 ///
-/// After compacting to 10, `firstIndex` is 11 and the term of entry 10 is still known.
+/// After compacting to 10, `firstIndex` is 11 and the term of entry 10 is still known. After
+/// evicting up to 20, entries 11 to 20 are still in the log, but only the owner's disk has more
+/// than their terms.
 ///
 /// Owned by one event loop. It is a class because the node reads what its owner writes.
 package final class MemoryLog {
@@ -24,6 +37,10 @@ package final class MemoryLog {
 
     private var compactedIndex: LogIndex
     private var compactedTerm: Term
+    /// The terms of the entries in `firstIndex..<firstInMemory`.
+    private var evicted: [TermRun] = []
+    /// The index before the first of `entries`.
+    private var offset: LogIndex
     private var entries: [Entry] = []
 
     /// Creates a log that starts after `snapshot`, or at index 1 without one.
@@ -32,30 +49,41 @@ package final class MemoryLog {
         self.hardState = hardState
         compactedIndex = snapshot.index
         compactedTerm = snapshot.term
+        offset = snapshot.index
     }
 
     /// The index of the first retained entry; `lastIndex + 1` if there is none.
     package var firstIndex: LogIndex { compactedIndex + 1 }
 
+    /// The index of the first entry that is neither compacted nor evicted.
+    package var firstInMemory: LogIndex { offset + 1 }
+
     /// The last index, compacted or not; 0 for an empty log.
-    package var lastIndex: LogIndex { compactedIndex + UInt64(entries.count) }
+    package var lastIndex: LogIndex { offset + UInt64(entries.count) }
 
     /// The term of the entry at `index`, which may be the last compacted entry.
     package func term(at index: LogIndex) throws(LogError) -> Term {
         if index == compactedIndex { return compactedTerm }
         if index < compactedIndex { throw .compacted }
         if index > lastIndex { throw .unavailable }
+        if index <= offset, let run = evicted.first(where: { index <= $0.last }) { return run.term }
         return entries[position(of: index)].term
     }
 
+    /// The terms of the evicted entries from `index` on.
+    package func evictedTerms(from index: LogIndex) -> [TermRun] {
+        evicted.filter { index <= $0.last }
+    }
+
     /// The entries in `from..<to`, as many as fit into `maxSize` encoded bytes, but at least one.
+    /// Evicted entries count as compacted.
     package func entries(
         from: LogIndex,
         to: LogIndex,
         maxSize: Int = .max
     ) throws(LogError) -> [Entry] {
         invariant(from <= to, "invalid entry range \(from)..<\(to)")
-        if from <= compactedIndex { throw .compacted }
+        if from <= offset { throw .compacted }
         if to > lastIndex + 1 { throw .unavailable }
         let wanted = entries[position(of: from)..<position(of: to)]
         return Array(wanted.prefix(encodedWithin: maxSize))
@@ -64,13 +92,13 @@ package final class MemoryLog {
     /// Appends entries, overwriting any from their first index on. Skips those already compacted.
     package func append(_ new: [Entry]) {
         guard let first = new.first, let last = new.last else { return }
-        if last.index < firstIndex { return }
+        if last.index < firstInMemory { return }
         invariant(
             first.index <= lastIndex + 1,
             "appending at \(first.index) leaves a gap after \(lastIndex)"
         )
-        let fresh = new.drop { $0.index < firstIndex }
-        let start = position(of: max(first.index, firstIndex))
+        let fresh = new.drop { $0.index < firstInMemory }
+        let start = position(of: max(first.index, firstInMemory))
         if start < entries.count { entries.removeSubrange(start...) }
         entries.append(contentsOf: fresh)
         invariant(lastIndex == last.index, "appended entries are not consecutive")
@@ -81,10 +109,34 @@ package final class MemoryLog {
     package func compact(to index: LogIndex) throws(LogError) {
         if index <= compactedIndex { throw .compacted }
         if index > lastIndex { throw .unavailable }
-        let position = position(of: index)
-        compactedTerm = entries[position].term
-        entries.removeSubrange(...position)
+        compactedTerm = try term(at: index)
+        evict(to: index)
+        evicted.removeAll { $0.last <= index }
         compactedIndex = index
+    }
+
+    /// Frees the entries up to and including `index`, which must be applied and on disk. A leader
+    /// asks for them with an `EntryRequest`.
+    package func evict(to index: LogIndex) {
+        guard index > offset else { return }
+        invariant(index <= lastIndex, "cannot evict to \(index): the last index is \(lastIndex)")
+        let count = position(of: index) + 1
+        for at in 0..<count where at + 1 == count || entries[at + 1].term != entries[at].term {
+            extendEvicted(TermRun(last: entries[at].index, term: entries[at].term))
+        }
+        entries.removeFirst(count)
+    }
+
+    /// Appends applied entries that stay on disk. For startup, before any others are appended.
+    package func appendEvicted(_ run: TermRun) {
+        invariant(entries.isEmpty && run.last > offset, "evicted entries do not continue the log")
+        extendEvicted(run)
+    }
+
+    private func extendEvicted(_ run: TermRun) {
+        if evicted.last?.term == run.term { evicted.removeLast() }
+        evicted.append(run)
+        offset = run.last
     }
 
     /// Replaces the whole log with a snapshot from the leader.
@@ -93,6 +145,8 @@ package final class MemoryLog {
         self.snapshot = snapshot
         compactedIndex = snapshot.index
         compactedTerm = snapshot.term
+        evicted = []
+        offset = snapshot.index
         entries = []
     }
 
@@ -108,7 +162,7 @@ package final class MemoryLog {
     }
 
     private func position(of index: LogIndex) -> Int {
-        Int(index.rawValue - compactedIndex.rawValue) - 1
+        Int(index.rawValue - offset.rawValue) - 1
     }
 }
 

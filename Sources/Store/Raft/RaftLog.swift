@@ -31,6 +31,11 @@ struct RaftLog {
 extension RaftLog {
     var firstIndex: LogIndex { unstable.firstIndex ?? storage.firstIndex }
 
+    /// The entries from `firstIndex` up to this one are only on disk.
+    var firstInMemory: LogIndex { unstable.firstIndex ?? storage.firstInMemory }
+
+    func evictedTerms(from index: LogIndex) -> [TermRun] { storage.evictedTerms(from: index) }
+
     var lastIndex: LogIndex { unstable.lastIndex ?? storage.lastIndex }
 
     var lastTerm: Term {
@@ -56,27 +61,27 @@ extension RaftLog {
     }
 
     /// The entries from `from` on, within `maxSize` but at least one if there is any; nil when
-    /// they have been compacted away.
+    /// they have been compacted or evicted.
     func entries(from: LogIndex, maxSize: Int) -> [Entry]? {
         if from > lastIndex { return [] }
         return slice(from: from, to: lastIndex + 1, maxSize: maxSize)
     }
 
     /// The entries in `from..<to`, within `maxSize` but at least one; nil when they have been
-    /// compacted away.
+    /// compacted or evicted.
     func slice(from: LogIndex, to: LogIndex, maxSize: Int) -> [Entry]? {
         invariant(
             from <= to && to <= lastIndex + 1,
             "range \(from)..<\(to) is out of bounds: last index is \(lastIndex)"
         )
-        if from < firstIndex { return nil }
+        if from < firstInMemory { return nil }
         if from == to { return [] }
         if from >= unstable.offset {
             return Array(unstable.slice(from: from, to: to).prefix(encodedWithin: maxSize))
         }
         let cut = min(to, unstable.offset)
         guard var found = try? storage.entries(from: from, to: cut, maxSize: maxSize) else {
-            // `firstIndex` was checked above, so the storage must have these entries.
+            // `firstInMemory` was checked above, so the storage must have these entries.
             fatalError("entries \(from)..<\(cut) are unavailable from storage")
         }
         let isCut = UInt64(found.count) < cut.rawValue - from.rawValue
@@ -110,8 +115,8 @@ extension RaftLog {
 
     /// Whether a configuration change is committed but not applied.
     var hasUnappliedConfChange: Bool {
-        // What is compacted has been applied, even if that has not been reported yet.
-        var from = max(applied + 1, firstIndex)
+        // What has left memory has been applied, even if that has not been reported yet.
+        var from = max(applied + 1, firstInMemory)
         while from <= committed {
             guard
                 let page = slice(from: from, to: committed + 1, maxSize: maxApplyingSize),

@@ -152,6 +152,15 @@ extension RaftNode {
         handleLocal(Message(kind: .unreachable, from: peer))
     }
 
+    /// Reports that the snapshot for a node will cover at least `index`. Replication continues from
+    /// there, so the log may be compacted that far.
+    package mutating func raiseSnapshot(for node: NodeID, to index: LogIndex) {
+        guard role == .leader, let peer = tracker.position(of: node),
+            tracker.progress[peer].state == .snapshot, tracker.progress[peer].next <= index
+        else { return }
+        tracker.progress[peer].becomeSnapshot(at: index)
+    }
+
     /// Reports whether a snapshot reached a node.
     package mutating func reportSnapshot(_ peer: NodeID, failed: Bool) {
         handleLocal(Message(kind: .snapshotStatus, from: peer, reject: failed))

@@ -20,10 +20,17 @@ extension RaftNode {
         if tracker.progress[peer].state != .replicate || !tracker.progress[peer].inflights.isFull {
             guard
                 let next = log.entries(from: previous + 1, maxSize: configuration.maxSizePerMessage)
-            else { return sendSnapshot(to: peer) }
+            else { return askForEvicted(for: peer, after: previousTerm, evenIfEmpty: evenIfEmpty) }
             entries = next
         }
         if entries.isEmpty, !evenIfEmpty { return false }
+        sendEntries(entries, after: previousTerm, to: peer)
+        return true
+    }
+
+    /// Sends the entries that begin at the peer's `next`, whose predecessor has `previousTerm`.
+    mutating func sendEntries(_ entries: [Entry], after previousTerm: Term, to peer: Int) {
+        let previous = tracker.progress[peer].next - 1
         tracker.progress[peer].sentEntries(entries.count, bytes: entries.payloadSize)
         tracker.progress[peer].sentCommit(log.committed)
         send(
@@ -36,7 +43,6 @@ extension RaftNode {
                 commit: log.committed
             )
         )
-        return true
     }
 
     /// Sends a snapshot to a peer that needs compacted entries.

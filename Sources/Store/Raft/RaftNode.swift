@@ -49,6 +49,8 @@ package struct RaftNode {
     /// Reads that arrived before this leader committed an entry of its term.
     var pendingReads: [Message] = []
     var leadTransferee = NodeID.none
+    /// The peers that wait for evicted entries; see `takeEntryRequests`.
+    var peersAwaitingEntries: [NodeID] = []
     /// A conf change may be pending up to this index, so none is accepted until it is applied.
     var pendingConfIndex = LogIndex.zero
     /// The payload bytes of unapplied entries. May be an underestimate after an election.

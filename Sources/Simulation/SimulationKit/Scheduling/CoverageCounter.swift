@@ -7,6 +7,8 @@ package enum CoverageCounter: String, CaseIterable, Sendable {
     case leader
     /// A log was truncated.
     case logCut
+    /// A leader read entries for a follower from its WAL.
+    case logRead
     /// A corrupt WAL was detected, so its member is lost.
     case lostMember
     case memberAdded

@@ -37,6 +37,8 @@ package final class Machine {
     var wasJustDamaged = false
     /// Whether the machine will never run again: its WAL is corrupt, or its member was removed.
     var isGone = false
+    /// Whether a member was ever told of a full disk, in which case it may drop its log.
+    var wasShortOfSpace = false
     private var runCount = 0
     /// The highest revision that a client had seen when the member started.
     var revisionAtStart: Int64 = 0
@@ -108,6 +110,7 @@ package final class Machine {
             on: disk,
             directory: Self.logDirectory,
             first: first,
+            memoryBytes: options.logMemoryBytes,
             segmentSize: options.segmentSize
         )
         let found = DurableState(
@@ -157,6 +160,8 @@ package final class Machine {
         configuration.catchUpEntries = options.catchUpEntries
         configuration.catchUpBytes = options.catchUpBytes
         configuration.laggardBytes = options.laggardBytes
+        configuration.laggardPercent = options.laggardPercent
+        configuration.logMemoryBytes = options.logMemoryBytes
         configuration.limits.entriesPerTurn = options.entriesPerTurn
         configuration.limits.keysPerTurn = options.entriesPerTurn
         configuration.limits.pendingBytes = options.pendingBytes

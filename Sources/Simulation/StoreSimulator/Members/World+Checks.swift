@@ -47,7 +47,8 @@ extension World {
         report(applied.compareHash(of: keyspace, at: keyspace.revision, name))
         report(memberships.note(member, of: name))
         if let found = machines[index].found {
-            report(matching.note(found.entries, after: found.marker.term, by: name))
+            let previous = found.skipped.pieces.last?.run.term ?? found.marker.term
+            report(matching.note(found.entries, after: previous, by: name))
         }
     }
 

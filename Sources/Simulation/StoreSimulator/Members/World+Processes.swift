@@ -219,6 +219,8 @@ extension World {
             sendSnapshot(message, from: index)
             if !isRunning(index) { return }
         }
+        for read in turn.logReads { readLog(read, on: index) }
+        if turn.needsFreeSpace { measureFreeSpace(index) }
         if let batch = turn.backend {
             afterDisk(options.backendDelay, index) { [unowned self] in commit(batch, on: index) }
         }
@@ -308,7 +310,10 @@ extension World {
         }
         stage.note(.commit, index, batch.number) { "committed backend batch \(batch.number)" }
         if let applied = batch.consistentIndex { appliedOnce.persisted(index, upTo: applied) }
-        if !machine.isReopening { member.committed(batch.number) }
+        if !machine.isReopening {
+            member.committed(batch.number)
+            checkLogMemory(of: member, machine.name)
+        }
         wake(index)
     }
 }

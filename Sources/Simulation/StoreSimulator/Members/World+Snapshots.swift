@@ -93,7 +93,8 @@ extension World {
             return abortTransfer(transfer, after: 0)
         }
         transfer.offset += Int64(bytes.count)
-        stage.planArrival(at: transfer.to, in: arrival) { [unowned self] in
+        let slowness = options.transferTime * 1_000 * bytes.count / max(1, Int(transfer.size))
+        stage.planArrival(at: transfer.to, in: arrival + slowness) { [unowned self] in
             receive(bytes, at: offset, transfer)
         }
     }
@@ -221,6 +222,7 @@ extension World {
         if isTaken {
             stage.count(.snapshotTaken)
             machine.taken = transfer.message.snapshot?.index
+            checkLogContinues(after: transfer)
         } else {
             stage.count(.snapshotUnwanted)
             do {

@@ -42,6 +42,7 @@ package final class World {
     var clockGenerator: Generator
     var watchGenerator: Generator
     var refusalGenerator: Generator
+    var logReadGenerator: Generator
     private var nextLeaseCall: UInt64 = 0
 
     // Checkers.
@@ -63,6 +64,7 @@ package final class World {
         clockGenerator = seed.generator(for: 3)
         watchGenerator = seed.generator(for: 6)
         refusalGenerator = seed.generator(for: 8)
+        logReadGenerator = seed.generator(for: 42)
         reference = try ReferenceHistory()
         let names = (1...options.members).map { "n\($0)" }
         let cluster = try InitialCluster(

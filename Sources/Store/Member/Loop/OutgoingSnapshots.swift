@@ -1,24 +1,35 @@
 import EtcdProto
+import Raft
 
-/// The snapshots being sent to followers. A follower needs the entries after its snapshot, so log
-/// compaction is deferred during a transfer and for a grace period after it.
+/// The latest snapshot for each follower. All entries after it stay in the log during its transfer,
+/// however long that takes. The follower's allowance starts again when the transfer ends.
 struct OutgoingSnapshots {
-    private var recipients: [MemberID] = []
-    private var retentionDeadline: Tick = 0
+    private struct Transfer {
+        /// The snapshot covers at least this index.
+        let index: LogIndex
+        /// The applied index when the transfer ended.
+        var endedAt: LogIndex?
+    }
+
+    private var transfers: [MemberID: Transfer] = [:]
 
     /// Records a new transfer. Returns false if one to this follower is already in progress.
-    mutating func start(to id: MemberID) -> Bool {
-        guard !recipients.contains(id) else { return false }
-        recipients.append(id)
+    mutating func begin(to id: MemberID, covering index: LogIndex) -> Bool {
+        if let known = transfers[id], known.endedAt == nil { return false }
+        transfers[id] = Transfer(index: index)
         return true
     }
 
-    mutating func finish(to id: MemberID, retainingLogUntil deadline: Tick) {
-        recipients.removeAll { $0 == id }
-        retentionDeadline = deadline
+    /// A transfer that seems to have failed may have lost only its response.
+    mutating func finish(to id: MemberID, applied: LogIndex) {
+        transfers[id]?.endedAt = applied
     }
 
-    func retainsLog(at now: Tick) -> Bool {
-        !recipients.isEmpty || now < retentionDeadline
+    /// The index after which a follower needs the log because of its snapshot. Nil once its `match`
+    /// has reached the transfer's end, or `allowed`, where the allowance begins, has passed that.
+    func start(for id: MemberID, at match: LogIndex, _ allowed: LogIndex) -> LogIndex? {
+        guard let transfer = transfers[id] else { return nil }
+        if let end = transfer.endedAt, match >= end || allowed > end { return nil }
+        return transfer.index
     }
 }

@@ -18,6 +18,10 @@ package struct Turn {
     /// WAL segments entirely before this index are obsolete. The shell releases them once every
     /// earlier WAL batch is durable.
     package var releaseLogBefore: LogIndex?
+    /// To be read from the WAL on another thread; the results go to `Member.finishLogRead`.
+    package var logReads: [WALReader.Read] = []
+    /// The shell must measure the WAL's disk, and report to `Member.noteFreeSpace`.
+    package var needsFreeSpace = false
     /// The key changes applied in this turn, one array per transaction, for watchers.
     package var changes: [[Change]] = []
     /// The changes that a large, partly applied entry has made since the last turn. They follow

@@ -9,6 +9,8 @@ struct RecoveredState {
     let applied: LogIndex
     let membership: Membership
     let confState: ConfState
+    /// The applied entries that are only in the WAL. The notable ones set a cluster version.
+    let skipped: WAL.Skipped
 
     init(contents: WAL.Contents, keyspace: Keyspace) throws(StartError) {
         applied = LogIndex(rawValue: keyspace.consistentIndex)
@@ -35,6 +37,8 @@ struct RecoveredState {
             ),
             hardState: hardState
         )
+        skipped = contents.skipped
+        for piece in contents.skipped.pieces { log.appendEvicted(piece.run) }
         log.append(contents.entries)
     }
 
@@ -42,7 +46,9 @@ struct RecoveredState {
     /// happens after a crash between a downgrade and the log compaction that follows it.
     var holdsHigherVersion: Bool {
         guard let cluster = membership.clusterVersion else { return false }
-        return clusterVersions(from: log.firstIndex, to: applied).contains { $0 > cluster }
+        let older = skipped.notable.compactMap { EntryCommand.clusterVersion(in: $0.data) }
+        let newer = clusterVersions(from: log.firstInMemory, to: applied)
+        return (older + newer).contains { $0 > cluster }
     }
 
     /// Throws if the cluster version is above this member's, unless an unapplied entry lowers it.

@@ -15,6 +15,7 @@ extension Startup {
         on disk: any Disk,
         directory: String,
         first: FirstStartMode?,
+        memoryBytes: Int = WAL.Skipping.defaultBytes,
         segmentSize: Int64 = WAL.defaultSegmentSize
     ) throws(StartError) -> (backend: any Backend, keyspace: Keyspace, log: OpenLog) {
         var backend = try store.open()
@@ -25,6 +26,7 @@ extension Startup {
                 directory: directory,
                 first: first,
                 applied: applied,
+                memoryBytes: memoryBytes,
                 segmentSize: segmentSize
             )
             let marker = log.contents.marker.index

@@ -35,11 +35,13 @@ package enum Startup {
     ///
     /// - Parameter first: How to start without a WAL. If nil, a missing WAL is an error.
     /// - Parameter applied: The keyspace's consistent index. If nonzero, a missing WAL was lost.
+    /// - Parameter memoryBytes: About how much of the applied entries is loaded.
     package static func openLog(
         on disk: any Disk,
         directory: String,
         first: FirstStartMode?,
         applied: LogIndex,
+        memoryBytes: Int = WAL.Skipping.defaultBytes,
         segmentSize: Int64 = WAL.defaultSegmentSize
     ) throws(StartError) -> OpenLog {
         guard try exists(on: disk, directory) else {
@@ -49,7 +51,10 @@ package enum Startup {
             guard let first else { throw .noLog(directory: directory) }
             return try begin(first, on: disk, directory, segmentSize)
         }
-        let (wal, contents) = try opened(on: disk, directory, segmentSize)
+        let skipping = WAL.Skipping(before: applied, bytes: memoryBytes) { entry in
+            entry.kind == .normal && EntryCommand.clusterVersion(in: entry.data) != nil
+        }
+        let (wal, contents) = try opened(on: disk, directory, segmentSize, skipping)
         let (memberID, clusterID) = try identity(in: contents.metadata, directory)
         if !contents.hasBegun, applied == .zero, let first {
             guard first.ids == (memberID, clusterID) else {
@@ -73,7 +78,7 @@ package enum Startup {
         segmentSize: Int64 = WAL.defaultSegmentSize
     ) throws(StartError) -> (member: MemberID, cluster: ClusterID)? {
         guard try exists(on: disk, directory) else { return nil }
-        let (wal, contents) = try opened(on: disk, directory, segmentSize)
+        let (wal, contents) = try opened(on: disk, directory, segmentSize, WAL.Skipping())
         wal.close()
         return contents.hasBegun ? nil : try identity(in: contents.metadata, directory)
     }
@@ -140,10 +145,16 @@ package enum Startup {
     private static func opened(
         on disk: any Disk,
         _ directory: String,
-        _ segmentSize: Int64
+        _ segmentSize: Int64,
+        _ skipping: WAL.Skipping? = nil
     ) throws(StartError) -> (WAL, WAL.Contents) {
         do {
-            return try WAL.open(on: disk, directory: directory, segmentSize: segmentSize)
+            return try WAL.open(
+                on: disk,
+                directory: directory,
+                skipping: skipping,
+                segmentSize: segmentSize
+            )
         } catch {
             throw .log(error)
         }

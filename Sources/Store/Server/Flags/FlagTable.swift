@@ -151,7 +151,7 @@ package enum FlagTable {
             "snapshot-catchup-entries",
             .unsigned,
             "5000",
-            "Entries kept for slow followers at a log compaction; if unset, also the last 64 MiB."
+            "Entries kept for slow followers at a log compaction; if unset, also the last 4 MiB."
         ),
         experimental("snapshot-catchup-entries", .unsigned, "5000"),
         experimental("max-learners", .unsigned, "1"),

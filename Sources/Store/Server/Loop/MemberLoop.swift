@@ -54,6 +54,7 @@ final class MemberLoop {
     private(set) var compactionTimings = CompactionTimings()
     private var backendTimer: Scheduled<Void>?
     var isBackendDue = false
+    var isMeasuringFreeSpace = false
 
     private(set) var isCommitting = false
     private var leaderWaiters: [UInt64: (id: MemberID?, done: (Bool) -> Void)] = [:]
@@ -337,6 +338,8 @@ final class MemberLoop {
         if !turn.messages.isEmpty { send(turn.messages) }
         if turn.mustReopen { return reopen() }
         for message in turn.snapshots { sendSnapshot(message) }
+        for read in turn.logReads { readLog(read) }
+        if turn.needsFreeSpace { measureFreeSpace() }
         if let batch = turn.backend { commit(batch) }
         if turn.becameReady {
             onReady?()

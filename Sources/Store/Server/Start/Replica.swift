@@ -14,6 +14,7 @@ struct Replica {
     let member: Member
     let store: StoreDirectories
     let log: LogWriter
+    let logReader: WALReader
     let backend: BackendThread
 
     /// - Parameters:
@@ -29,6 +30,7 @@ struct Replica {
             try LMDBBackend(directory: directory, mapSize: mapSize, checksPages: checksPages)
         }
         self.store = store
+        logReader = WALReader(on: plan.disk, directory: plan.directory.log)
         let (rows, keyspace, found) = try Self.open(store, plan)
         do throws(StartError) {
             let opened = isForced ? try Self.force(found, keyspace, plan) : found

@@ -78,7 +78,11 @@ extension Survivor {
         on disk: any Disk
     ) throws(WALError) -> Survivor {
         let member = Path.join(Path.withoutTrailingSlash(path), "member")
-        let contents = try WAL.read(on: disk, directory: Path.join(member, "wal"))
+        let contents = try WAL.read(
+            on: disk,
+            directory: Path.join(member, "wal"),
+            skipping: WAL.Skipping()
+        )
         guard let (memberID, clusterID) = owner(in: contents.metadata) else {
             throw .corrupt(
                 file: Path.join(member, "wal"),

@@ -22,8 +22,17 @@ struct LogCollector {
     /// The entries after a marker that no hard state covers yet.
     private var installed: (marker: LogIndex, entries: [Entry])?
 
-    init(start: WAL.Marker?) {
+    private let skipping: WAL.Skipping?
+    /// The entries that came before `entries`.
+    private var skipped = WAL.Skipped()
+    private var bytesSinceSkip = 0
+
+    /// A log from a marker on.
+    typealias Log = (marker: WAL.Marker, skipped: WAL.Skipped, entries: [Entry])
+
+    init(start: WAL.Marker?, skipping: WAL.Skipping?) {
         self.start = start
+        self.skipping = skipping
     }
 
     /// The index of the entry that would follow.
@@ -42,7 +51,9 @@ struct LogCollector {
         switch kind {
         case .crc: break
         case .metadata: try add(metadata: data)
-        case .entry: try add(try decode(data, "an entry"))
+        case .entry:
+            try add(try decode(data, "an entry"))
+            skipIfDue(after: data.count)
         case .state: try add(state: try decode(data, "a hard state"))
         case .snapshot:
             let bytes = Array(data)
@@ -53,6 +64,20 @@ struct LogCollector {
             validMarkers.append(marker)
             if contradicts(marker) { installed = (marker.index, []) }
         }
+    }
+
+    /// The first entry that stays is committed too, so no later one can overwrite it.
+    private mutating func skipIfDue(after bytes: Int) {
+        bytesSinceSkip += bytes
+        guard let skipping, bytesSinceSkip > skipping.bytes, let first = entries.first,
+            let last = entries.last
+        else { return }
+        let end = min(skipping.limit, state.commit, last.index)
+        guard end > first.index else { return }
+        bytesSinceSkip = 0
+        let count = Int(end.rawValue - first.index.rawValue)
+        skipped.add(entries[..<count], skipping)
+        entries.removeFirst(count)
     }
 
     /// Whether the log's entry at the marker's index has a different term. The snapshot then
@@ -90,6 +115,7 @@ struct LogCollector {
         state = new
         if let install = installed, install.marker <= new.commit {
             entries = install.entries
+            skipped = WAL.Skipped()
             installed = nil
         }
     }
@@ -116,6 +142,7 @@ struct LogCollector {
             installed = (marker.index, [entry])
         } else if marker != nil {
             entries = [entry]
+            skipped = WAL.Skipped()
         } else if isNext == false {
             throw Contradiction(
                 reason: "the entry \(entry.index) does not follow \(entries.last?.index ?? .zero)"
@@ -160,7 +187,7 @@ struct LogCollector {
 
     /// Returns the starting marker and the entries after it; nil if the marker or some of those
     /// entries are missing.
-    func finish() throws(Contradiction) -> (marker: WAL.Marker, entries: [Entry])? {
+    func finish() throws(Contradiction) -> Log? {
         let found =
             if let start {
                 markers.last { $0.index == start.index && $0.term == start.term }
@@ -169,10 +196,14 @@ struct LogCollector {
             }
         guard let marker = found else { return nil }
         let kept = entries.drop { $0.index <= marker.index }
-        guard kept.isEmpty || kept.first?.index == marker.index + 1 else { return nil }
+        var skipped = self.skipped
+        skipped.forget(to: marker.index)
+        if let first = skipped.firstIndex ?? kept.first?.index, first > marker.index + 1 {
+            return nil
+        }
         guard state.commit <= (kept.last?.index ?? marker.index) else {
             throw Contradiction(reason: "committed entries up to \(state.commit) are missing")
         }
-        return (marker, Array(kept))
+        return (marker, skipped, Array(kept))
     }
 }

@@ -8,7 +8,9 @@ extension WAL {
         package let hardState: HardState
         /// The marker that the reading started from.
         package let marker: Marker
-        /// All entries after the marker.
+        /// The entries between the marker and `entries`. Empty unless the reader asked to skip.
+        package let skipped: Skipped
+        /// All other entries after the marker.
         package let entries: [Entry]
         /// Every marker in the files read, in write order. Those above the commit index are from an
         /// interrupted installation and are not valid.

@@ -44,7 +44,7 @@ extension WAL {
             segments.append(try segment(name, path, on: disk, isLast: isLast, crc: &crc))
         }
         let verdict = Result { () throws(WALError) in
-            try read(on: disk, directory: directory)
+            try read(on: disk, directory: directory, skipping: Skipping())
         }
         return Inspection(segments: segments, verdict: verdict)
     }

@@ -10,10 +10,11 @@ extension WAL {
         on disk: any Disk,
         directory: String,
         from marker: Marker? = nil,
+        skipping: Skipping? = nil,
         segmentSize: Int64 = defaultSegmentSize
     ) throws(WALError) -> (WAL, Contents) {
         let directory = Path.withoutTrailingSlash(directory)
-        let reading = try WALScan(on: disk, directory: directory, from: marker)
+        let reading = try WALScan(on: disk, directory: directory, from: marker, skipping: skipping)
         let contents = reading.contents
         do throws(DiskError) {
             for name in try disk.list(directory) where name.hasSuffix(".tmp") {
@@ -75,12 +76,14 @@ extension WAL {
     package static func read(
         on disk: any Disk,
         directory: String,
-        from marker: Marker? = nil
+        from marker: Marker? = nil,
+        skipping: Skipping? = nil
     ) throws(WALError) -> Contents {
         try WALScan(
             on: disk,
             directory: Path.withoutTrailingSlash(directory),
-            from: marker
+            from: marker,
+            skipping: skipping
         ).contents
     }
 }

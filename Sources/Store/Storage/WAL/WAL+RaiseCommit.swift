@@ -33,6 +33,7 @@ extension WAL {
         let (wal, contents) = try open(
             on: disk,
             directory: directory,
+            skipping: Skipping(),
             segmentSize: segmentSize
         )
         defer { wal.close() }

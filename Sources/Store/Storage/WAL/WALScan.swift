@@ -18,11 +18,12 @@ struct WALScan {
     init(
         on disk: any Disk,
         directory: String,
-        from start: WAL.Marker?
+        from start: WAL.Marker?,
+        skipping: WAL.Skipping?
     ) throws(WALError) {
         segments = try Self.consecutive(on: disk, in: directory)
         let used = try Self.needed(segments, from: start, in: directory)
-        var collector = LogCollector(start: start)
+        var collector = LogCollector(start: start, skipping: skipping)
         var crc: CRC32C?
         var end = 0
         var path = directory
@@ -121,7 +122,7 @@ struct WALScan {
             .corrupt(file: tail, offset: Int64(end), index: collector.nextIndex, reason: reason)
         }
         guard let metadata = collector.metadata else { throw damaged("no metadata") }
-        let found: (marker: WAL.Marker, entries: [Entry])?
+        let found: LogCollector.Log?
         do throws(LogCollector.Contradiction) {
             found = try collector.finish()
         } catch {
@@ -135,6 +136,7 @@ struct WALScan {
             metadata: metadata,
             hardState: collector.state,
             marker: found.marker,
+            skipped: found.skipped,
             entries: found.entries,
             snapshots: collector.markers,
             tornTail: torn
