@@ -81,14 +81,14 @@ extension Member {
     }
 
     /// Queues another member's proposal if earlier ones wait for room in this leader's log.
-    func queuesProposal(_ message: Message) -> Bool {
+    func queuesProposal(_ message: Raft.Message) -> Bool {
         guard message.kind == .propose, proposals.isStuck, isLeader else { return false }
         queue(forwarded: message)
         return true
     }
 
     /// A proposal that does not fit is dropped, and times out: Raft has no message to refuse it.
-    func queue(forwarded message: Message) {
+    func queue(forwarded message: Raft.Message) {
         let factor = message.encodedSize > Self.smallProposalBytes ? 1 : 2
         guard proposals.byteCount <= factor * configuration.limits.waitingBytes else { return }
         proposals.add(.forwarded(message, until: now + configuration.requestTimeoutTicks), id: 0)
@@ -111,7 +111,7 @@ extension Member {
     }
 
     /// False only if Raft may accept the message later.
-    private func isTaken(forwarded message: Message) -> Bool {
+    private func isTaken(forwarded message: Raft.Message) -> Bool {
         guard case .proposalDropped? = stepOrLog(message) else { return true }
         return false
     }
