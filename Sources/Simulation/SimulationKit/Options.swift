@@ -131,6 +131,7 @@ extension Options {
         world.logMemoryBytes = generator.pick([0, 2 << 10, world.logMemoryBytes])
         world.laggardPercent = generator.pick([0, 0, 0, 100])
         world.transferTime = generator.pick([0, 0, 500, 3_000])
+        world.prefetchTime = generator.pick([0, 0, 2, 30])
     }
 
     private mutating func drawOperators(_ seed: Seed) {
@@ -283,7 +284,7 @@ extension WorldOptions {
             "\(laggardBytes) bytes of log kept for slow followers",
             "or \(laggardPercent)% of the database, \(logMemoryBytes) bytes of it in memory",
             "snapshot chunks of \(pieceBytes) bytes, transfers slowed by \(transferTime)ms",
-            "\(entriesPerTurn) entries per loop iteration",
+            "\(entriesPerTurn) entries per loop iteration, prefetches of \(prefetchTime)ms",
             "watch buffer of \(watchBytes) bytes, watch catch-up in batches of \(watchRows) rows",
             "watch progress every \(watchReport)ms",
             "lease checkpoints " + (checkpointSeconds.map { "every \($0)s" } ?? "off"),

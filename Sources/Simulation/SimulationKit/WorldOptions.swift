@@ -18,6 +18,8 @@ package struct WorldOptions: Sendable {
     package var logMemoryBytes = 4 << 20
     /// How much longer each snapshot transfer takes than the network needs.
     package var transferTime = 0
+    /// The longest prefetch. If it is not 0, the page cache is cold for every other second.
+    package var prefetchTime = 0
     /// The size of a snapshot chunk.
     package var pieceBytes = 128 << 10
     package var entriesPerTurn = 1_000

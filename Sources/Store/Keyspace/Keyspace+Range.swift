@@ -44,9 +44,7 @@ extension Keyspace {
         return revision
     }
 
-    private func findVersion(for request: RangeRequest, current: Int64) throws(EtcdError)
-        -> Revision?
-    {
+    func findVersion(for request: RangeRequest, current: Int64) throws(EtcdError) -> Revision? {
         let revision = try revisionToRead(request, current: current)
         let key = request.key
         return index.revision(of: key.span, at: revision)

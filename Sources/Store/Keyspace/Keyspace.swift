@@ -26,6 +26,12 @@ package final class Keyspace {
     /// Whether the owner makes a checksum at each compaction; see `compactionToHash`.
     package var hashesCompactions = false
     var hashesDue: [(revision: Int64, before: Int64)] = []
+    /// Whether the owner runs each `Prefetch`. If not, its own reads wait for the disk.
+    package var prefetches = false
+    /// The versions that were last prefetched for applying.
+    var prefetched: Set<Revision> = []
+    /// Those who may ask for the previous values of changed keys.
+    package var watchers: WatchHub?
     var leases: LeaseTable
     package internal(set) var auth: AuthStore
     /// Applies entries as releases without authentication did: unchecked, and without auth

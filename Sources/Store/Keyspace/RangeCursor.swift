@@ -14,6 +14,8 @@ package struct RangeCursor {
     private var rest: KeyRange?
     /// How many more records the limit allows. Further keys are only counted.
     private var wanted: Int
+    /// How many of the next records were prefetched.
+    private var prefetched = 0
 
     /// - Parameter request: Must be `isAnsweredInKeyOrder`.
     package init(_ request: RangeRequest, _ keyspace: Keyspace) throws(EtcdError) {
@@ -23,6 +25,14 @@ package struct RangeCursor {
         self.request = request
         rest = KeyRange(key: request.key, rangeEnd: request.rangeEnd)
         wanted = request.countOnly ? 0 : request.limit > 0 ? Int(request.limit) : .max
+    }
+
+    /// Nil if `read` can go on. Otherwise it can after this has run.
+    package mutating func prefetch(_ keyspace: Keyspace) -> Prefetch? {
+        guard keyspace.isCold, prefetched == 0, wanted > 0, let rest else { return nil }
+        let versions = keyspace.upcoming(in: rest, at: revision).prefix(wanted)
+        prefetched = versions.count
+        return versions.isEmpty ? nil : Prefetch(versions: Array(versions))
     }
 
     /// Looks at up to `keys` keys, and passes about `bytes` of records as the response holds them.
@@ -41,12 +51,14 @@ package struct RangeCursor {
             guard keysLeft > 0, bytesLeft > 0 else { return false }
             keysLeft -= 1
             guard let version = history.revision(at: revision) else { return true }
+            if wanted > 0, prefetched == 0, keyspace.isCold(version) { return false }
             count += 1
             guard wanted > 0 else {
                 hasMore = !request.countOnly
                 return true
             }
             wanted -= 1
+            prefetched = max(prefetched - 1, 0)
             keyspace.withRecord(version) { record, fields in
                 bytesLeft -= record.count
                 fields.split(record, omittingValue: request.keysOnly, body)

@@ -32,6 +32,8 @@ package struct RangeRecords: Sendable {
     /// An upper bound on the records in the response, before any is read.
     package var expectedRecords: Int { unread.count }
 
+    var upcoming: ArraySlice<Revision> { unread.prefix(Keyspace.prefetchedPerRange) }
+
     package func rows(_ keyspace: Keyspace) -> RangeRows {
         var rows = RangeRows(revision: current, count: count, more: hasMore)
         rows.take(unread.map(keyspace.record), for: request)
@@ -39,14 +41,22 @@ package struct RangeRecords: Sendable {
     }
 
     /// Reads about `bytes` of records, and passes them as the response holds them. Returns whether
-    /// none is left.
-    package mutating func read(_ keyspace: Keyspace, bytes: Int, _ body: RecordParts) -> Bool {
+    /// none is left. If it `pauses`, it also stops before a record that could wait for the disk.
+    package mutating func read(
+        _ keyspace: Keyspace,
+        bytes: Int,
+        pauses: Bool = true,
+        _ body: RecordParts
+    ) -> Bool {
         var bytesLeft = bytes
-        while bytesLeft > 0, let version = unread.popFirst() {
-            if let size = indexed?.pass(unread.startIndex - 1, to: body) {
+        while bytesLeft > 0, let version = unread.first {
+            if let size = indexed?.pass(unread.startIndex, to: body) {
+                unread.removeFirst()
                 bytesLeft -= size
                 continue
             }
+            if pauses, keyspace.isCold(version) { break }
+            unread.removeFirst()
             keyspace.withRecord(version) { record, fields in
                 bytesLeft -= record.count
                 take(record, fields, body)

@@ -190,6 +190,8 @@ package final class LMDBBackend: Backend, @unchecked Sendable {  // LMDB does it
         try unsafe environment.scan(reader, bucket, from: from, body)
     }
 
+    package var isCold: Bool { environment?.cache.isCold ?? false }
+
     package func openView() throws(BackendError) -> any BackendView {
         let environment = try checkOpen("open a view")
         return try LMDBView(environment)
@@ -212,7 +214,10 @@ package final class LMDBBackend: Backend, @unchecked Sendable {  // LMDB does it
 
     package func writeCompactCopy() throws(BackendError) {
         hasCurrentCopy.withLock { $0 = false }
-        try CompactCopy(in: path).write(try checkOpen("defragment"))
+        let environment = try checkOpen("defragment")
+        try environment.withReadAhead { () throws(BackendError) in
+            try CompactCopy(in: path).write(environment)
+        }
         hasCurrentCopy.withLock { $0 = true }
     }
 

@@ -8,6 +8,7 @@ final class LMDBEnvironment: @unchecked Sendable {  // LMDB does its own locking
     let path: String
     let pointer: OpaquePointer
     let tables: [MDB_dbi]
+    let cache = PageCache()
 
     init(directory: String, mapSize: Int) throws(BackendError) {
         path = directory
@@ -85,12 +86,18 @@ final class LMDBEnvironment: @unchecked Sendable {  // LMDB does its own locking
     ) throws(BackendError) {
         let cursor = try unsafe openCursor(transaction, bucket)
         defer { unsafe mdb_cursor_close(cursor) }
+        var pages = PageCache.Reader(cache)
+        var ahead: ReadAhead?
         let result = unsafe from.withUnsafeBytes { from in
             var key = unsafe LMDBEnvironment.value(from)
             var value = unsafe MDB_val()
             let first = unsafe from.isEmpty ? MDB_FIRST : MDB_SET_RANGE
             var code = unsafe mdb_cursor_get(cursor, &key, &value, first)
             while code == 0 {
+                if pages.isCold() {
+                    if ahead == nil { ahead = ReadAhead() }
+                    unsafe ahead?.pass(Int(bitPattern: value.mv_data), count: value.mv_size)
+                }
                 let keyBytes = unsafe LMDBEnvironment.bytes(key).bindMemory(to: UInt8.self)
                 let valueBytes = unsafe LMDBEnvironment.bytes(value).bindMemory(to: UInt8.self)
                 guard
@@ -101,6 +108,29 @@ final class LMDBEnvironment: @unchecked Sendable {  // LMDB does its own locking
             return code == MDB_NOTFOUND ? MDB_SUCCESS : code
         }
         try LMDBEnvironment.check(result, "scan \(bucket.rawValue)", path)
+    }
+
+    /// Lets the kernel read ahead while `body` runs, for a scan inside LMDB.
+    func withReadAhead(_ body: () throws(BackendError) -> Void) throws(BackendError) {
+        let transaction = try unsafe begin(MDB_RDONLY, "find the memory map")
+        defer { unsafe mdb_txn_abort(transaction) }
+        var (info, statistics, table) = unsafe (MDB_envinfo(), MDB_stat(), MDB_val())
+        try unsafe Self.check(mdb_env_info(pointer, &info), "find the memory map", path)
+        try unsafe Self.check(mdb_env_stat(pointer, &statistics), "find the memory map", path)
+        // LMDB does not tell where the map is. Table 1 lists the others, and any page begins with
+        // its number.
+        let code = unsafe Array(Bucket.key.rawValue.utf8).withUnsafeBytes { name in
+            var key = unsafe Self.value(name)
+            return unsafe mdb_get(transaction, 1, &key, &table)
+        }
+        try Self.check(code, "find the memory map", path)
+        let pageSize = Int(statistics.ms_psize)
+        let offset = unsafe Int(bitPattern: table.mv_data) % pageSize
+        let page = unsafe table.mv_data - offset
+        let start = unsafe Int(bitPattern: page) - page.load(as: Int.self) * pageSize
+        unsafe PageCache.advise(MADV_NORMAL, start, info.me_mapsize)
+        defer { unsafe PageCache.advise(MADV_RANDOM, start, info.me_mapsize) }
+        try body()
     }
 
     /// The size of the pages that were freed after a commit, and are not reused yet. LMDB lists
@@ -181,7 +211,7 @@ final class LMDBEnvironment: @unchecked Sendable {  // LMDB does its own locking
         try unsafe check(mdb_env_set_mapsize(environment, size), "set map size", directory)
         let tableCount = UInt32(Bucket.allCases.count)
         try unsafe check(mdb_env_set_maxdbs(environment, tableCount), "set table count", directory)
-        let flags = UInt32(MDB_NOTLS)
+        let flags = UInt32(MDB_NOTLS | MDB_NORDAHEAD)
         let code = unsafe mdb_env_open(environment, directory, flags, 0o600)
         guard code != ENOMEM else {
             throw BackendError(

@@ -10,10 +10,12 @@ final class RecordCursor {
     private let cursor: OpaquePointer
     private let path: String
     private var keyBytes: [UInt8] = []
+    private var pages: PageCache.Reader
 
     init(_ environment: LMDBEnvironment, _ transaction: OpaquePointer) throws(BackendError) {
         unsafe cursor = try environment.openCursor(transaction, .key)
         path = environment.path
+        pages = PageCache.Reader(environment.cache)
     }
 
     deinit { unsafe mdb_cursor_close(cursor) }
@@ -27,6 +29,7 @@ final class RecordCursor {
             var value = unsafe MDB_val()
             let code = unsafe mdb_cursor_get(cursor, &key, &value, MDB_SET)
             guard code == 0 else { return code }
+            unsafe pages.load(LMDBEnvironment.bytes(value))
             let record = unsafe LMDBEnvironment.bytes(value).bindMemory(to: UInt8.self)
             unsafe body(Span(_unsafeElements: record))
             return code

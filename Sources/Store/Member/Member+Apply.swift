@@ -7,7 +7,10 @@ extension Member {
     func applyCommitted(within budget: inout Budget) {
         while !applyQueue.isEmpty, !budget.isSpent {
             if let command = unfinishedCommand {
+                guard !isApplyBlocked else { return }
                 run(command, &budget) { keyspace.resume(work: &$0) }
+                // The next entry may not finish in this turn either.
+                if unfinishedCommand == nil { sealBackendBatch(isDue: false) }
             }
             while !budget.isSpent, !isApplyBlocked, let entry = applyQueue.next() {
                 budget.spend(entry)
@@ -110,7 +113,8 @@ extension Member {
         }
     }
 
-    /// Runs one slice of a command. One that does not finish has spent the turn's budget.
+    /// Runs one slice of a command. One that does not finish has spent the turn's budget, or has
+    /// paused for a prefetch.
     private func run(_ command: Command, _ budget: inout Budget, _ slice: (inout Int) -> Outcome?) {
         var work = configuration.limits.keysPerTurn
         let outcome = slice(&work)
@@ -119,7 +123,7 @@ extension Member {
             unfinishedCommand = command
             appliedIndex = command.index - 1
             output.earlyChanges = keyspace.takeEarlyChanges()
-            return
+            return beginPrefetch(for: command)
         }
         unfinishedCommand = nil
         appliedIndex = command.index

@@ -7,6 +7,8 @@ import Raft
 struct SlowDisk {
     /// When the backend got the batch that it is committing.
     var backendSince: Tick?
+    /// When applying paused for the prefetch that is running.
+    var prefetchSince: Tick?
     var isDefragmenting = false
     /// Kept only by a leader.
     var lag = SyncLag()
@@ -46,7 +48,8 @@ extension Member {
     }
 
     func noteBackendCommit() {
-        if backendTicks < configuration.electionTicks { slowDisk.handedOverIn = nil }
+        let isTimely = max(backendTicks, prefetchTicks) < configuration.electionTicks
+        if isTimely { slowDisk.handedOverIn = nil }
         slowDisk.backendSince = nil
     }
 
@@ -59,12 +62,15 @@ extension Member {
         slowDisk.isDefragmenting ? 0 : slowDisk.backendSince.map { now - $0 } ?? 0
     }
 
+    private var prefetchTicks: Int { slowDisk.prefetchSince.map { now - $0 } ?? 0 }
+
     func isStable(_ index: LogIndex) -> Bool { index <= raft.stableIndex ?? .zero }
 
     // MARK: - Bounds on memory
 
     /// Whether the next entry has to wait for the WAL or the backend.
     var isApplyBlocked: Bool {
+        if slowDisk.prefetchSince != nil { return true }
         guard unfinishedCommand == nil, let entry = applyQueue.first else { return false }
         let limit = configuration.limits.pendingBytes
         if keyspace.backlogBytes > limit { return true }
@@ -104,9 +110,10 @@ extension Member {
         // A large commit takes seconds on a healthy disk, and blocks nothing until memory is full.
         let isBackendStalled = backendTicks >= (isApplyBlocked ? 3 : 10) * timeout
         let isOutrun = isWALStalled && !isStable(status.commit)
-        let isFull = isBackendStalled && isApplyBlocked
+        let isReadStalled = prefetchTicks >= 3 * timeout
+        let isFull = isBackendStalled && isApplyBlocked || isReadStalled
         note(
-            isStalled: isWALStalled || isBackendStalled,
+            isStalled: isWALStalled || isBackendStalled || isReadStalled,
             isBehind: status.role != .leader && (isOutrun || isFull)
         )
         guard status.role == .leader, let stable = raft.stableIndex else {
@@ -126,13 +133,17 @@ extension Member {
             slowDisk.commit.at > since + timeout, backendTicks.isMultiple(of: 2 * timeout)
         {
             // The commit index still advances, so the other members' disks work.
-            transferForStalledBackend()
+            transferForStalledBackend(because: "its database sync is stalled")
+        } else if isReadStalled, now - leaderSince >= timeout,
+            (prefetchTicks - timeout).isMultiple(of: 2 * timeout)
+        {
+            transferForStalledBackend(because: "a read of its database is stalled")
         }
     }
 
     /// A leader cannot see the others' backends. So each member passes the leadership on once, and
     /// keeps it if it is passed back before its own backend has recovered.
-    private func transferForStalledBackend() {
+    private func transferForStalledBackend(because reason: String) {
         let predecessor = slowDisk.transfer.flatMap {
             $0.term.rawValue == term.rawValue - 1 ? $0.from : nil
         }
@@ -140,14 +151,16 @@ extension Member {
         if predecessor != nil, slowDisk.handedOverIn != nil, !isRetry { return }
         slowDisk.handedOverIn = term
         // The predecessor may have handed over for the same reason.
-        handOver(because: "its database sync is stalled", avoiding: isRetry ? nil : predecessor)
+        handOver(because: reason, avoiding: isRetry ? nil : predecessor)
     }
 
     private func note(isStalled: Bool, isBehind: Bool) {
         let wasStalled = slowDisk.stall != nil
         let file = walTicks >= backendTicks ? "WAL" : "database"
-        let seconds = pendingSyncMilliseconds / 1000
-        let cause = "a \(file) sync has not finished for \(seconds)s"
+        let isRead = prefetchTicks > max(walTicks, backendTicks)
+        let ticks = max(walTicks, backendTicks, prefetchTicks)
+        let seconds = ticks * configuration.tickMilliseconds / 1000
+        let cause = "a \(isRead ? "database read" : "\(file) sync") has not finished for \(seconds)s"
         slowDisk.stall = isStalled ? "\(MemberWords.stalledDisk): \(cause)" : nil
         if isStalled != wasStalled {
             if let diskStall {

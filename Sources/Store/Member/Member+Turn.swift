@@ -96,7 +96,9 @@ extension Member {
 
     /// Seals the pending writes into a backend batch when a commit is due or the batch is large.
     /// Only one batch is in flight at a time.
-    private func sealBackendBatch(isDue: Bool) {
+    func sealBackendBatch(isDue: Bool) {
+        let isDue = isDue || hasMissedSeal
+        hasMissedSeal = isDue && unfinishedCommand != nil
         let isLarge =
             keyspace.pendingOperations >= configuration.limits.operationsPerBatch
             || keyspace.pendingBytes >= configuration.limits.pendingBytes / 4

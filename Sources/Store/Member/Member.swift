@@ -73,6 +73,8 @@ package final class Member {
     var spaceAlarmWaiters: [() -> Void] = []
     var logCompaction: LogCompaction
     var logReads = LogReads()
+    /// A backend batch was due while an entry was unfinished.
+    var hasMissedSeal = false
     var installation = SnapshotInstallation()
     var outgoingSnapshots = OutgoingSnapshots()
     /// The batch that is sealed and not committed yet, and the last entry in it.

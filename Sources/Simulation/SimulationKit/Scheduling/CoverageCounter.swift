@@ -9,6 +9,8 @@ package enum CoverageCounter: String, CaseIterable, Sendable {
     case logCut
     /// A leader read entries for a follower from its WAL.
     case logRead
+    /// Applying or a watch paused for a cold page cache.
+    case prefetch
     /// A corrupt WAL was detected, so its member is lost.
     case lostMember
     case memberAdded

@@ -13,6 +13,7 @@ package final class RowFile: Backend, @unchecked Sendable {  // runs are single-
     private let rows: MemoryBackend
     /// The numbers in the file; 0 where there is none.
     private var slots: [UInt64]
+    package var isCold = false
     private static let slotSize: Int64 = 512
 
     /// Opens the rows in a directory, or makes them, empty. The name of the file is not durable

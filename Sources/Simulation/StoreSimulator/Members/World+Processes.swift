@@ -175,6 +175,7 @@ extension World {
         let before = member.appliedIndex
         noticeLateness(index)
         let counted = member.counters
+        updatePageCache(index)
         let turn = member.turn(backendDue: machine.isBackendDue)
         let counters = member.counters
         stage.count(.proposalHeld, by: counters.proposalHolds - counted.proposalHolds)
@@ -220,6 +221,12 @@ extension World {
             if !isRunning(index) { return }
         }
         for read in turn.logReads { readLog(read, on: index) }
+        if let prefetch = turn.prefetch {
+            run(prefetch, on: index) { [unowned self] member, done in
+                member.finishPrefetch(done)
+                wake(index)
+            }
+        }
         if turn.needsFreeSpace { measureFreeSpace(index) }
         if let batch = turn.backend {
             afterDisk(options.backendDelay, index) { [unowned self] in commit(batch, on: index) }

@@ -69,9 +69,12 @@ extension World {
         else {
             return
         }
-        service.isCatchUpDue = false
         stage.count(.watchSlice)
-        service.hub.catchUp(member.keyspace)
+        if let prefetch = service.hub.catchUp(member.keyspace) {
+            run(prefetch, on: index) { [unowned self] _, _ in catchUp(index) }
+        } else {
+            service.isCatchUpDue = false
+        }
         sendReplies(index, losing: options.bugs.contains(.losesEndOfSlice) && service.hub.isBehind)
     }
 

@@ -12,8 +12,9 @@ extension Keyspace {
         return outcome
     }
 
-    /// Like `apply`, but returns nil when `work` is used up first; `resume` then continues. Until
-    /// it has finished, reads see the state before the entry, and no batch is sealed.
+    /// Like `apply`, but returns nil when `work` is used up first, or the entry needs a prefetch.
+    /// `resume` then continues. Until it has finished, reads see the state before the entry, and no
+    /// batch is sealed.
     ///
     /// - Parameters:
     ///   - needsResponse: If false, the response leaves out ranges and deleted values.
@@ -26,7 +27,7 @@ extension Keyspace {
         work: inout Int
     ) -> Outcome? {
         advance(to: index, term: term)
-        var transaction = Transaction(base: revision)
+        var transaction = Transaction(base: revision, mayPause: work < .max)
         do throws(EtcdError) {
             if let refusal = refusal(of: request) { throw refusal }
             try authorize(request)
@@ -78,7 +79,7 @@ extension Keyspace {
         _ request: InternalRaftRequest,
         _ needsResponse: Bool
     ) throws(EtcdError) -> (any SlicedCommand)? {
-        if request.hasPut { return nil }
+        if request.hasPut { return isCold ? PausablePut(request.put) : nil }
         if request.hasTxn { return TxnExecution(request.txn, self, needsResponse: needsResponse) }
         if request.hasDeleteRange {
             return RangeDeletion(request.deleteRange, self, needsResponse: needsResponse)
@@ -139,9 +140,12 @@ extension Keyspace {
     ) throws(EtcdError) -> PutResponse {
         let key = request.key
         var previous: Record?
-        if request.ignoreValue || request.ignoreLease || request.prevKv {
-            previous = index.revision(of: key.span, at: transaction.current).map(record)
+        let version = self.previous(for: request, at: transaction.current)
+        if request.readsPrevious {
+            previous = version.map(record)
             if previous == nil, request.ignoreValue || request.ignoreLease { throw .keyNotFound }
+        } else {
+            touch(version)
         }
         counters.puts += 1
         counters.putBytes += key.count + request.value.count
@@ -190,6 +194,24 @@ extension Keyspace {
         pending.append(RecordKey(revision, isTombstone: true), bytes)
         transaction.add(Change(revision: revision, isTombstone: true, record: bytes))
         if !leases.isWithoutKeys { leases.detach(Array(key)) }
+    }
+}
+
+/// A put while the cache is cold.
+private final class PausablePut: SlicedCommand {
+    private let request: PutRequest
+
+    init(_ request: PutRequest) { self.request = request }
+
+    func step(
+        _ keyspace: Keyspace,
+        _ transaction: inout Transaction,
+        work: inout Int
+    ) throws(EtcdError) -> ApplyResponse? {
+        try keyspace.checkLease(request)
+        let previous = keyspace.previous(for: request, at: transaction.current)
+        if keyspace.pauses(&transaction, for: previous) { return nil }
+        return .put(try keyspace.put(request, &transaction))
     }
 }
 

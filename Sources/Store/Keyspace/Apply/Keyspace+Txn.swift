@@ -4,12 +4,20 @@ internal import FoundationEssentials
 extension Keyspace {
     /// Serves a read-only transaction without a log entry. See `TxnRequest.isReadOnly`.
     package func read(_ request: TxnRequest) throws(EtcdError) -> TxnResponse {
+        guard let response = try read(request, mayPause: false) else {
+            fatalError("transaction did not finish without a limit")
+        }
+        return response
+    }
+
+    /// With `mayPause`, returns nil instead of waiting for the disk; see `prefetch(for:)`.
+    package func read(_ request: TxnRequest, mayPause: Bool) throws(EtcdError) -> TxnResponse? {
         guard request.isReadOnly else { fatalError("write transaction on the read-only path") }
-        var transaction = Transaction(base: revision)
+        var transaction = Transaction(base: revision, mayPause: mayPause)
         var work = Int.max
         let execution = TxnExecution(request, self, needsResponse: true)
         guard case .txn(let response) = try execution.step(self, &transaction, work: &work) else {
-            fatalError("transaction did not finish without a limit")
+            return nil
         }
         return response
     }
@@ -22,7 +30,8 @@ extension Keyspace {
         guard request.isReadOnly else { fatalError("write transaction on the read-only path") }
         counters.transactions += 1
         var (comparisons, work) = (TxnComparisons(), Int.max)
-        guard let choice = comparisons.choose(request, self, work: &work) else {
+        var transaction = Transaction(base: revision, mayPause: false)
+        guard let choice = comparisons.choose(request, self, &transaction, work: &work) else {
             fatalError("comparisons did not finish without a limit")
         }
         try check(request, choice)

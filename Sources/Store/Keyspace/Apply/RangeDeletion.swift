@@ -32,16 +32,25 @@ final class RangeDeletion: SlicedCommand {
             guard work > 0 else { return nil }
             let limit = min(work, Self.keysPerRound)
             let versions = keyspace.index.versions(range, at: transaction.current, limit: limit)
-            for version in versions {
+            for (position, version) in versions.enumerated() {
+                let key = version.key
+                if returnsValues || keyspace.watchers?.wantsPrevious(of: key.span) == true {
+                    let next = { versions[(position + 1)...].map(\.revision) }
+                    if keyspace.pauses(&transaction, for: version.revision, then: next()) {
+                        rest = KeyRange(from: Array(key), end: range.end)
+                        return nil
+                    }
+                    if !returnsValues { keyspace.touch(version.revision) }
+                }
                 if returnsValues {
                     let record = keyspace.record(version.revision)
                     response.prevKvs.append(record.keyValue)
                     work -= record.bytes.count / bytesPerKeyOfWork
                 }
-                keyspace.delete(version.key, &transaction)
+                keyspace.delete(key, &transaction)
+                work -= 1
+                response.deleted += 1
             }
-            work -= versions.count
-            response.deleted += Int64(versions.count)
             rest = versions.count == limit ? range.after(versions[limit - 1].key) : nil
         }
         response.header.revision = transaction.current

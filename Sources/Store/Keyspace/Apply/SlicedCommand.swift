@@ -4,7 +4,8 @@ protocol SlicedCommand: AnyObject {
     /// Whether it can still fail after it has changed keys.
     var mayRollBack: Bool { get }
 
-    /// Returns nil when `work`, a number of keys, is used up before the command has finished.
+    /// Returns nil when `work`, a number of keys, is used up before the command has finished,
+    /// or when the transaction pauses for a prefetch.
     func step(
         _ keyspace: Keyspace,
         _ transaction: inout Transaction,

@@ -2,7 +2,15 @@
 struct Transaction {
     /// The revision before the transaction.
     let base: Int64
+    /// Whether it stops before a read that could wait for the disk, and for which versions it has.
+    let mayPause: Bool
+    var awaited: [Revision] = []
     private(set) var changes: [Change] = []
+
+    init(base: Int64, mayPause: Bool) {
+        self.base = base
+        self.mayPause = mayPause
+    }
 
     var next: Revision { Revision(main: base + 1, sub: Int64(changes.count)) }
 

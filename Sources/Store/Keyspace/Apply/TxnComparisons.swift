@@ -18,22 +18,29 @@ struct TxnComparisons {
     private var rest: KeyRange?
     private var hasFoundKey = false
 
-    /// Returns nil when `work` is used up first.
-    mutating func choose(_ request: TxnRequest, _ keyspace: Keyspace, work: inout Int) -> TxnChoice?
-    {
+    /// Returns nil when `work` is used up first, or the transaction pauses.
+    mutating func choose(
+        _ request: TxnRequest,
+        _ keyspace: Keyspace,
+        _ transaction: inout Transaction,
+        work: inout Int
+    ) -> TxnChoice? {
         position = 0
-        return chooseBranch(request, keyspace, &work)
+        return chooseBranch(request, keyspace, &transaction, &work)
     }
 
     private mutating func chooseBranch(
         _ request: TxnRequest,
         _ keyspace: Keyspace,
+        _ transaction: inout Transaction,
         _ work: inout Int
     ) -> TxnChoice? {
         var succeeded = true
         for compare in request.compare where succeeded {
             if position == results.count {
-                guard let result = evaluate(compare, keyspace, &work) else { return nil }
+                guard let result = evaluate(compare, keyspace, &transaction, &work) else {
+                    return nil
+                }
                 results.append(result)
             }
             succeeded = results[position]
@@ -42,7 +49,7 @@ struct TxnComparisons {
         var nested: [TxnChoice] = []
         for operation in request.branch(succeeded) {
             guard case .requestTxn(let txn) = operation.request else { continue }
-            guard let choice = chooseBranch(txn, keyspace, &work) else { return nil }
+            guard let choice = chooseBranch(txn, keyspace, &transaction, &work) else { return nil }
             nested.append(choice)
         }
         return TxnChoice(succeeded: succeeded, nested: nested)
@@ -51,6 +58,7 @@ struct TxnComparisons {
     private mutating func evaluate(
         _ compare: Compare,
         _ keyspace: Keyspace,
+        _ transaction: inout Transaction,
         _ work: inout Int
     ) -> Bool? {
         if rest == nil {
@@ -62,6 +70,15 @@ struct TxnComparisons {
         let next = keyspace.index.consume(range) { page, position in
             let history = page.histories[position]
             guard holds, work > 0 else { return false }
+            if compare.target == .value || compare.target == .lease {
+                let revision = keyspace.revision
+                func following() -> [Revision] {
+                    let rest = KeyRange(from: Array(page.keys[position]), end: range.end)
+                    return Array(keyspace.upcoming(in: rest, at: revision).dropFirst())
+                }
+                let version = history.revision(at: revision)
+                if keyspace.pauses(&transaction, for: version, then: following()) { return false }
+            }
             work -= 1
             guard let state = CompareState(history, compare.target, keyspace) else { return true }
             work -= state.value.count / bytesPerKeyOfWork

@@ -26,7 +26,9 @@ final class TxnExecution: SlicedCommand {
         _ transaction: inout Transaction,
         work: inout Int
     ) throws(EtcdError) -> ApplyResponse? {
-        if choice == nil, let chosen = comparisons.choose(request, keyspace, work: &work) {
+        if choice == nil,
+            let chosen = comparisons.choose(request, keyspace, &transaction, work: &work)
+        {
             try keyspace.check(request, chosen)
             collectOperations(of: request, chosen)
             choice = chosen
@@ -69,7 +71,12 @@ final class TxnExecution: SlicedCommand {
     ) throws(EtcdError) -> ResponseOp? {
         var response = ResponseOp()
         switch operation.request {
-        case .requestPut(let put): response.responsePut = try keyspace.put(put, &transaction)
+        case .requestPut(let put):
+            if keyspace.isCold {
+                let previous = keyspace.previous(for: put, at: transaction.current)
+                if keyspace.pauses(&transaction, for: previous) { return nil }
+            }
+            response.responsePut = try keyspace.put(put, &transaction)
         case .requestDeleteRange(let request):
             let current = deletion ?? RangeDeletion(request, keyspace, needsResponse: needsResponse)
             deletion = current
@@ -78,10 +85,16 @@ final class TxnExecution: SlicedCommand {
             response.responseDeleteRange = done
         case .requestRange where !needsResponse: break
         case .requestRange(let range) where range.rangeEnd.isEmpty:
+            if keyspace.isCold, !range.countOnly {
+                let version = try keyspace.findVersion(for: range, current: transaction.current)
+                if keyspace.pauses(&transaction, for: version) { return nil }
+            }
             response.responseRange = try keyspace.rows(range, current: transaction.current).response
         case .requestRange(let range):
             if reading == nil { reading = try TxnRange(range, keyspace, transaction.current) }
-            guard let done = try reading?.read(keyspace, work: &work) else { return nil }
+            guard let done = try reading?.read(keyspace, &transaction, work: &work) else {
+                return nil
+            }
             reading = nil
             response.responseRange = done
         case .requestTxn, nil: break
@@ -123,11 +136,16 @@ private final class TxnRange {
         walk = try RangeWalk(request, keyspace, current: current)
     }
 
-    func read(_ keyspace: Keyspace, work: inout Int) throws(EtcdError) -> RangeResponse? {
+    func read(
+        _ keyspace: Keyspace,
+        _ transaction: inout Transaction,
+        work: inout Int
+    ) throws(EtcdError) -> RangeResponse? {
         guard work > 0 else { return nil }
         if records == nil { records = try walk.step(keyspace, keys: work) }
         let bytes = min(work, .max / bytesPerKeyOfWork) * bytesPerKeyOfWork
-        let isFinished = records?.read(keyspace, bytes: bytes) { first, second in
+        let pauses = transaction.mayPause
+        let isFinished = records?.read(keyspace, bytes: bytes, pauses: pauses) { first, second in
             guard let record = Record([UInt8](copying: first) + [UInt8](copying: second)) else {
                 fatalError("cannot decode a record of a range")
             }
@@ -135,6 +153,9 @@ private final class TxnRange {
             work -= 1 + record.bytes.count / bytesPerKeyOfWork
         }
         guard isFinished == true, let records else {
+            if let next = records?.upcoming {
+                _ = keyspace.pauses(&transaction, for: next.first, then: Array(next.dropFirst()))
+            }
             work = min(work, 0)
             return nil
         }

@@ -41,6 +41,9 @@ package protocol Backend: RecordSource {
     /// start finds either the old or the new file, and both hold the same data.
     func adoptCompactCopy() throws(BackendError)
 
+    /// Whether a read has lately waited for the disk, so that the next one may too.
+    var isCold: Bool { get }
+
     var sizeOnDisk: Int64 { get }
     /// The bytes that hold live data, as of the last commit.
     var sizeInUse: Int64 { get }
@@ -54,6 +57,8 @@ package protocol Backend: RecordSource {
 }
 
 extension Backend {
+    package var isCold: Bool { false }
+
     package func bytesPinned(by view: any BackendView) throws(BackendError) -> Int64 { 0 }
 
     package func withRecord(

@@ -18,7 +18,11 @@ final class LeaseRevocation: SlicedCommand {
         _ transaction: inout Transaction,
         work: inout Int
     ) -> ApplyResponse? {
-        while work > 0, let key = keys.popFirst() {
+        while work > 0, let key = keys.first {
+            let previous = keyspace.previous(of: key.span, isWanted: false, at: transaction.current)
+            if keyspace.pauses(&transaction, for: previous, then: upcoming(keyspace)) { return nil }
+            keyspace.touch(previous)
+            keys.removeFirst()
             keyspace.delete(key[...], &transaction)
             work -= 1
         }
@@ -29,5 +33,11 @@ final class LeaseRevocation: SlicedCommand {
         var response = LeaseRevokeResponse()
         response.header.revision = transaction.current
         return .leaseRevoke(response)
+    }
+
+    private func upcoming(_ keyspace: Keyspace) -> [Revision] {
+        keys.dropFirst().prefix(Keyspace.prefetchedPerRange).compactMap { key in
+            keyspace.previous(of: key.span, isWanted: false, at: keyspace.revision)
+        }
     }
 }

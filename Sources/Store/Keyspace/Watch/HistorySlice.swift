@@ -2,6 +2,10 @@
 struct HistoryBudget {
     var rows: Int
     var bytes = 1 << 20
+    /// Where it ends at the latest.
+    var last = Int64.max
+    /// Whether it also ends once the cache has turned cold.
+    var endsWhenCold = false
 
     var isSpent: Bool { rows <= 0 || bytes <= 0 }
 }
@@ -22,7 +26,9 @@ extension Keyspace {
         func take(_ row: RecordKey, _ value: Span<UInt8>) -> Bool {
             // Rows above the revision belong to an entry that is still being applied.
             guard row.revision.main <= revision else { return false }
-            if budget.isSpent, row.revision.main != last?.revision.main {
+            if let last, row.revision.main != last.revision.main,
+                budget.isSpent || row.revision.main > budget.last || budget.endsWhenCold && isCold
+            {
                 isCut = true
                 return false
             }
@@ -59,7 +65,7 @@ extension Keyspace {
 
 extension PendingWrites {
     /// Whether all rows from `row` on are pending, so the backend need not be read.
-    fileprivate func holdsAll(from row: RecordKey) -> Bool {
+    func holdsAll(from row: RecordKey) -> Bool {
         guard let first = records.lazy.compactMap(\.first).first else { return false }
         return first.key <= row
     }

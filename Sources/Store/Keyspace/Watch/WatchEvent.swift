@@ -23,14 +23,18 @@ package struct WatchEvent: Hashable, Sendable {
 
     /// The event with the key's value from before its transaction.
     func withPrevious(in keyspace: Keyspace) -> WatchEvent {
-        let before = revision.main - 1
-        guard previous == nil, before >= keyspace.compactRevision, let record = Record(keyValue),
-            isDeletion || record.createRevision != record.modRevision,
-            let version = keyspace.index.revision(of: record.key.span, at: before)
-        else { return self }
+        guard previous == nil, let version = previousVersion(in: keyspace) else { return self }
         var event = self
         event.previous = keyspace.record(version).bytes
         return event
+    }
+
+    func previousVersion(in keyspace: Keyspace) -> Revision? {
+        let before = revision.main - 1
+        guard before >= keyspace.compactRevision, let record = Record(keyValue),
+            isDeletion || record.createRevision != record.modRevision
+        else { return nil }
+        return keyspace.index.revision(of: record.key.span, at: before)
     }
 
     var withoutPrevious: WatchEvent {

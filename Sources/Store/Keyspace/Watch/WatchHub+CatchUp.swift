@@ -9,17 +9,34 @@ extension WatchHub {
     /// at the end. No watcher starves, however many new ones fall behind.
     ///
     /// - Parameter keyspace: Must be at the last published revision.
-    package func catchUp(_ keyspace: Keyspace) {
+    /// - Returns: What must run before the next call, if the slice could wait for the disk.
+    @discardableResult
+    package func catchUp(_ keyspace: Keyspace) -> Prefetch? {
         guard keyspace.revision == revision else {
             fatalError(
                 "keyspace is at revision \(keyspace.revision), but \(revision) was published"
             )
         }
-        guard preparedChanges == 0 else { return }
+        guard preparedChanges == 0 else { return nil }
         endCompacted(keyspace)
-        guard let first = nextPosition() else { return }
-        let budget = HistoryBudget(rows: limits.sliceRows)
+        let ready = prefetched.flatMap { $0.first >= keyspace.compactRevision ? $0 : nil }
+        prefetched = nil
+        guard let first = ready?.first ?? nextPosition() else { return nil }
+        var budget = HistoryBudget(rows: limits.sliceRows, last: ready?.last ?? .max)
+        if ready == nil, !keyspace.pending.holdsAll(from: RecordKey(Revision(main: first))) {
+            guard !keyspace.isCold else {
+                prefetched = (first, nil)
+                return Prefetch(history: (first, budget))
+            }
+            budget.endsWhenCold = true
+        }
         let last = keyspace.visitHistory(from: first, budget) { note($0, $1) }
+        if ready?.last == nil, let prefetch = prefetchForPreviousValues(keyspace) {
+            for set in concerned { set.clearEvents(meter) }
+            concerned.removeAll(keepingCapacity: true)
+            prefetched = (first, last)
+            return prefetch
+        }
         for set in concerned {
             for position in set.catchingUp.indices.reversed() {
                 let watcher = set.catchingUp[position]
@@ -37,6 +54,25 @@ extension WatchHub {
         }
         concerned.removeAll(keepingCapacity: true)
         advance(from: first, through: last)
+        return nil
+    }
+
+    /// Reads the previous values of the noted events while that is fast, and returns the others.
+    private func prefetchForPreviousValues(_ keyspace: Keyspace) -> Prefetch? {
+        guard keyspace.prefetches else { return nil }
+        var versions: [Revision] = []
+        for set in concerned where set.previousCount > 0 {
+            for event in set.events {
+                guard let version = event.previousVersion(in: keyspace) else { continue }
+                if keyspace.isCold(version) {
+                    versions.append(version)
+                } else {
+                    keyspace.touch(version)
+                }
+                meter.count()
+            }
+        }
+        return versions.isEmpty ? nil : Prefetch(versions: versions)
     }
 
     private func endCompacted(_ keyspace: Keyspace) {

@@ -119,6 +119,7 @@ extension WatchHub {
         let known = revision
         revision = keyspace.revision
         sweep = 0
+        prefetched = nil
         for set in concerned { set.clearEvents(meter) }
         concerned = []
         preparedChanges = 0

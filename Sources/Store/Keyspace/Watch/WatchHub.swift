@@ -29,6 +29,10 @@ package final class WatchHub {
     private var nextStream: UInt64 = 1
     /// The number of watchers, excluding those canceled by a compaction.
     var watcherCount = 0
+    /// Those of them that want previous values.
+    private var previousCount = 0
+    /// The slice of history that was last prefetched. With an end, its previous values were too.
+    var prefetched: (first: Int64, last: Int64?)?
     /// In any order.
     var catchingUp: [Watcher] = []
     /// Where the next slice of history begins at the earliest; see `catchUp`.
@@ -151,7 +155,21 @@ package final class WatchHub {
     func enter(_ watcher: Watcher) {
         watcherCount += 1
         watcher.keys.count += 1
+        countPrevious(of: watcher, by: 1)
         place(watcher)
+    }
+
+    private func countPrevious(of watcher: Watcher, by change: Int) {
+        guard watcher.options.contains(.previous) else { return }
+        previousCount += change
+        watcher.keys.previousCount += change
+    }
+
+    func wantsPrevious(of key: Span<UInt8>) -> Bool {
+        guard previousCount > 0 else { return false }
+        var isWanted = false
+        index.visit(key) { if $0.previousCount > 0 { isWanted = true } }
+        return isWanted
     }
 
     /// Marks a watcher as synced or catching up, depending on its next revision.
@@ -193,6 +211,7 @@ package final class WatchHub {
         watcher.state = .gone
         watcherCount -= 1
         watcher.keys.count -= 1
+        countPrevious(of: watcher, by: -1)
         if watcher.keys.count == 0 { index.remove(watcher.keys) }
     }
 }

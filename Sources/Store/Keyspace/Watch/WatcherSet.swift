@@ -3,6 +3,8 @@ final class WatcherSet {
     let range: KeyRange
     /// The number of watchers in any state.
     var count = 0
+    /// Those of them that want previous values.
+    var previousCount = 0
     private(set) var synced: [Watcher] = []
     private(set) var catchingUp: [Watcher] = []
     /// The events for its keys from the current transactions or history slice.

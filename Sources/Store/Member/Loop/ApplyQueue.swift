@@ -20,6 +20,11 @@ struct ApplyQueue {
         portions.first.flatMap { position < $0.entries.count ? $0.entries[position] : nil }
     }
 
+    /// The entries that `next` will return.
+    var upcoming: some Sequence<Entry> {
+        portions.lazy.flatMap(\.entries).dropFirst(position)
+    }
+
     /// Returns the next entry, or nil at the end of a batch.
     mutating func next() -> Entry? {
         guard let portion = portions.first, position < portion.entries.count else { return nil }

@@ -20,6 +20,8 @@ package struct Turn {
     package var releaseLogBefore: LogIndex?
     /// To be read from the WAL on another thread; the results go to `Member.finishLogRead`.
     package var logReads: [WALReader.Read] = []
+    /// Applying waits for this to run on another thread; see `Member.finishPrefetch`.
+    package var prefetch: Prefetch?
     /// The shell must measure the WAL's disk, and report to `Member.noteFreeSpace`.
     package var needsFreeSpace = false
     /// The key changes applied in this turn, one array per transaction, for watchers.

@@ -63,6 +63,7 @@ final class MemberLoop {
     /// Callers of `flushBackend`, and the number of commits that each still waits for.
     var flushes: [(commits: Int, done: () -> Void)] = []
     let views = ViewSlots()
+    let coldReads = RangeThreads(waitsForDisk: true)
     /// Limits the concurrent snapshots for clients.
     let snapshotFiles = ViewSlots()
     var compactionHashes = CompactionHashes()
@@ -128,6 +129,7 @@ final class MemberLoop {
     var requestTimeout: TimeAmount { heartbeat * Int64(member.configuration.requestTimeoutTicks) }
 
     func start() {
+        member.keyspace.prefetches = true
         transport.start()
         transport.update(member.membership)
         nextTick = .now() + heartbeat
@@ -339,6 +341,7 @@ final class MemberLoop {
         if turn.mustReopen { return reopen() }
         for message in turn.snapshots { sendSnapshot(message) }
         for read in turn.logReads { readLog(read) }
+        if let prefetch = turn.prefetch { prefetchForApplying(prefetch) }
         if turn.needsFreeSpace { measureFreeSpace() }
         if let batch = turn.backend { commit(batch) }
         if turn.becameReady {
@@ -439,6 +442,7 @@ final class MemberLoop {
             let former = member
             replica = try installer.openReplica()
             member.inheritCounters(from: former)
+            member.keyspace.prefetches = true
         } catch {
             return fail(error)
         }

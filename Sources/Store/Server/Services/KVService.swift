@@ -10,7 +10,7 @@ import SwiftProtobuf
 final class KVService {
     private let calls: ServiceCalls
     private let maxOperations: Int
-    private let rangeThreads = RangeThreads()
+    private let rangeThreads = RangeThreads(waitsForDisk: false)
 
     init(_ calls: ServiceCalls, maxOperations: Int) {
         self.calls = calls
@@ -50,13 +50,19 @@ final class KVService {
     private func getSingleKey(
         _ request: RangeRequest,
         _ call: ServerCall,
-        _ reply: @escaping ServiceCalls.Reply<RangeResponse>
+        _ reply: @escaping ServiceCalls.Reply<RangeResponse>,
+        isPrefetched: Bool = false
     ) {
         do throws(EtcdError) {
             let keyspace = member.keyspace
             let reader = try calls.auth.reader(of: call)
             try keyspace.authorize(request, by: reader)
             try keyspace.auth.checkUnchanged(since: reader)
+            if !isPrefetched, let prefetch = keyspace.prefetch(for: request) {
+                return calls.prefetch(prefetch, for: call) {
+                    self.getSingleKey(request, call, reply, isPrefetched: true)
+                }
+            }
             let message = try RangeEncoder.get(request, keyspace, header: calls.bareHeader)
             guard calls.largeResponses.hasRoom(for: message.readableBytes) else {
                 return retryWithRoom(call) { self.getSingleKey(request, call, reply) }
@@ -168,13 +174,18 @@ final class KVService {
     private func readSingleKeys(
         _ request: TxnRequest,
         _ call: ServerCall,
-        _ reply: @escaping ServiceCalls.Reply<TxnResponse>
+        _ reply: @escaping ServiceCalls.Reply<TxnResponse>,
+        isPrefetched: Bool = false
     ) {
         do throws(EtcdError) {
             let reader = try calls.auth.reader(of: call)
             try member.keyspace.authorize(request, by: reader)
             try member.keyspace.auth.checkUnchanged(since: reader)
-            var response = try member.keyspace.read(request)
+            guard var response = try member.keyspace.read(request, mayPause: !isPrefetched) else {
+                let again = { self.readSingleKeys(request, call, reply, isPrefetched: true) }
+                guard let prefetch = member.keyspace.prefetch(for: request) else { return again() }
+                return calls.prefetch(prefetch, for: call, then: again)
+            }
             response.header = calls.header(revision: response.header.revision)
             // Redo a large response with `RangeReadCall`, which waits for the memory budget and
             // charges it.

@@ -43,7 +43,7 @@ final class RangeReadCall {
         keyspace = calls.member.keyspace
     }
 
-    func begin() {
+    func begin(isPrefetched: Bool = false) {
         do throws(EtcdError) {
             keyspace = calls.member.keyspace
             reader = try calls.auth.reader(of: call)
@@ -54,6 +54,9 @@ final class RangeReadCall {
                 walk = try RangeWalk(range, keyspace)
             case .transaction(let txn):
                 try keyspace.authorize(txn, by: reader)
+                if !isPrefetched, let prefetch = keyspace.prefetch(for: txn) {
+                    return calls.prefetch(prefetch, for: call) { self.begin(isPrefetched: true) }
+                }
                 let (succeeded, ranges) = try keyspace.ranges(of: txn)
                 let header = calls.header(revision: keyspace.revision)
                 transaction = TxnEncoder(header: header, succeeded: succeeded, ranges: ranges)
@@ -84,7 +87,7 @@ final class RangeReadCall {
                 header: transaction?.rangeHeader ?? calls.bareHeader
             )
             // A read that will wait holds its first records meanwhile, so it takes few.
-            let isUnhindered = threads.isIdle && hasRoom
+            let isUnhindered = self.threads.isIdle && hasRoom
             let bytes = isUnhindered ? RangeThreads.bytesOnLoop : LargeResponses.threshold
             if let outcome = encoder.start(keyspace, bytes: bytes) {
                 guard encoder.size + (transaction?.size ?? 0) <= LargeResponses.threshold || hasRoom
@@ -92,8 +95,9 @@ final class RangeReadCall {
                 return respond(outcome)
             }
             guard hasRoom else { return restartWhenBudgetAllows() }
+            let threads = keyspace.isCold ? calls.loop.coldReads : self.threads
             threads.acquire(for: calls.auth.party(of: call), records: records.expectedRecords) {
-                self.calls.loop.perform { self.handOver(encoder) }
+                self.calls.loop.perform { self.handOver(encoder, to: threads) }
             }
         } catch {
             // A compaction has passed the transaction's revision. If it has also passed one that
@@ -110,7 +114,7 @@ final class RangeReadCall {
         calls.largeResponses.awaitRoom(for: call) { self.calls.loop.perform { self.begin() } }
     }
 
-    private func handOver(_ encoder: RangeEncoder) {
+    private func handOver(_ encoder: RangeEncoder, to threads: RangeThreads) {
         guard !call.isOver else { return threads.release() }
         guard hasRoom else {
             threads.release()
@@ -125,8 +129,8 @@ final class RangeReadCall {
         let finish = { @Sendable (view: any BackendView) throws(BackendError) in
             try encoder.finish(from: view)
         }
-        calls.loop.readView(on: RangeThreads.pool, finish) { result in
-            self.threads.release()
+        calls.loop.readView(on: threads.pool, finish) { result in
+            threads.release()
             switch result {
             case .success(let outcome): self.respond(outcome)
             case .failure(let error): self.fail(error)

@@ -73,6 +73,10 @@ final class RangeStreamCall {
         var records = ByteBuffer()
         do throws(EtcdError) {
             guard var next = cursor else { return }
+            if let prefetch = next.prefetch(keyspace) {
+                cursor = next
+                return calls.prefetch(prefetch, for: stream) { self.sendPart() }
+            }
             let (keys, bytes) = (MemberLoop.keysPerSlice, Self.bytesPerPart)
             let isLast = try next.read(keyspace, keys: keys, bytes: bytes) { first, second in
                 records.writeField(2, length: first.count + second.count)

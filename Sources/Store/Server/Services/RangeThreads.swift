@@ -9,16 +9,27 @@ final class RangeThreads {
     /// threshold is lower when there are spare cores.
     static let bytesOnLoop = System.coreCount > 2 ? 128 << 10 : 1 << 20
 
-    static let pool = {
-        let pool = NIOThreadPool(numberOfThreads: ThreadCounts.ranges)
-        pool.start()
-        return pool
-    }()
+    private static let computingPool = started(ThreadCounts.ranges)
+    private static let waitingPool = started(ThreadCounts.coldReads)
 
-    /// Two for each thread, so that none waits for the member's loop.
-    private var freeSlots = 2 * ThreadCounts.ranges
+    private let waitsForDisk: Bool
+    private var freeSlots: Int
     /// The limits on connections bound it.
     private var queue = FairQueue<Authenticator.QueueTenant, () -> Void>()
+
+    /// Threads that compute have two slots each, so that none waits for the member's loop.
+    init(waitsForDisk: Bool) {
+        self.waitsForDisk = waitsForDisk
+        freeSlots = waitsForDisk ? ThreadCounts.coldReads : 2 * ThreadCounts.ranges
+    }
+
+    private static func started(_ count: Int) -> NIOThreadPool {
+        let pool = NIOThreadPool(numberOfThreads: count)
+        pool.start()
+        return pool
+    }
+
+    var pool: NIOThreadPool { waitsForDisk ? Self.waitingPool : Self.computingPool }
 
     /// Whether a job would start at once.
     var isIdle: Bool { freeSlots > 0 }

@@ -33,6 +33,7 @@ final class WatchService {
             mostBytes: maxRequestBytes,
             meter: hub.meter
         )
+        calls.member.keyspace.watchers = hub
         hub.meter.onInterval = { [weak loop = calls.loop] in loop?.sendExtraHeartbeats() }
         calls.loop.onChanges = { [weak self] in self?.publish($0) }
         calls.loop.onEarlyChanges = { [weak self] in self?.prepare($0) }
@@ -115,13 +116,18 @@ final class WatchService {
 
     private func restore() {
         endRevoked()
+        calls.member.keyspace.watchers = hub
         hub.restore(calls.member.keyspace)
         send()
     }
 
     private func catchUp() {
-        isCatchUpDue = false
-        hub.catchUp(calls.member.keyspace)
+        if let prefetch = hub.catchUp(calls.member.keyspace) {
+            // All watchers are one party, since they share each slice.
+            calls.loop.prefetch(prefetch, for: .connection(nil)) { self.catchUp() }
+        } else {
+            isCatchUpDue = false
+        }
         send()
     }
 

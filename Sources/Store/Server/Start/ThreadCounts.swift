@@ -9,6 +9,8 @@ enum ThreadCounts {
     /// The default of `--client-threads`.
     static let clients = min(max(System.coreCount - 2, 0), limit)
     static let ranges = min(max(System.coreCount - 1, 1), limit)
+    /// They wait for the disk, and start only once the page cache is cold.
+    static let coldReads = 16
     /// NIO's shared pool, for snapshots, hashes and passwords.
     static let blocking = min(System.coreCount, limit)
 
