@@ -156,11 +156,11 @@ extension Member {
 
     private func note(isStalled: Bool, isBehind: Bool) {
         let wasStalled = slowDisk.stall != nil
-        let file = walTicks >= backendTicks ? "WAL" : "database"
-        let isRead = prefetchTicks > max(walTicks, backendTicks)
         let ticks = max(walTicks, backendTicks, prefetchTicks)
+        let sync = ticks == walTicks ? "WAL sync" : "database sync"
+        let call = ticks > max(walTicks, backendTicks) ? "database read" : sync
         let seconds = ticks * configuration.tickMilliseconds / 1000
-        let cause = "a \(isRead ? "database read" : "\(file) sync") has not finished for \(seconds)s"
+        let cause = "a \(call) has not finished for \(seconds)s"
         slowDisk.stall = isStalled ? "\(MemberWords.stalledDisk): \(cause)" : nil
         if isStalled != wasStalled {
             if let diskStall {
