@@ -253,7 +253,7 @@ let libraries: [Target] = [
             "CNGHTTP2", "CZlib", "Essentials", "Libc", "Prometheus", "TLS", nioCore, nioPosix,
         ]
     ),
-    .target(name: "HTTPClient", dependencies: ["CLibCurl", "CTLS", "Encoding"]),
+    .target(name: "HTTPClient", dependencies: ["CLibCurl", "CTLS", "DiskIO", "Encoding"]),
     .target(name: "Libc"),
     .target(name: "PKI", dependencies: ["CTLS"]),
     .target(name: "Prometheus"),

@@ -95,6 +95,14 @@ static inline bool ccurl_rejected_proxy(CURL *handle) {
     return result != 0;
 }
 
+/* Whether a transfer has neither the address of its host yet, nor an open connection. */
+static inline bool ccurl_is_resolving(CURL *handle) {
+    curl_off_t resolved = 0, connected = 0;
+    curl_easy_getinfo(handle, CURLINFO_NAMELOOKUP_TIME_T, &resolved);
+    curl_easy_getinfo(handle, CURLINFO_PRETRANSFER_TIME_T, &connected);
+    return resolved == 0 && connected == 0;
+}
+
 static inline long ccurl_status(CURL *handle) {
     long status = 0;
     curl_easy_getinfo(handle, CURLINFO_RESPONSE_CODE, &status);

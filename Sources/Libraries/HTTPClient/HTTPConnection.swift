@@ -1,9 +1,8 @@
 // Only this file and HTTPMulti.swift touch libcurl.
 private import CLibCurl
-private import CTLS
 
 /// A blocking HTTP client that sends one request at a time and keeps its connections open in
-/// between.
+/// between. A failed transfer closes them, and so does a change of the trusted certificates' file.
 @safe
 package final class HTTPConnection {
     package struct Configuration: Hashable, Sendable {
@@ -39,23 +38,37 @@ package final class HTTPConnection {
     /// The largest response body that is buffered in memory.
     private static let bodyLimit = 16 << 20
 
-    let handle: UnsafeMutableRawPointer
+    private(set) var handle: UnsafeMutableRawPointer
     private let configuration: Configuration
+    private var trustedFile: TrustedFile
 
     var id: Int { unsafe Int(bitPattern: handle) }
 
     package init(_ configuration: Configuration = Configuration()) {
         // Safe to call repeatedly. It fails only when out of memory.
         curl_global_init(Int(CURL_GLOBAL_DEFAULT))
-        guard let handle = unsafe curl_easy_init() else { fatalError("cannot initialize libcurl") }
-        unsafe self.handle = handle
+        unsafe handle = Self.newHandle()
         self.configuration = configuration
+        trustedFile = TrustedFile(of: configuration)
     }
 
-    deinit {
+    deinit { releaseHandle() }
+
+    private static func newHandle() -> UnsafeMutableRawPointer {
+        guard let handle = unsafe curl_easy_init() else { fatalError("cannot initialize libcurl") }
+        return unsafe handle
+    }
+
+    private func releaseHandle() {
         // The options still point to the last transfer, which is gone.
         unsafe curl_easy_reset(handle)
         unsafe curl_easy_cleanup(handle)
+    }
+
+    /// Closes the connections, and forgets the resolved names and the parsed certificates.
+    private func disconnect() {
+        releaseHandle()
+        unsafe handle = Self.newHandle()
     }
 
     /// Receives a chunk of the response body, and the HTTP status. Returning false aborts the
@@ -64,7 +77,7 @@ package final class HTTPConnection {
 
     /// Sends a request and waits for the complete response.
     package func send(_ request: HTTPRequest) throws(HTTPError) -> HTTPResponse {
-        try unsafe send(request, ResponseBodySink(handle, nil))
+        try send(request, receive: nil, isCanceled: { false })
     }
 
     /// Sends a request, and streams the body of a successful response to `receive`.
@@ -74,7 +87,7 @@ package final class HTTPConnection {
     ) throws(HTTPError) -> HTTPResponse {
         try withoutActuallyEscaping(receive) { receive in
             Result { () throws(HTTPError) in
-                try unsafe send(request, ResponseBodySink(handle, receive))
+                try send(request, receive: receive, isCanceled: { false })
             }
         }.get()
     }
@@ -85,17 +98,17 @@ package final class HTTPConnection {
         receive: Receiver?,
         isCanceled: @escaping () -> Bool
     ) throws(HTTPError) -> HTTPResponse {
+        if trustedFile.hasChanged() { disconnect() }
         let reception = unsafe ResponseBodySink(handle, receive)
         reception.isCanceled = isCanceled
-        return try send(request, reception)
-    }
-
-    private func send(
-        _ request: HTTPRequest,
-        _ reception: ResponseBodySink
-    ) throws(HTTPError) -> HTTPResponse {
         let transfer = try prepare(request, reception)
-        return try conclude(transfer, unsafe curl_easy_perform(handle).rawValue)
+        do throws(HTTPError) {
+            return try conclude(transfer, unsafe curl_easy_perform(handle).rawValue)
+        } catch {
+            // curl would use a dead HTTP/2 connection again, even after a timeout.
+            if error.kind != .stopped { disconnect() }
+            throw error
+        }
     }
 
     /// What curl refers to during one request.
@@ -129,11 +142,7 @@ package final class HTTPConnection {
     {
         let transfer = try unsafe prepare(request, ResponseBodySink(handle, receive))
         // With a directory of certificates, curl would parse the bundle for each connection.
-        #if os(Linux)
-        if unsafe ctls_system_bundle() != nil {
-            unsafe ccurl_set_pointer(handle, CURLOPT_CAPATH, nil)
-        }
-        #endif
+        if TrustedFile.systemBundle != nil { unsafe ccurl_set_pointer(handle, CURLOPT_CAPATH, nil) }
         // With HTTP/2, one dead connection would hang every request, even after a timeout.
         unsafe ccurl_set_number(handle, CURLOPT_HTTP_VERSION, Int(CURL_HTTP_VERSION_1_1))
         return transfer
@@ -222,13 +231,10 @@ package final class HTTPConnection {
     }
 
     private func setCertificates(_ request: HTTPRequest) throws(HTTPError) {
-        // On macOS, curl asks the keychain.
-        #if os(Linux)
-        if let bundle = unsafe ctls_system_bundle() {
+        if let bundle = TrustedFile.systemBundle {
             unsafe ccurl_set_text(handle, CURLOPT_CAINFO, bundle)
             unsafe ccurl_set_text(handle, CURLOPT_PROXY_CAINFO, bundle)
         }
-        #endif
         if let file = configuration.trustedCertificates {
             unsafe ccurl_set_text(handle, CURLOPT_CAINFO, file)
             // Otherwise the system's CAs would be trusted too.

@@ -37,12 +37,13 @@ package final class HTTPMulti {
         /// Blocks until the request has ended.
         ///
         /// - Parameter patience: If the response has not begun by then, this calls `disconnect`.
+        ///   The time to resolve the host's name does not count.
         /// - Returns: The part of a successful response's body that has arrived, even if the
         ///   request failed later. The failure is `.stopped` if the body exceeds the limit.
         package func wait(patience: Duration) -> (
             body: [UInt8], result: Result<HTTPResponse, HTTPError>
         ) {
-            let code = multi.run(until: connection, deadline: .now + patience)
+            let code = multi.run(until: connection, patience: patience)
             let result = Result { () throws(HTTPError) in try connection.conclude(transfer, code) }
             return (body.bytes, result)
         }
@@ -51,6 +52,7 @@ package final class HTTPMulti {
     private var handle: UnsafeMutableRawPointer
     private let maxIdle: Int
     private let configuration: HTTPConnection.Configuration
+    private var trustedFile: TrustedFile
     /// Handles for reuse. The sockets belong to the multi handle.
     private var idle: [HTTPConnection] = []
     /// By `HTTPConnection.id`.
@@ -63,6 +65,7 @@ package final class HTTPMulti {
         curl_global_init(Int(CURL_GLOBAL_DEFAULT))
         unsafe handle = Self.newHandle(maxIdle: maxIdle)
         (self.configuration, self.maxIdle) = (configuration, maxIdle)
+        trustedFile = TrustedFile(of: configuration)
     }
 
     private static func newHandle(maxIdle: Int) -> UnsafeMutableRawPointer {
@@ -76,7 +79,8 @@ package final class HTTPMulti {
 
     /// - Parameter limit: The request ends once more bytes of its body than this have arrived.
     package func start(_ request: HTTPRequest, limit: Int) throws(HTTPError) -> Download {
-        try Download(request, limit: limit, self)
+        if trustedFile.hasChanged() { disconnect() }
+        return try Download(request, limit: limit, self)
     }
 
     /// Closes all connections. The requests in progress fail with `.canceled`.
@@ -92,11 +96,11 @@ package final class HTTPMulti {
         results[id] = code
     }
 
-    private func run(until connection: HTTPConnection, deadline: ContinuousClock.Instant) -> UInt32
-    {
+    private func run(until connection: HTTPConnection, patience: Duration) -> UInt32 {
         // The caller is about to repeat a failed request, and new ones would compete with that.
         let isSuccess = (200..<300).contains(unsafe ccurl_status(connection.handle))
         if let code = results[connection.id], !isSuccess { return code }
+        var deadline = ContinuousClock.now + patience
         while true {
             // Even if that transfer has succeeded, because this sends the newest requests.
             var count: Int32 = 0
@@ -106,7 +110,12 @@ package final class HTTPMulti {
                 end(ended, unsafe message.pointee.data.result.rawValue)
             }
             let hasBegun = unsafe ccurl_status(connection.handle) != 0
-            if results[connection.id] == nil, !hasBegun, .now > deadline { disconnect() }
+            if unsafe ccurl_is_resolving(connection.handle) {
+                // The connect timeout ends a lookup. A new connection would only repeat it.
+                deadline = ContinuousClock.now + patience
+            } else if results[connection.id] == nil, !hasBegun, .now > deadline {
+                disconnect()
+            }
             if let code = results[connection.id] { return code }
             check(unsafe curl_multi_poll(handle, nil, 0, 100, nil))
         }

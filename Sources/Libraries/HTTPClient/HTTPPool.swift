@@ -55,12 +55,10 @@ package final class HTTPPool: Sendable {
         _ worker: Worker,
         _ outcome: Outcome
     ) throws(HTTPError) -> HTTPResponse {
-        // A failure drops the worker: HTTP/2 would reuse a dead connection after a timeout.
-        let response = try outcome.get()
         if !worker.isCanceled {
             idle.withLock { if $0.count < maxIdle { $0.append(worker) } }
         }
-        return response
+        return try outcome.get()
     }
 }
 
