@@ -94,7 +94,7 @@ import Testing
         seen.backups?.tried = Timestamp(seconds: Orders.now.wall.seconds - 60)
         seen.backups?.failure = "the store is away"
         #expect(seen.view.dueBackup == nil)
-        seen.backups?.failure = "\(Phrase.mendAccess) `sudo chown -R etcd: /backups`"
+        seen.backups?.problem = Problem(.fileAccess, "the store is away")
         #expect(seen.view.dueBackup != nil)
     }
 

@@ -506,7 +506,7 @@ package struct BackupSeries {
         } catch {
             guard error.kind == .damaged || error.kind == .misconfigured || error.kind == .tooNew
             else { throw error }
-            throw StoreError(error.kind, "\(backup.name) cannot be used: \(error)")
+            throw error.saying("\(backup.name) cannot be used: \(error)")
         }
     }
 }

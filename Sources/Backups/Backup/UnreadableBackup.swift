@@ -1,4 +1,4 @@
-import ClusterAPI
+package import ClusterAPI
 
 /// A backup that the store lists but does not return, or whose manifest has a newer format. Unlike
 /// a damaged one, it may be intact.
@@ -15,9 +15,13 @@ package struct UnreadableBackup: Hashable, Sendable {
 
     package var problem: String {
         guard let failure else { return "it is in an archive storage class" }
-        let isLost = failure.kind == .damaged || failure.kind == .notFound
-        return isLost ? failure.description : "it \(Phrase.unreadable) \(failure)"
+        return isLost ? failure.description : "it cannot be read: \(failure)"
     }
+
+    /// Why the store does not return it; nil if nothing more is known.
+    package var cause: ProblemKind? { failure?.cause }
+
+    fileprivate var isLost: Bool { failure?.kind == .damaged || failure?.kind == .notFound }
 }
 
 extension Backup {
@@ -32,6 +36,12 @@ extension BackupSeries.Contents {
             return
         }
         throw StoreError(.tooNew, "cannot change backup \(name): \(backup.problem)")
+    }
+
+    /// Whether the object that `problems` or `notes.unreadable` names is damaged, or may be intact.
+    package func kind(ofProblemWith name: String) -> ProblemKind {
+        let mayBeIntact: Bool = unreadable.contains { $0.name == name && !$0.isLost }
+        return mayBeIntact || notes.unreadable[name] != nil ? .unreadable : .damaged
     }
 
     /// Records a backup as unreadable, so that it no longer counts as restorable.

@@ -1,4 +1,5 @@
-import ClusterAPI
+package import ClusterAPI
+package import ClusterModel
 
 /// Why the operator cannot do something: what happened, where, and what to do about it.
 package struct OperatorError: Error, Hashable, Sendable, Codable, CustomStringConvertible {
@@ -37,6 +38,8 @@ package struct OperatorError: Error, Hashable, Sendable, Codable, CustomStringCo
     package let remedy: String
     /// True if this process's own disk has too little free space, and otherwise nil.
     package var lacksSpace: Bool?
+    /// Nil if `code` says all that is known.
+    package var cause: ProblemKind?
 
     package init(_ code: Code, _ what: String, at place: String = "", remedy: String = "") {
         self.code = code
@@ -45,9 +48,18 @@ package struct OperatorError: Error, Hashable, Sendable, Codable, CustomStringCo
         self.remedy = remedy
     }
 
-    package var description: String {
-        var text = place.isEmpty ? what : "\(place): \(what)"
-        if !remedy.isEmpty { text += "; \(remedy)" }
-        return text.escapingControls()
+    package func caused(by cause: ProblemKind?) -> OperatorError {
+        var error = self
+        error.cause = cause
+        return error
     }
+
+    /// The error as a job or an agent reports it.
+    package var problem: Problem {
+        let kind: ProblemKind = cause ?? (code == .damaged ? .damaged : .failed)
+        let text: String = remedy.isEmpty ? what : "\(what); \(remedy)"
+        return Problem(kind, text.escapingControls(), of: place.escapingControls())
+    }
+
+    package var description: String { problem.description }
 }

@@ -77,7 +77,7 @@ package final class WorkAgent: Sendable {
             report.backups?.warnings += failures.map(\.description)
         } catch {
             report.problem = error.description
-            report.backups?.failure = error.description
+            report.backups?.problem = error.problem
         }
         JobMessages(mounts: mounts).restate(&report)
         return report

@@ -58,7 +58,7 @@ struct WorkVolume: Sendable {
             report.preparedBytes = try onDisk { () throws(DiskError) in try disk.status(path)?.size
             }
         }
-        report.backups = directory.observedBackups(spec, spread: spread)
+        report.backups = directory.observedBackups(spec, spread: spread, on: .kubernetes)
         report.lastBackup = directory.backups.last
         report.pruneWarning = directory.backups.pruneWarning
         report.lastDrill = directory.backups.drill

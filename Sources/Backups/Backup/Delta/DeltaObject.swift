@@ -265,7 +265,7 @@ extension BackupSeries {
             let stored = try store.read(name(of: part), atMost: BackupSeries.maxDeltaBytes)
             return try unpack(stored, of: part, ring)
         } catch {
-            throw StoreError(error.kind, "segment \(part.fileName) cannot be used: \(error)")
+            throw error.saying("segment \(part.fileName) cannot be used: \(error)")
         }
     }
 

@@ -71,7 +71,7 @@ package struct SegmentCheck: Sendable {
             if error.kind == .notFound { return nil }
             let revisions = "revisions \(segment.first) to \(segment.last)"
             if error.kind == .damaged { return "the segment with \(revisions) is lost: \(error)" }
-            return "the segment with \(revisions) \(Phrase.unreadable) \(error)"
+            return "the segment with \(revisions) cannot be read: \(error)"
         }
     }
 }

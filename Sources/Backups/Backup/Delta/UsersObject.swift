@@ -208,7 +208,7 @@ extension BackupSeries {
         do throws(StoreError) {
             return try object.decode(store.read(name, atMost: Self.maxDeltaBytes), in: self, ring)
         } catch {
-            throw StoreError(error.kind, "\(name) cannot be used: \(error)")
+            throw error.saying("\(name) cannot be used: \(error)")
         }
     }
 }

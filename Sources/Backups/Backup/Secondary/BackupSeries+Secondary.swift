@@ -1,3 +1,4 @@
+import ClusterAPI
 import DiskIO
 import Synchronization
 
@@ -152,6 +153,8 @@ extension StoreError {
         }
         let kind: Kind = isDamaged ? .damaged : relevant.first?.kind ?? .other
         let isTooNew = relevant.contains { $0.kind == .tooNew }
-        self.init(isTooNew ? .tooNew : kind, texts.joined(separator: "; in the other store: "))
+        let what = texts.joined(separator: "; in the other store: ")
+        let causes: [ProblemKind] = relevant.compactMap(\.cause)
+        self.init(isTooNew ? .tooNew : kind, what, cause: causes.first)
     }
 }

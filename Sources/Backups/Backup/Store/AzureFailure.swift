@@ -58,18 +58,16 @@ struct AzureFailure: ServiceFailure {
             )
         case ("AuthenticationFailed", _):
             return StoreError(
-                .denied,
-                what,
+                refusing: what,
                 remedy: "check the account key or the SAS token's expiry, and this machine's clock"
             )
         case ("AuthorizationFailure", _):
             return StoreError(
-                .denied,
-                what,
+                refusing: what,
                 remedy: "check the account's network rules, and the scope of the SAS token"
             )
         case (_, 401), (_, 403):
-            return StoreError(.denied, what, remedy: "check the credentials and their permissions")
+            return StoreError(refusing: what, remedy: "check the credentials and their permissions")
         case ("InvalidResourceName", _), ("InvalidUri", _), (_, 404):
             return StoreError(
                 .misconfigured,

@@ -32,7 +32,9 @@ final class CredentialCache<Value> {
             return found.value
         } catch {
             // A failed renewal matters only once the old credentials have expired.
-            guard let value, let expiry, now() < expiry else { throw error }
+            guard let value, let expiry, now() < expiry else {
+                throw StoreError(error.kind, error.description, cause: .credentials)
+            }
             renewalTime = min(expiry, now().advanced(by: Self.renewalRetryInterval))
             return value
         }

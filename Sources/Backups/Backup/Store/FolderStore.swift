@@ -39,7 +39,8 @@ package struct FolderStore: ObjectStore, Sendable {
             try disk.createDirectory(place)
         } catch {
             let remedy = FolderStore.remedy(forCreating: place, after: error)
-            throw StoreError(.misconfigured, "\(error)", remedy: remedy)
+            let cause = StoreError(error).cause
+            throw StoreError(.misconfigured, "\(error)", remedy: remedy, cause: cause)
         }
     }
 
@@ -265,7 +266,8 @@ package struct FolderStore: ObjectStore, Sendable {
             guard let remedy = FolderStore.accessRemedy(for: error, in: place) else {
                 throw StoreError(error)
             }
-            throw StoreError(.denied, error.description, remedy: remedy)
+            let cause = StoreError(error).cause
+            throw StoreError(.denied, error.description, remedy: remedy, cause: cause)
         }
     }
 

@@ -62,7 +62,7 @@ struct GCSFailure: ServiceFailure {
         }
         switch status {
         case 401, 403:
-            return StoreError(.denied, what, remedy: "check the credentials and their permissions")
+            return StoreError(refusing: what, remedy: "check the credentials and their permissions")
         case 404 where name != nil && isMissingObject: return StoreError(.notFound, what)
         case 404:
             return StoreError(

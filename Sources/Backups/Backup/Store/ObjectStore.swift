@@ -91,18 +91,29 @@ package struct StoreError: Error, Hashable, Sendable, CustomStringConvertible {
 
     package let kind: Kind
     package let description: String
+    /// Nil if `kind` says all that is known.
+    package let cause: ProblemKind?
 
-    package init(_ kind: Kind, _ what: String, remedy: String = "") {
+    package init(_ kind: Kind, _ what: String, remedy: String = "", cause: ProblemKind? = nil) {
         self.kind = kind
+        self.cause = cause
         description = remedy.isEmpty ? what : "\(what); \(remedy)"
     }
 
     /// - Parameter what: Names the object, and says why this operator cannot read it.
     init(tooNew what: String) { self.init(.tooNew, what, remedy: "upgrade the operator") }
 
+    /// - Parameter what: The response with which a service has refused the credentials.
+    init(refusing what: String, remedy: String) {
+        self.init(.denied, what, remedy: remedy, cause: .credentials)
+    }
+
+    /// The same error in other words.
+    package func saying(_ what: String) -> StoreError { StoreError(kind, what, cause: cause) }
+
     /// This error prefixed with the store's location, unless it already mentions it.
     package func naming(_ place: String) -> StoreError {
-        description.contains(place) ? self : StoreError(kind, "\(place): \(description)")
+        description.contains(place) ? self : saying("\(place): \(description)")
     }
 
     package init(_ error: DiskError) {
@@ -114,7 +125,8 @@ package struct StoreError: Error, Hashable, Sendable, CustomStringConvertible {
             case .ioFailure: .unavailable
             default: .other
             }
-        self.init(kind, error.description)
+        let isClosed: Bool = kind == .denied && error.errno != 0 && !error.isReadOnly
+        self.init(kind, error.description, cause: isClosed ? .fileAccess : nil)
     }
 }
 

@@ -60,8 +60,7 @@ struct S3Failure: ServiceFailure {
         if isTransient { return StoreError(.unavailable, what) }
         if concernsKMSKey {
             return StoreError(
-                .denied,
-                what,
+                refusing: what,
                 remedy: "check that the KMS key is enabled and that the credentials have "
                     + "kms:GenerateDataKey and kms:Decrypt on it"
             )
@@ -85,7 +84,7 @@ struct S3Failure: ServiceFailure {
             let region = bucketRegion.map { " to \($0)" } ?? ""
             return StoreError(.misconfigured, what, remedy: "correct the bucket's region\(region)")
         case (_, 403), (_, 401):
-            return StoreError(.denied, what, remedy: "check the credentials and their permissions")
+            return StoreError(refusing: what, remedy: "check the credentials and their permissions")
         case (_, 404) where name == nil:
             return StoreError(
                 .misconfigured,

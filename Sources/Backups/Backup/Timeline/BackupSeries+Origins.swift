@@ -64,7 +64,7 @@ extension BackupSeries {
         } catch {
             if error.kind == .unavailable || error.kind == .misconfigured { throw error }
             if error.kind == .denied, !marker.isArchived {
-                notes.unreadable[marker.name] = "it \(Phrase.unreadable) \(error)"
+                notes.unreadable[marker.name] = "it cannot be read: \(error)"
             }
             return nil
         }

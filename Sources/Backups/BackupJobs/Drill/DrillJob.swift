@@ -81,7 +81,7 @@ package struct DrillJob: Sendable {
         } catch {
             // A mistyped point in time is not a failure of the backups.
             if moment != nil, error.code == .notFound { throw error }
-            seen.failure = error.description
+            seen.problem = error.problem
             seen.hasFoundDamage = error.code == .damaged
             seen.failures = (cluster.backups.drill?.failures ?? 0) + 1
             try save(seen)

@@ -92,7 +92,7 @@ extension CachedBackupState {
         let remedy = error.remedy.isEmpty ? storeUsage : "\(error.remedy); \(storeUsage)"
         var explained = OperatorError(error.code, error.what, at: error.place, remedy: remedy)
         explained.lacksSpace = error.lacksSpace
-        return explained
+        return explained.caused(by: error.cause)
     }
 
     /// Says which store lacks room, what it holds, and when room returns.

@@ -20,7 +20,7 @@ extension BackupJob {
             let (series, contents) = try list(record, &memory, readsSegments: true)
             listed = (series, contents)
             // The cause of a failed backup may persist, unless the listing was what failed.
-            if let failure = memory.failure, before.unusable?.hasSuffix(failure) == true,
+            if memory.failure != nil, before.listingFailure == memory.failure,
                 memory.unusable == nil
             {
                 memory.failures = 0
@@ -28,7 +28,7 @@ extension BackupJob {
             if memory.failures == 0 { memory.failure = nil }
         } catch {
             memory.tried = host.clocks.wallNow()
-            if memory.failures == 0 { memory.failure = error.description }
+            if memory.failures == 0 { memory.problem = error.problem }
         }
         // Lock only after listing, so that a slow store does not block a backup.
         guard try cluster.record()?.uid == record.uid else { return }
@@ -51,7 +51,7 @@ extension BackupJob {
             try open(record, series, contents, &memory)
         } catch {
             memory.tried = host.clocks.wallNow()
-            if memory.failures == 0 { memory.failure = error.description }
+            if memory.failures == 0 { memory.problem = error.problem }
         }
         makeRoom(for: record, &memory)
         // The status must show a backlog while it is being copied.
@@ -143,6 +143,7 @@ extension BackupJob {
             }
             try contents.checkTimelineIsOwn(record, at: series.place)
             memory.succession = succession
+            memory.listingFailure = nil
             memory.take(contents, log, of: record)
             memory.survey(contents, of: record)
             memory.checkKeys(of: spec, LogDirectory(of: directory).observation())
@@ -152,6 +153,7 @@ extension BackupJob {
             for index in (memory.stores ?? []).indices {
                 memory.stores?[index].seen.failure = error.description
             }
+            memory.listingFailure = error.description
             memory.unusable = "cannot read backup store \(spec.place ?? ""): \(error)"
             throw error
         }

@@ -71,7 +71,7 @@ package struct BackupJob: Sendable {
             return backup
         } catch {
             memory.failures += 1
-            memory.failure = error.description
+            memory.problem = error.problem
             memory.lacksSpace = error.lacksSpace
             try directory.save(memory)
             // After a store error, keep a packed backup for the next attempt to upload.
@@ -79,7 +79,7 @@ package struct BackupJob: Sendable {
             guard memory.fullStores != nil || error.lacksSpace == true else { throw error }
             makeRoom(for: record, &memory)
             let explained = memory.explain(error)
-            memory.failure = explained.description
+            memory.problem = explained.problem
             try directory.save(memory)
             throw explained
         }
@@ -202,7 +202,7 @@ package struct BackupJob: Sendable {
         try reviewSuccession(of: record, series, contents, &memory)
         prune(series, targets, record, &memory)
         if !precedesRestore { cluster.renewWordOfPromotion(record) }
-        memory.problems.merge(unsaved) { _, new in new }
+        for (name, what) in unsaved { memory.note(Problem(.failed, what, of: name)) }
         return backup
     }
 

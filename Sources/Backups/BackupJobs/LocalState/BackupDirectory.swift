@@ -292,7 +292,8 @@ extension ClusterDirectory {
     /// store.
     package func observedBackups(
         _ spec: ClusterSpec.Backup,
-        spread: ScheduleSpread = ScheduleSpread(offset: nil)
+        spread: ScheduleSpread = ScheduleSpread(offset: nil),
+        on runtime: RuntimeKind = .machine
     ) -> BackupObservation? {
         guard let place = spec.place else { return nil }
         let memory = backups.memory().forStores(of: spec)
@@ -328,20 +329,19 @@ extension ClusterDirectory {
         seen.tried = memory.tried
         seen.looked = memory.looked
         seen.failures = memory.failures
-        seen.failure = memory.failure
+        seen.problem = memory.problem
         seen.lacksSpace = memory.lacksSpace
         seen.unusable = memory.unusable
         seen.succession = memory.succession
         seen.ledgerVersion = memory.ledgerVersion ?? 0
         seen.claimed = memory.fence?.timelineName
         seen.isReadOnly = spec.isAutomatic ? nil : memory.isReadOnly
-        let problems = memory.problems.sorted { $0.key < $1.key }
-        let unreadable = problems.last { $0.value.says(.unreadable) }
-        seen.unreadable = unreadable.map { "\($0.key): \($0.value)" } ?? backups.denial
-        seen.problems = problems.filter { !$0.value.says(.unreadable) }.map { name, problem in
-            let remedy: Remedy = name.hasPrefix("full-") ? .deleteDamagedBackup(name) : .asStated
-            // The work Pod's reader adds `kubectl`.
-            return remedy.appended(to: "\(name): \(problem)", for: self.name, onKubernetes: false)
+        let problems: [Problem] = memory.storeProblems
+        let unproven: Set<ProblemKind> = [.unknown, .unreadable]
+        let doubtful: Problem? = problems.last { unproven.contains($0.kind) }
+        seen.unreadable = doubtful?.description ?? backups.denial
+        seen.problems = problems.filter { !unproven.contains($0.kind) }.map { problem in
+            problem.message(for: self.name, on: runtime)
         }
         seen.warnings = memory.warnings
         let staged = 2 * (last?.snapshot.size ?? 0)

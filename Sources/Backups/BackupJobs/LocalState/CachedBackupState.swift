@@ -4,7 +4,7 @@ import ClusterModel
 import Controller
 
 /// The local cache of the last listing of the store, and the result of the last backup attempt.
-struct CachedBackupState: Hashable, Codable {
+struct CachedBackupState: Hashable, Codable, JobOutcome {
     var store = ""
     var fence: Fence?
     var succession: SuccessionObservation?
@@ -21,13 +21,19 @@ struct CachedBackupState: Hashable, Codable {
     var requested: [String: BackupObservation.Summary]?
     /// The backups that the store has lost, until a user deletes them by name.
     var lost: [Backup]?
+    /// What is wrong with each object, by its name.
     var problems: [String: String] = [:]
+    /// The kinds of `problems`; nil if there are none, or 0.5.0 has found them.
+    var problemKinds: [String: ProblemKind]?
     var tried: Timestamp?
     var looked: Timestamp?
     /// When the delta logs were last listed from their start.
     var listedAll: Timestamp?
     var failures = 0
-    var failure: String?
+    var failure: String? { didSet { failureKind = nil } }
+    var failureKind: ProblemKind?
+    /// Why the last listing failed; nil if it succeeded.
+    var listingFailure: String?
     /// See `BackupObservation.lacksSpace`.
     var lacksSpace: Bool?
     /// Set if the disk of a directory store was nearly full at the last listing.
@@ -108,9 +114,32 @@ struct CachedBackupState: Hashable, Codable {
             return "archived backups cannot be restored or pruned: \(newest)\(others)"
         }
         findGaps(in: contents, uploaded: last)
+        var kinds: [String: ProblemKind] = [:]
+        for name in problems.keys { kinds[name] = contents.kind(ofProblemWith: name) }
+        if loss != nil, unreadableSegments != nil { kinds[CachedBackupState.log] = .unreadable }
+        problemKinds = kinds.isEmpty ? nil : kinds
         noteRequests(in: contents, of: record, isOwn: true)
         // The trash may be the only intact copy now, even after a user accepts the loss.
-        savedMembers = savedMembers?.filter { problems[$0.value]?.says(.unreadable) != false }
+        savedMembers = savedMembers?.filter { kinds[$0.value] != .damaged }
+    }
+
+    /// `problems` with their kinds, by name. Only proven damage gets the advice to delete.
+    var storeProblems: [Problem] {
+        var all: [Problem] = []
+        for (name, what) in problems.sorted(by: { $0.key < $1.key }) {
+            let kind: ProblemKind = problemKinds?[name] ?? .unknown
+            let isBackup: Bool = name.hasPrefix("full-")
+            let remedy: Remedy =
+                kind == .damaged && isBackup ? .deleteDamagedBackup(name) : .asStated
+            all.append(Problem(kind, what, of: name, remedy: remedy))
+        }
+        return all
+    }
+
+    /// Adds to `problems`, until the next listing.
+    mutating func note(_ problem: Problem) {
+        problems[problem.subject] = problem.what
+        problemKinds = (problemKinds ?? [:]).merging([problem.subject: problem.kind]) { $1 }
     }
 
     /// The part of `savedMembers` that nothing speaks against.

@@ -86,7 +86,7 @@ package struct RestoreJob: Sendable {
             try save(prepared)
         } catch {
             drop(prepared)
-            prepared.failure = error.description
+            prepared.problem = error.problem
             prepared.lacksSpace = error.lacksSpace
             // A spec edit restarts the backoff.
             if last?.generation != prepared.generation { prepared.failures = 0 }

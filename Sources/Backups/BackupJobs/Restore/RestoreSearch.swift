@@ -183,7 +183,9 @@ struct RestoreSearch {
                 throw unclear("backup \(damaged.name) is damaged", series, wanted)
             }
             if !isAsked, let (name, problem) = contents.problems.min(by: { $0.key < $1.key }) {
-                throw unclear("backup \(name) cannot be used: \(problem)", series, wanted)
+                let cause: ProblemKind? = contents.unreadable.first { $0.name == name }?.cause
+                let why = "backup \(name) cannot be used: \(problem)"
+                throw unclear(why, series, wanted).caused(by: cause)
             }
             return nil
         }

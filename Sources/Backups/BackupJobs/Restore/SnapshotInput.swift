@@ -56,6 +56,6 @@ struct SnapshotInput {
         let code: OperatorError.Code = error.kind == .damaged ? .damaged : .state
         var failure = OperatorError(code, "cannot restore from \(name): \(error)")
         if error.kind == .full { failure.lacksSpace = true }
-        return failure
+        return failure.caused(by: error.cause)
     }
 }

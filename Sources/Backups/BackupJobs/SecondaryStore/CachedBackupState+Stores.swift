@@ -39,6 +39,7 @@ extension CachedBackupState {
         // Otherwise the backups that only the removed store has would be reported as lost.
         if staying.count == before.count {
             (next.backups, next.lost, next.problems) = (backups, lost, problems)
+            next.problemKinds = problemKinds
         }
         return next
     }

@@ -45,7 +45,7 @@ package struct StandbyJob: Sendable {
         } catch {
             prepared.snapshot = ""
             prepared.standby = StandbyUpdate(order)
-            prepared.failure = explain(error)
+            prepared.problem = Problem(error.problem.kind, explain(error))
             prepared.lacksSpace = error.lacksSpace
             prepared.failures = failures + 1
             try removeFiles()

@@ -29,7 +29,7 @@ extension BackupSeries {
             throw OperatorError(
                 .store,
                 "cannot tell the latest timeline of \(cluster) without \(marker): \(problem)"
-            )
+            ).caused(by: .unreadable)
         }
         guard let backup = contents.unreadableBackup(name, of: uid) else { return }
         let which = name == "latest" ? "the latest backup" : "backup"
@@ -40,6 +40,6 @@ extension BackupSeries {
             "\(which) \(backup.name) of \(cluster) cannot be used: \(backup.problem)",
             remedy: "\(lead) name another backup from "
                 + "`etcd-operator backup list \(cluster.argument)`"
-        )
+        ).caused(by: backup.cause)
     }
 }

@@ -132,5 +132,6 @@ extension OperatorError {
             default: .store
             }
         self.init(code, error.description)
+        cause = error.kind == .full ? .full : error.cause
     }
 }

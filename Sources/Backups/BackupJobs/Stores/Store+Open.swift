@@ -78,12 +78,12 @@ extension ClusterSpec.Backup.Store {
         // HTTP requests have their own timeouts, and listing a large bucket takes many of them.
         let limit = timeout ?? .seconds(folder == nil ? 3600 : 300)
         return TimedStore(place: place ?? "", timeout: limit) { error in
-            StoreError(error.kind, slot.adapt(error.description))
+            error.saying(slot.adapt(error.description))
         } open: { () throws(StoreError) in
             do throws(OperatorError) {
                 return try open(for: cluster, usesReserve: usesReserve)
             } catch {
-                throw StoreError(.misconfigured, error.description)
+                throw StoreError(.misconfigured, error.description, cause: error.cause)
             }
         }
     }

@@ -28,6 +28,7 @@ extension OperatorError {
             remedy: remedy
         )
         if error.kind == .noSpace { lacksSpace = true }
+        if error.isAccessDenied, error.errno != 0 { cause = .fileAccess }
     }
 }
 

@@ -1,7 +1,7 @@
 package import ClusterAPI
 
 /// What is known of a cluster's backups without asking their store.
-package struct BackupObservation: Hashable, Sendable, Codable {
+package struct BackupObservation: Hashable, Sendable, Codable, JobOutcome {
     package struct Summary: Hashable, Sendable, Codable {
         package var name: String
         package var time: Timestamp
@@ -85,7 +85,8 @@ package struct BackupObservation: Hashable, Sendable, Codable {
     /// The number of consecutive failed attempts.
     package var failures = 0
     /// Why the last backup attempt or store check failed.
-    package var failure: String?
+    package var failure: String? { didSet { failureKind = nil } }
+    package var failureKind: ProblemKind?
     /// True if the last backup failed for lack of space on the disk that stages it.
     package var lacksSpace: Bool?
     /// Why no restore would work, as of the last check: the store or the key is out of reach.

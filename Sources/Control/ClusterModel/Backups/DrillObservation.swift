@@ -1,7 +1,7 @@
 package import ClusterAPI
 
 /// The result of the last restore drill, as the drill job recorded it.
-package struct DrillObservation: Hashable, Sendable, Codable {
+package struct DrillObservation: Hashable, Sendable, Codable, JobOutcome {
     /// When the drill began.
     package var time: Timestamp
     /// The restored backup, for display.
@@ -9,7 +9,8 @@ package struct DrillObservation: Hashable, Sendable, Codable {
     /// From the first fetched byte until a member had served all data, in whole seconds.
     package var took = Duration.zero
     /// Nil if the drill passed.
-    package var failure: String?
+    package var failure: String? { didSet { failureKind = nil } }
+    package var failureKind: ProblemKind?
     /// The stored data differs from what was backed up.
     package var hasFoundDamage = false
     /// The number of consecutive failed drills.

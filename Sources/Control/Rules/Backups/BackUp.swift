@@ -40,7 +40,7 @@ extension ClusterView {
         let now = seen.now.wall
         let sinceAttempt = backups.tried.flatMap { $0 <= now ? now.since($0) : nil }
         // Retry soon after a permission error, so that the advised chown takes effect.
-        let limit = backups.failure?.says(.mendAccess) == true ? 60 : 1800
+        let limit = backups.problem?.kind.isRetriedSoon == true ? 60 : 1800
         // A rebuild interrupts a backup, which must not delay the first of the new timeline.
         if backups.failures > 0, let sinceAttempt, !predatesTimeline(backups.tried),
             sinceAttempt < .seconds(min(limit, 60 << min(backups.failures - 1, 5)))
@@ -146,8 +146,8 @@ extension ClusterView {
         let now = seen.now.wall
         // A drill dated in the future means that the clock was set back.
         guard let drill = backups.drill, drill.time <= now else { return true }
-        if let failure = drill.failure {
-            let limit = failure.says(.mendAccess) ? 600 : 86_400
+        if let problem = drill.problem {
+            let limit = problem.kind.isRetriedSoon ? 600 : 86_400
             // A newer backup may pass, so it resets the backoff.
             let backoff = min(limit, 600 << min(drill.failures - 1, 8))
             if now.since(drill.time) >= .seconds(last.time > drill.time ? 600 : backoff) {

@@ -15,8 +15,9 @@ package func checkSecret(_ path: String) throws(OperatorError) {
         .state,
         "cannot read the secret file, which belongs to root",
         at: path,
-        remedy: "\(Phrase.mendAccess) `sudo chown \(effectiveUser()) \(path.shellQuoted)`"
-    )
+        remedy: "to give the operator access, run "
+            + "`sudo chown \(effectiveUser()) \(path.shellQuoted)`"
+    ).caused(by: .fileAccess)
 }
 
 /// Rejects a secret file that users other than its owner can access (safety rule 38, private

@@ -163,12 +163,7 @@ extension ClusterSpec {
 }
 
 extension WorkReport {
-    /// Whether a failure seems to be about credentials. Each provider words it differently; a wrong
-    /// guess only restarts an idle Pod.
     fileprivate var blamesCredentials: Bool {
-        let signs = ["credential", "identity", "denied", "authoriz", "permission", "forbidden"]
-        return [backups?.failure, backups?.unusable, prepared?.failure].contains { failure in
-            signs.contains { failure?.lowercased().contains($0) == true }
-        }
+        backups?.problem?.kind == .credentials || prepared?.problem?.kind == .credentials
     }
 }

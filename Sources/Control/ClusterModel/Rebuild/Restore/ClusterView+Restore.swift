@@ -121,12 +121,12 @@ extension ClusterView {
             let isTurn = seen.prepared?.failure != nil && wanted.origin == .dataLoss
             return isTurn && age >= .zero && age < .seconds(10) ? nil : wanted
         }
-        guard let failure = prepared.failure else { return nil }
+        guard let problem = prepared.problem else { return nil }
         // The edit may have corrected the cause, such as the store's location.
         let isEdited = prepared.generation.map { $0 != seen.generation } ?? false
         if isEdited, age >= .seconds(1) { return wanted }
         // Retry soon after a permission error, so that the advised chown takes effect.
-        let limit = failure.says(.mendAccess) ? 20 : 300
+        let limit = problem.kind.isRetriedSoon ? 20 : 300
         let backoff = Duration.seconds(min(limit, 10 << min(prepared.failures - 1, 5)))
         return age < .zero || age >= backoff ? wanted : nil
     }

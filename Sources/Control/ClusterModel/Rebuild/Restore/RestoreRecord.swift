@@ -44,7 +44,7 @@ package struct RestoreRecord: Hashable, Sendable, Codable {
 /// A snapshot that was fetched and verified for a restore, or why that failed. Stored as
 /// `restore/state.json`, which pins the request: `latest` keeps meaning the same backup (safety
 /// rule 2).
-package struct PreparedRestore: Hashable, Sendable, Codable {
+package struct PreparedRestore: Hashable, Sendable, Codable, JobOutcome {
     package var id: String
     /// The source that the spec requested at the time of the fetch. A corrected name is a new
     /// request.
@@ -83,7 +83,8 @@ package struct PreparedRestore: Hashable, Sendable, Codable {
     /// The size of the snapshot in bytes; nil if unknown.
     package var size: Int64?
     /// Why the fetch failed; nil if it succeeded.
-    package var failure: String?
+    package var failure: String? { didSet { failureKind = nil } }
+    package var failureKind: ProblemKind?
     /// True if it failed for lack of space on the disk that it fetches to.
     package var lacksSpace: Bool?
     package var tried: Timestamp

@@ -106,7 +106,8 @@ package final class StandbyView {
 
     private func backoff(after failures: Int) -> Duration {
         // Retry soon after a permission error, so that the advised chown takes effect.
-        let limit: Duration = .seconds(seen.prepared?.failure?.says(.mendAccess) == true ? 20 : 300)
+        let isSoon: Bool = seen.prepared?.problem?.kind.isRetriedSoon ?? false
+        let limit: Duration = .seconds(isSoon ? 20 : 300)
         let usual: Duration = min(limit, StandbyView.interval * (1 << min(failures - 1, 6)))
         return seen.promotionAsked == nil ? usual : min(usual, .seconds(failures))
     }
